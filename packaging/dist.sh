@@ -9,18 +9,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 target=${1:-$(rustc -vV | sed -n 's/^host: //p')}
 cargo=${CARGO:-cargo}
-cargo_home=$(realpath "${CARGO_HOME:-$HOME/.cargo}")
 "$cargo" cyclonedx --version >/dev/null 2>&1 || {
     printf 'error: cargo-cyclonedx is missing\nhint: cargo install --locked cargo-cyclonedx\n' >&2
     exit 1
 }
 
-# Panics name their source files, and so do the errors of C code. Packed relocations save 1 MB.
-export RUSTFLAGS="-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs \
-    --remap-path-prefix=$PWD=/jeton --remap-path-prefix=$cargo_home=/cargo"
-export CFLAGS="-ffile-prefix-map=$PWD=/jeton -ffile-prefix-map=$cargo_home=/cargo"
-"$cargo" build --release --locked --target "$target" --target-dir target
-install -D -m 755 "target/$target/release/jeton" target/dist/jeton
+packaging/static.sh "$target"
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
