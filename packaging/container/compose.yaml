@@ -11,6 +11,7 @@ services:
     build: {context: ../.., dockerfile: packaging/container/Dockerfile, target: openvpn}
     environment:
       JETON_PUBLIC_URL: ${JETON_PUBLIC_URL:?set it to https://HOST}
+      VPN_DNS: ${VPN_DNS:-}
     restart: unless-stopped
     ports: ["1194:1194/udp"]
     cap_add: [NET_ADMIN]

@@ -164,9 +164,12 @@ class Chart(Running):
 
     def test_three_pods_become_voters(self):
         require_namespaces()
-        manifests = self.rendered(publicUrl="https://localhost", learners=1)
+        self.rendered()
+        options = {"storage": {"permissionsImage": "busybox"}, "metricsFrom": [{"podSelector": {}}]}
+        manifests = self.rendered(publicUrl="https://localhost", learners=1, **options)
         self.assertEqual(manifests["StatefulSet", "vpn"]["spec"]["replicas"], 4)
-        (pod,) = manifests["StatefulSet", "vpn"]["spec"]["template"]["spec"]["containers"]
+        spec = manifests["StatefulSet", "vpn"]["spec"]["template"]["spec"]
+        (pod,), (permissions,) = spec["containers"], spec["initContainers"]
         tls = self.enterContext(World()).dir / "tls"
         tls = {name: (tls / file).read_text() for name, file in TLS_SECRET.items()}
         pki = vpn_directory() / "pki"
@@ -184,7 +187,10 @@ class Chart(Running):
             values = {one["name"]: one.get("value", name) for one in pod["env"]}
             values = {key: value.replace("$(POD_NAME)", name) for key, value in values.items()}
             prefix = network.command_prefix(number)
-            pods.append(Container(self, self.image, values, volumes, prefix))
+            state = new_volume(self)
+            state.chmod(0o777)
+            must([word.replace(self.image.workdir, str(state)) for word in permissions["command"]])
+            pods.append(Container(self, self.image, values, volumes, prefix, state))
         first, *others = pods
         self.assertEqual(first.execute("jeton", "init").returncode, 0)
         for other in others:
@@ -201,6 +207,7 @@ class Chart(Running):
         bodies = [must(["curl", "-sk", url]) for url in reversed(urls)]
         self.assertIn("remote vpn.example.com", bodies[0])
         self.assertIn("used up", bodies[1])
+        self.assertIn("jeton_", must(["curl", "-s", f"http://{network.addresses[0]}:9464/metrics"]))
 
 
 class Compose(Running):
@@ -242,6 +249,14 @@ class Compose(Running):
 
 
 class Files(Case):
+    def test_the_context_of_the_build_has_its_scripts_and_a_whole_manifest(self):
+        root, context = PACKAGING.parents[1], new_volume(self)
+        for pattern in re.findall(r"(?m)^!(.*)$", (root / ".dockerignore").read_text()):
+            must(["sh", "-c", f"cp -a --parents {pattern} {context}"], cwd=root)
+        for script in re.findall(r"packaging/\S+\.sh", (PACKAGING / "Dockerfile").read_text()):
+            self.assertTrue(os.access(context / script, os.X_OK), script)
+        must(["cargo", "tree", "--locked", "--offline", "--depth", "0"], cwd=context)
+
     def test_the_linters_find_nothing(self):
         tools = Path(sys.executable).parent
         must([tools / "hadolint", PACKAGING / "Dockerfile"])

@@ -29,6 +29,12 @@ profilesSecret: jeton-profiles
 storage:
   size: 1Gi
   className: ""
+  # k3s, kind and minikube make volumes that all users can write to, which jeton refuses. Name an
+  # image with a shell, such as busybox, to have root correct that before each start.
+  permissionsImage: ""
+
+# Who may read /metrics on port 9464, as `from` in a NetworkPolicy. Without any, the port is closed.
+metricsFrom: []
 
 service:
   type: LoadBalancer

@@ -43,3 +43,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- toYaml $labels | nindent 14 }}
+    {{- with .Values.metricsFrom }}
+    - ports: [{port: metrics}]
+      from: {{- toYaml . | nindent 8 }}
+    {{- end }}

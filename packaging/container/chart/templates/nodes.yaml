@@ -34,6 +34,18 @@ spec:
           labelSelector:
             matchLabels: {{- toYaml $labels | nindent 14 }}
       terminationGracePeriodSeconds: 60
+      {{- with .Values.storage.permissionsImage }}
+      initContainers:
+        - name: permissions
+          image: {{ . | quote }}
+          command: [sh, -c, "chown 65532:65532 /var/lib/jeton && chmod 2770 /var/lib/jeton"]
+          securityContext:
+            runAsNonRoot: false
+            runAsUser: 0
+            capabilities: {drop: [ALL], add: [CHOWN, FOWNER]}
+          volumeMounts:
+            - {name: state, mountPath: /var/lib/jeton}
+      {{- end }}
       containers:
         - name: jeton
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -48,12 +60,16 @@ spec:
             - {name: JETON_CLUSTER_LISTEN, value: "0.0.0.0:7443"}
             - name: JETON_CLUSTER_ADDRESS
               value: "$(POD_NAME).{{ $name }}-nodes.{{ .Release.Namespace }}.svc:7443"
+            {{- if .Values.metricsFrom }}
+            - {name: JETON_METRICS_LISTEN, value: "0.0.0.0:9464"}
+            {{- end }}
             {{- range $variable, $value := .Values.settings }}
             - {name: {{ $variable }}, value: {{ $value | quote }}}
             {{- end }}
           ports:
             - {name: public, containerPort: 8443}
             - {name: cluster, containerPort: 7443}
+            - {name: metrics, containerPort: 9464}
           readinessProbe:
             httpGet: {path: /readyz, port: public, scheme: HTTPS}
             periodSeconds: 2
