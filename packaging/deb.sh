@@ -16,7 +16,9 @@ install -d "$root/DEBIAN"
 install -m 755 "$here"/deb/{postinst,prerm,postrm} "$root/DEBIAN/"
 echo /etc/logrotate.d/jeton > "$root/DEBIAN/conffiles"
 size=$(du --summarize --block-size=1K --exclude=DEBIAN "$root" | cut -f1)
+# The newest version of the C library whose symbols the program names.
+glibc=$(objdump --private-headers "$program" | sed -n 's/.* GLIBC_\([0-9.]*\)$/\1/p' | sort -V | tail -n 1)
 sed -e "s/VERSION/$version/" -e "s/ARCHITECTURE/$architecture/" -e "s/SIZE/$size/" \
-    "$here/deb/control" > "$root/DEBIAN/control"
+    -e "s/GLIBC/${glibc:-2}/" "$here/deb/control" > "$root/DEBIAN/control"
 mkdir -p "$to"
 dpkg-deb --root-owner-group -Zzstd -z9 --build "$root" "$to/jeton_${version}_$architecture.deb"

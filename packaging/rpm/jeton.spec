@@ -8,6 +8,7 @@ Requires: acl, procps-ng, systemd
 
 # The program has no debug information to split off.
 %global debug_package %{nil}
+%global _build_id_links none
 %global __os_install_post %{nil}
 %global _binary_payload w9.zstdio
 
@@ -20,7 +21,15 @@ replicated log counts their uses.
 %{packaging}/tree.sh %{program} %{buildroot}
 
 %files
-/usr
+# Other packages own the directories, some with other modes.
+/usr/bin/*
+/usr/lib/systemd/system/*
+/usr/lib/*.d/jeton.conf
+/usr/share/bash-completion/completions/*
+/usr/share/doc/jeton
+/usr/share/fish/vendor_completions.d/*
+/usr/share/man/man?/*
+/usr/share/zsh/site-functions/*
 %dir /etc/jeton
 %config(noreplace) /etc/logrotate.d/jeton
 

@@ -71,7 +71,9 @@ class Package(Case):
         self.must("dpkg --purge jeton; rpm --install --nodeps jeton-*.rpm")
         self.must("runuser -u jeton -- jeton --version; systemctl cat jeton")
         of_rpm = self.must("rpm --query --list jeton").replace("site-functions", "vendor-completions")
-        self.assertEqual(set(of_deb) - {"/."} - set(of_rpm.split()), {"/etc", "/etc/logrotate.d"})
+        # rpm refuses a package that has a directory of another one, with another mode.
+        own = {path for path in of_deb if "jeton" in path or "sacli" in path}
+        self.assertEqual(set(of_rpm.split()), own)
 
 
 class BesideAServer(Guide):
