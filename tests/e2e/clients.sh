@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command in a root of its own with newer clients than Debian 12 has: OpenVPN 2.7 and
-# the OpenVPN 3 client for Linux, which has the core of OpenVPN Connect.
+# the OpenVPN 3 client for Linux, which has the core of OpenVPN Connect. It has acme.sh, too.
 #
 #   clients.sh make            makes the root in .clients beside this file, unless it is there
 #   clients.sh run COMMAND...  needs root; ends everything that the command started
@@ -13,7 +13,7 @@ debian=http://deb.debian.org/debian
 make_root() {
     [ ! -e "$root/made" ] || return 0
     rm -rf "$root"
-    mmdebstrap --quiet --variant=apt --include=openvpn/trixie-backports,openvpn3-client,dbus \
+    mmdebstrap --quiet --variant=apt --include=openvpn/trixie-backports,openvpn3-client,dbus,acme.sh \
         trixie "$root" "deb $debian trixie main" "deb $debian trixie-backports main"
     # The OpenVPN 3 client asks this service for the host's name. systemd would start it.
     local services=$root/usr/share/dbus-1/system-services

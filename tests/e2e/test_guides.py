@@ -236,16 +236,29 @@ class Certificates(Guide):
         wait_until("the renewed certificate", lambda: self.must(served) == new)
         self.follow("certificate.md", "Check it")
 
+    def test_acme_sh(self):
+        self.start_acme()
+        script = must(["chroot", HERE / ".clients", "sh", "-c", "cat $(dpkg -L acme.sh | grep bin/)"])
+        self.file("/usr/bin/acme.sh").write_text(script)
+        self.file("/usr/bin/acme.sh").chmod(0o755)
+        self.follow("certificate.md", "acme.sh", letsencrypt=ACME_URL)
+        self.assert_is_trusted()
+
 
 class Operation(Guide):
     def test_a_lost_disk_is_restored(self):
         used, unused = (self.mint("--user", "alice") for _ in "12")
         self.assertEqual(self.download(used["token"]), 200)
         self.follow("operation.md", "Back up")
-        self.must("systemctl stop jeton; rm -r /etc/jeton /var/lib/jeton/*")
+        self.must("systemctl disable --now jeton jeton-crl@etc-openvpn-server-crl.pem")
+        self.must("rm -r /etc/jeton /etc/openvpn /var/lib/jeton/*")
         self.follow("operation.md", "Restore", **{"2026-12-21": date.today().isoformat()})
         self.assertEqual([self.download(one["token"]) for one in (used, unused)], [410, 410])
         self.assertIn(used["id"], self.must("jeton downloads"))
+        serial = json.loads(self.must("jeton downloads --format json"))[0]["serial"]
+        self.must("jeton revoke --downloads --user alice")
+        crl = "openssl storeutl -text -crls /etc/openvpn/server/crl.pem"
+        wait_until("the new CRL", lambda: serial in self.must(crl))
         self.follow("operation.md", "Watch")
         self.follow("operation.md", "Upgrade")
 
