@@ -31,7 +31,7 @@ Examples:
 
   With curl, through the socket of the node. Other users cannot see the token:
   jeton admin-link --role viewer --expires 5m --format header |
-    curl -H @- --unix-socket /etc/jeton/ledger/admin.sock http://localhost/api/v1/tokens
+    curl -H @- --unix-socket /run/jeton/admin.sock http://localhost/api/v1/tokens
 
   From another machine, through SSH:
   ssh -L 8444:127.0.0.1:8444 vpn.example.com jeton admin-link

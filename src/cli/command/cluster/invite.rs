@@ -14,7 +14,7 @@ use crate::token::AdminRole;
 const EXAMPLES: &str = "\
 Examples:
   jeton cluster invite
-  jeton cluster invite | ssh node2 jeton cluster join - --dir /etc/jeton
+  jeton cluster invite | ssh node2 jeton cluster join -
 
 The line has the address of this node, the fingerprint of the cluster's certificate
 authority, and a secret. It works once, within 15 minutes, while this node runs.";
@@ -43,7 +43,7 @@ pub(super) fn run(args: &InviteArgs, global: &Global) -> Result<(), Failure> {
     if args.format == ChangeFormat::Text {
         output::remark(&format!(
             "This line works once, until {expires_at}. On the new machine, paste it into:\n  jeton \
-             cluster join - --dir /etc/jeton"
+             cluster join -"
         ));
     }
     Ok(())

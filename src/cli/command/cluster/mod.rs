@@ -18,7 +18,7 @@ From one node to three:
        listen = \"0.0.0.0:7443\"
        address = \"node1.example.com:7443\"
   2. Twice: on the first node, jeton cluster invite
-            on a new machine,  jeton cluster join - --dir /etc/jeton
+            on a new machine,  jeton cluster join -
                                paste the line, and then start it: jeton serve
   3. On the first node, both in one change:
        jeton cluster promote ID ID
