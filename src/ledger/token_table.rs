@@ -350,7 +350,9 @@ impl PartialOrd for Place {
     }
 }
 
-/// Splits off the first record, without its length.
+/// Splits off the first record, without its length. Each search calls it for each record that it
+/// passes, and a build for size would not inline it.
+#[inline(always)]
 fn split(records: &[u8]) -> Option<(&[u8], &[u8])> {
     match records {
         // Most lengths are one byte.

@@ -69,8 +69,9 @@ def build():
     for crate in "src", "openraft/src":
         with open(COPY / crate / "lib.rs", "a") as lib:
             lib.write(SWITCH.read_text())
-    with open(COPY / "Cargo.toml", "a") as manifest:
-        manifest.write('\n[patch.crates-io]\nopenraft = { path = "openraft" }\n')
+    manifest, patches = COPY / "Cargo.toml", "[patch.crates-io]\n"
+    patch = 'openraft = { path = "openraft" }\n'
+    manifest.write_text(manifest.read_text().replace(patches, patches + patch))
     # The patch changes the lock file, and nothing else in it.
     command = "cargo test --offline --profile simulation --no-default-features --features raft --lib"
     environment = os.environ | {"CARGO_TARGET_DIR": str(ROOT / "target")}
