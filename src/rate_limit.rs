@@ -6,10 +6,8 @@
 use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::net::{IpAddr, Ipv6Addr};
 use std::num::{NonZeroU32, NonZeroUsize};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-
-use moka::sync::Cache;
 
 /// At most `burst` requests at once, and `per_second` a second in the long run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -34,20 +32,28 @@ pub(crate) struct SubnetRates {
     gcra: Gcra,
     /// Random, so that no client can choose with whom it shares cells.
     hasher: RandomState,
-    /// When the next request is due.
-    rows: Mutex<[Vec<Duration>; ROWS]>,
+    /// When the next request is due, in nanoseconds. Zeros take no memory until they are changed.
+    rows: Mutex<[Vec<u128>; ROWS]>,
 }
 
 /// How many cells each subnet has.
 const ROWS: usize = 4;
 
-/// The rate limit of things that have a key. A key that is not remembered has its whole burst, so
-/// this cannot limit clients that have many keys.
+/// The rate limit of things that have a key: a set-associative table of constant size.
+///
+/// A new key replaces the one in its set that has the most of its burst left. So a key is never
+/// limited for what others did, and this cannot limit clients that have many keys.
 #[derive(Debug)]
-pub(crate) struct RateLimiter<K: Eq + Hash + Send + Sync + 'static> {
+pub(crate) struct RateLimiter {
     gcra: Gcra,
-    due: Cache<K, Arc<Mutex<Duration>>>,
+    /// Random, so that no client can choose the set of a key.
+    hasher: RandomState,
+    /// The hashes of keys, and when their next requests are due.
+    sets: Mutex<Vec<[(u64, Duration); WAYS]>>,
 }
+
+/// How many keys each set has.
+const WAYS: usize = 8;
 
 /// The pure decision.
 #[derive(Clone, Copy, Debug)]
@@ -74,8 +80,7 @@ impl SubnetRates {
     /// Creates a limit with about `cells` cells, of 16 bytes each.
     pub(crate) fn new(rate: Rate, cells: NonZeroUsize) -> Self {
         let gcra = Gcra::new(Duration::from_secs(1) / rate.per_second.get(), rate.burst);
-        let row = vec![Duration::ZERO; cells.get().div_ceil(ROWS)];
-        let rows = Mutex::new([(); ROWS].map(|()| row.clone()));
+        let rows = Mutex::new([(); ROWS].map(|()| vec![0; cells.get().div_ceil(ROWS)]));
         Self { gcra, hasher: RandomState::new(), rows }
     }
 
@@ -84,7 +89,7 @@ impl SubnetRates {
     pub(crate) fn admit(&self, subnet: Subnet, now: Duration) -> Result<(), Duration> {
         self.with_cells(subnet, |cells, due| {
             let next = self.gcra.admit(due, now)?;
-            cells.into_iter().for_each(|cell| *cell = next.max(*cell));
+            cells.into_iter().for_each(|cell| *cell = next.as_nanos().max(*cell));
             Ok(())
         })
     }
@@ -93,8 +98,8 @@ impl SubnetRates {
     pub(crate) fn refund(&self, subnet: Subnet) {
         self.with_cells(subnet, |cells, due| {
             // Only other subnets can have set a cell to a later instant.
-            let own = cells.into_iter().filter(|cell| **cell == due);
-            own.for_each(|cell| *cell = due.saturating_sub(self.gcra.interval));
+            let own = cells.into_iter().filter(|cell| **cell == due.as_nanos());
+            own.for_each(|cell| *cell = due.saturating_sub(self.gcra.interval).as_nanos());
         });
     }
 
@@ -102,36 +107,35 @@ impl SubnetRates {
     fn with_cells<T>(
         &self,
         subnet: Subnet,
-        change: impl FnOnce(Vec<&mut Duration>, Duration) -> T,
+        change: impl FnOnce(Vec<&mut u128>, Duration) -> T,
     ) -> T {
         let mut rows = lock(&self.rows);
-        let cells = rows.iter_mut().enumerate().filter_map(|(number, row)| {
-            let hash = self.hasher.hash_one((number, subnet));
-            // The remainder is less than the length, which is a `usize`.
-            let at = usize::try_from(hash % row.len() as u64).ok()?;
-            row.get_mut(at)
-        });
+        let cells = rows.iter_mut().enumerate();
+        let cells = cells.filter_map(|(at, row)| at_hash(row, self.hasher.hash_one((at, subnet))));
         let cells: Vec<_> = cells.collect();
         let due = cells.iter().map(|cell| **cell).min().unwrap_or_default();
-        change(cells, due)
+        change(cells, Duration::from_nanos_u128(due))
     }
 }
 
-impl<K: Eq + Hash + Send + Sync + 'static> RateLimiter<K> {
-    /// Creates a limiter that admits `burst` requests at once and one more each `interval`.
-    pub(crate) fn every(interval: Duration, burst: NonZeroU32, keys_max: u64) -> Self {
-        let gcra = Gcra::new(interval, burst);
-        // After this time without a request the whole burst is available again.
-        let idle = gcra.tolerance.saturating_add(gcra.interval);
-        Self { gcra, due: Cache::builder().max_capacity(keys_max).time_to_idle(idle).build() }
+impl RateLimiter {
+    /// Creates a limiter that admits `burst` requests at once and one more each `interval`. It
+    /// remembers about `keys` keys, in 24 bytes each.
+    pub(crate) fn every(interval: Duration, burst: NonZeroU32, keys: usize) -> Self {
+        let sets = Mutex::new(vec![Default::default(); keys.div_ceil(WAYS)]);
+        Self { gcra: Gcra::new(interval, burst), hasher: RandomState::new(), sets }
     }
 
     /// Admits one request of `key` at `now`, or returns how long to wait before the next one
     /// can be admitted.
-    pub(crate) fn admit(&self, key: K, now: Duration) -> Result<(), Duration> {
-        let due = self.due.get_with(key, Arc::default);
-        let mut due = lock(&due);
-        *due = self.gcra.admit(*due, now)?;
+    pub(crate) fn admit(&self, key: impl Hash, now: Duration) -> Result<(), Duration> {
+        let hash = self.hasher.hash_one(key);
+        let mut sets = lock(&self.sets);
+        let set = at_hash(&mut sets, hash).into_iter().flatten();
+        if let Some((owner, due)) = set.min_by_key(|(owner, due)| (*owner != hash, *due)) {
+            *due = self.gcra.admit(if *owner == hash { *due } else { now }, now)?;
+            *owner = hash;
+        }
         Ok(())
     }
 }
@@ -151,6 +155,12 @@ impl Gcra {
         }
         Ok(due.saturating_add(self.interval))
     }
+}
+
+/// Returns the item that `hash` selects; `None` if there are none.
+fn at_hash<T>(items: &mut [T], hash: u64) -> Option<&mut T> {
+    let at = hash.checked_rem(items.len() as u64)?;
+    items.get_mut(usize::try_from(at).ok()?)
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -242,11 +252,12 @@ mod tests {
     }
 
     #[test]
-    fn remembers_a_limited_number_of_keys() {
-        let limiter = RateLimiter::every(Duration::from_secs(1), NonZeroU32::MIN, 10);
-        (0..1_000).for_each(|key| limiter.admit(key, Duration::ZERO).unwrap());
-        limiter.due.run_pending_tasks();
-        assert_eq!(limiter.due.entry_count(), 10);
+    fn more_keys_than_it_remembers_are_admitted_and_give_a_limited_key_nothing() {
+        let limiter = RateLimiter::every(Duration::from_secs(1), NonZeroU32::new(3).unwrap(), 10);
+        let admit = |key: u32| limiter.admit(key, Duration::ZERO).is_ok();
+        assert_eq!([0; 4].map(admit), [true, true, true, false]);
+        assert!((1..1_000).all(admit));
+        assert!(!admit(0));
     }
 
     proptest! {

@@ -41,8 +41,8 @@ struct Topic {
 /// Decides which events are written.
 #[derive(Debug)]
 pub(super) struct Budget {
-    by_client: RateLimiter<(Topic, Option<Subnet>)>,
-    total: RateLimiter<Topic>,
+    by_client: RateLimiter,
+    total: RateLimiter,
     left_out: AtomicU64,
     opened: Instant,
 }
