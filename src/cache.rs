@@ -18,7 +18,7 @@ use crate::keyring::Keyring;
 use crate::profile::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource};
 use crate::qr::QrDrawing;
 use crate::token::{
-    self, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
+    self, Claims, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
     VerifyError,
 };
 
@@ -75,25 +75,26 @@ impl VerifiedTokens {
         }
     }
 
-    /// Verifies `text` with `keys`, as [`token::verify`] does. An entry is valid while its key is
-    /// trusted for the same purpose.
+    /// Verifies `text` with `keys`, as [`token::verify`] does, and caches the token if it
+    /// `comes_again`. An entry is valid while its key is trusted for the same purpose.
     pub(crate) fn verify(
         &self,
         text: &str,
         keys: &Keyring,
+        comes_again: impl FnOnce(&Claims) -> bool,
     ) -> Result<Arc<VerifiedToken>, VerifyError> {
         let hash = hash(text);
         let cached = self.live.get(&hash).or_else(|| self.dead.get(&hash));
-        let is_valid =
-            |cached: &Verified| keys.find(cached.trusted.key.id()) == Some(&cached.trusted);
-        if let Some(cached) = cached.filter(is_valid) {
+        if let Some(cached) = cached.filter(|cached| cached.is_trusted_by(keys)) {
             self.hits.fetch_add(1, Ordering::Relaxed);
             return Ok(cached.token);
         }
         self.misses.fetch_add(1, Ordering::Relaxed);
         let token = Arc::new(token::verify(text, keys)?);
-        if let Some(trusted) = keys.find(token.id().key_id) {
-            self.live.insert(hash, Verified { trusted: *trusted, token: Arc::clone(&token) });
+        if comes_again(token.claims())
+            && let Some(verified) = Verified::by(keys, &token)
+        {
+            self.live.insert(hash, verified);
         }
         Ok(token)
     }
@@ -106,12 +107,26 @@ impl VerifiedTokens {
         }
     }
 
-    /// Moves a token that is used up or revoked to the cache of dead tokens.
-    pub(crate) fn mark_dead(&self, text: &str) {
+    /// Moves a token that is used up or revoked to the cache of dead tokens. `token` is what
+    /// [`VerifiedTokens::verify`] has returned for `text` and `keys`.
+    pub(crate) fn mark_dead(&self, text: &str, keys: &Keyring, token: &Arc<VerifiedToken>) {
         let hash = hash(text);
-        if let Some(verified) = self.live.remove(&hash) {
+        if !self.dead.contains_key(&hash)
+            && let Some(verified) = Verified::by(keys, token)
+        {
+            self.live.invalidate(&hash);
             self.dead.insert(hash, verified);
         }
+    }
+}
+
+impl Verified {
+    fn by(keys: &Keyring, token: &Arc<VerifiedToken>) -> Option<Self> {
+        Some(Self { trusted: *keys.find(token.id().key_id)?, token: Arc::clone(token) })
+    }
+
+    fn is_trusted_by(&self, keys: &Keyring) -> bool {
+        keys.find(self.trusted.key.id()) == Some(&self.trusted)
     }
 }
 

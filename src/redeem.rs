@@ -24,8 +24,8 @@ use crate::profile::{
     Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
 };
 use crate::token::{
-    Claims, IpNetwork, KeyPurpose, ProfileKind, Purpose, TimeError, TokenId, UnixSeconds, UserName,
-    VerifiedToken, VerifyError,
+    Claims, IpNetwork, KeyPurpose, ProfileKind, Purpose, TimeError, TokenId, UnixSeconds, UseLimit,
+    UserName, VerifiedToken, VerifyError,
 };
 
 /// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.
@@ -261,12 +261,17 @@ impl Redeemer {
     /// [`RefusedAttempt`] with the first check that fails. A refusal spends no use, except that
     /// [`Refusal::OutcomeUnknown`] may have spent one.
     pub async fn redeem(&self, attempt: Attempt<'_>) -> Result<Delivery, RefusedAttempt> {
+        let keys = self.keys();
+        // Most links are good for one use, and would only crowd the cache after it.
+        let comes_again =
+            |claims: &Claims| attempt.intent == Intent::Look || claims.uses != UseLimit::ONCE;
         let token = self
-            .verify(attempt.token)
+            .tokens
+            .verify(attempt.token, &keys, comes_again)
             .map_err(|error| RefusedAttempt { refusal: error.into(), token: None })?;
         let decision = self.decide(attempt, &token).await;
         if let Err(Refusal::Revoked | Refusal::UsedUp) = decision {
-            self.tokens.mark_dead(attempt.token);
+            self.tokens.mark_dead(attempt.token, &keys, &token);
         }
         decision.map_err(|refusal| RefusedAttempt { refusal, token: Some(token) })
     }
@@ -336,7 +341,9 @@ impl Redeemer {
                 None => self.spend(token, request_id).await?,
                 Some(until) => {
                     let record = TokenRecord::of(token.id(), kind, claims);
-                    self.spend_and_issue(attempt, token, record, request_id, (now, until)).await?
+                    // Boxed, because every redemption would have the size of this future.
+                    Box::pin(self.spend_and_issue(attempt, token, record, request_id, (now, until)))
+                        .await?
                 }
             },
         };
@@ -355,7 +362,7 @@ impl Redeemer {
     ///
     /// As [`token::verify`](crate::token::verify()).
     pub fn verify(&self, text: &str) -> Result<Arc<VerifiedToken>, VerifyError> {
-        self.tokens.verify(text, &self.keys.load())
+        self.tokens.verify(text, &self.keys.load(), |_| true)
     }
 
     /// Returns the time for all decisions: the latest that it may be. Setting a clock back
@@ -475,7 +482,7 @@ mod tests {
     };
     use crate::profile::fake::FakeProfiles;
     use crate::token::{
-        AdminRole, Batch, KeyPurpose, Lifetime, Nonce, SigningKey, TrustedKey, UseLimit, sign,
+        AdminRole, Batch, KeyPurpose, Lifetime, Nonce, SigningKey, TrustedKey, sign,
     };
 
     const NOW: u64 = 1_790_000_000;
@@ -753,6 +760,20 @@ mod tests {
         world.clock.set(UnixSeconds::new(NOW + 1_000));
         assert!(world.spend(&token).await.is_ok());
         assert_eq!(world.loads.load(Ordering::SeqCst), 2);
+    }
+
+    #[actix_web::test]
+    async fn caches_a_token_for_one_use_only_if_it_is_looked_at_or_tried_again() {
+        let world = world();
+        let [used, seen] = [1, 2].map(|n| text(&Claims { uses: UseLimit::ONCE, ..claims(n) }));
+        assert!(world.spend(&used).await.is_ok());
+        for _ in 0..3 {
+            assert!(matches!(world.refusal(&used).await, Refusal::UsedUp));
+        }
+        assert_eq!(world.redeemer.verify_cache_lookups(), Lookups { hits: 2, misses: 2 });
+        assert!(world.attempt(&seen, Intent::Look).await.is_ok());
+        assert!(world.spend(&seen).await.is_ok());
+        assert_eq!(world.redeemer.verify_cache_lookups(), Lookups { hits: 3, misses: 3 });
     }
 
     #[actix_web::test]
