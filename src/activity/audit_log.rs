@@ -20,6 +20,10 @@ use crate::token::UnixSeconds;
 /// How many lines may wait for the disk, at about 300 bytes each.
 const QUEUE_MAX: usize = 10_000;
 
+/// How long the thread pauses when it has written all lines. Those that are queued meanwhile do not
+/// have to wake it, which costs more than to write them.
+const PAUSE: Duration = Duration::from_millis(5);
+
 /// An audit log that is written in the background.
 #[derive(Debug)]
 pub(super) struct AuditLog {
@@ -164,6 +168,7 @@ impl AuditWriter {
                     let lost = self.state.loss().lines;
                     tracing::warn!(target: "jeton::audit", lost, "the disk keeps up again: audit log lines were lost");
                 }
+                thread::sleep(PAUSE);
                 queued.recv().ok()
             }
             Err(TryRecvError::Disconnected) => None,

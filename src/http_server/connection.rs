@@ -7,6 +7,7 @@
 
 use std::cell::Cell;
 use std::io;
+use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
@@ -205,8 +206,8 @@ impl AsyncRead for Connection {
             return Poll::Pending;
         }
         if self.held.is_empty() {
-            let mut bytes = [0; PIECE];
-            let mut piece = ReadBuf::new(&mut bytes);
+            let mut bytes = [MaybeUninit::uninit(); PIECE];
+            let mut piece = ReadBuf::uninit(&mut bytes);
             ready!(Pin::new(&mut self.transport).poll_read(context, &mut piece))?;
             self.held = piece.filled().to_vec();
         }

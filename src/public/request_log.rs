@@ -33,7 +33,10 @@ pub(super) async fn log<B: MessageBody>(
     };
     request.extensions_mut().insert(id);
     let response = next.call(request).await?;
-    write_line(&response, id, begun);
+    // Finding the route again costs as much as the first time.
+    if tracing::enabled!(target: "jeton::request", tracing::Level::DEBUG) {
+        write_line(&response, id, begun);
+    }
     Ok(response.map_into_left_body())
 }
 
