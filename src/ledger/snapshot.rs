@@ -145,8 +145,9 @@ pub fn state_hash(state: &State) -> [u8; 32] {
 
 fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
     #[expect(clippy::expect_used, reason = "writing to a growing vector cannot fail")]
-    let body = postcard::to_stdvec(value).expect("states always encode");
-    [&head(tag, &body)[..], &body].concat()
+    let mut bytes = postcard::to_stdvec(value).expect("states always encode");
+    bytes.splice(..0, head(tag, &bytes));
+    bytes
 }
 
 /// Returns what a section has before its body.

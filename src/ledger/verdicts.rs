@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde::ser::SerializeSeq as _;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::shared_map::SharedMap;
@@ -86,11 +87,29 @@ impl From<BTreeMap<u64, Vec<(Request, Outcome)>>> for Verdicts {
 
 impl Serialize for Verdicts {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut buckets = BTreeMap::<_, Vec<_>>::new();
-        for (request, (outcome, bucket)) in self.kept() {
-            buckets.entry(*bucket).or_default().push((*request, *outcome));
+        let mut lengths = BTreeMap::<u64, usize>::new();
+        self.kept().for_each(|(_, (_, bucket))| *lengths.entry(*bucket).or_default() += 1);
+        let bucket = |(number, len)| (number, Bucket { verdicts: self, number, len });
+        serializer.collect_map(lengths.into_iter().map(bucket))
+    }
+}
+
+/// The verdicts of one bucket. Under load they take many megabytes, so they are not copied.
+struct Bucket<'a> {
+    verdicts: &'a Verdicts,
+    number: u64,
+    len: usize,
+}
+
+impl Serialize for Bucket<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut list = serializer.serialize_seq(Some(self.len))?;
+        for (request, (outcome, bucket)) in self.verdicts.outcomes.iter() {
+            if *bucket == self.number {
+                list.serialize_element(&(request, outcome))?;
+            }
         }
-        buckets.serialize(serializer)
+        list.end()
     }
 }
 

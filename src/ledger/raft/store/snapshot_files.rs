@@ -212,18 +212,18 @@ fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: &State) -> io::Result<
     let mut buffer = [MAGIC, &length, &crc, &meta].concat();
     let mut written = Ok(0);
     let mut flush = |buffer: &mut Vec<u8>| {
-        for part in buffer.chunks(WRITE_LEN) {
-            if let Ok(at) = written {
-                let write = || file.write_all_at(part, at).and_then(|()| file.sync_data());
-                written = write().map(|()| at + part.len() as u64);
-            }
+        if let Ok(at) = written {
+            let write = || file.write_all_at(buffer, at).and_then(|()| file.sync_data());
+            written = write().map(|()| at + buffer.len() as u64);
         }
         buffer.clear();
     };
-    snapshot::write(state, |part| {
-        buffer.extend_from_slice(part);
-        if buffer.len() >= WRITE_LEN {
-            flush(&mut buffer);
+    snapshot::write(state, |section| {
+        for part in section.chunks(WRITE_LEN) {
+            if buffer.len() + part.len() > WRITE_LEN {
+                flush(&mut buffer);
+            }
+            buffer.extend_from_slice(part);
         }
     });
     flush(&mut buffer);
