@@ -2,7 +2,7 @@
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _};
-use std::os::unix::fs::{DirBuilderExt as _, FileExt, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, FileExt, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use super::{Disk, DiskFile};
@@ -148,7 +148,9 @@ impl Disk for FileDisk {
 /// Frees the space of a removed file in steps. The syncs of all files wait for what a file system
 /// frees at once: up to 0.2 s for 400 MB, if it tells the device which blocks are free (`discard`).
 fn free(file: &File) {
-    let mut len = file.metadata().map_or(0, |metadata| metadata.len());
+    // A backup may have another name for the file, as `cp --link` makes it.
+    let unnamed = file.metadata().ok().filter(|metadata| metadata.nlink() == 0);
+    let mut len = unnamed.map_or(0, |metadata| metadata.len());
     while len > FREED_AT_ONCE {
         len -= FREED_AT_ONCE;
         // What remains is freed when the file is closed.
@@ -193,6 +195,16 @@ mod tests {
         assert_eq!(disk.open("c", 3).unwrap_err().kind(), io::ErrorKind::NotFound);
         disk.remove("b").unwrap();
         assert_eq!(disk.list().unwrap(), [""; 0]);
+    }
+
+    #[test]
+    fn a_hard_link_to_a_removed_file_keeps_all_of_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let disk = FileDisk::new(dir.path());
+        disk.create_file("a").unwrap().set_len(3 * FREED_AT_ONCE).unwrap();
+        fs::hard_link(disk.path("a"), disk.path("backup")).unwrap();
+        disk.remove("a").unwrap();
+        assert_eq!(fs::metadata(disk.path("backup")).unwrap().len(), 3 * FREED_AT_ONCE);
     }
 
     #[test]
