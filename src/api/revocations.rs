@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::profile::DownloadName;
-use crate::token::{AdminRole, Batch, KeyId, Nonce, UnixSeconds, UserName};
+use crate::token::{Batch, KeyId, Nonce, UnixSeconds, UserName};
 
 /// Exactly one of these.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
@@ -136,15 +136,6 @@ impl NewRevocation {
             | Self::User(RevokeUser { downloads, .. })
             | Self::Key(RevokeKey { downloads, .. }) => *downloads,
             Self::Download(_) => true,
-        }
-    }
-
-    /// Returns the lowest role that may do this in any case. A token, a batch or a key may be one of
-    /// the admins'.
-    pub(crate) const fn needed_role(&self) -> AdminRole {
-        match self {
-            Self::User(_) | Self::Download(_) => AdminRole::Operator,
-            Self::Token(_) | Self::Batch(_) | Self::Key(_) => AdminRole::Admin,
         }
     }
 }

@@ -41,7 +41,7 @@ pub(super) async fn revoke(
     let operator = door.enter(&request, AdminRole::Operator)?;
     let new = Fields::of_body(&request, &body)?.read(NewRevocation::read)?;
     if operator.holder().role < AdminRole::Admin {
-        door.check_revocation(&new)?;
+        door.check_revocation(&new).await?;
     }
     if new == NewRevocation::key(operator.holder().key_id)
         || new == NewRevocation::key(operator.holder().key_id).with_downloads()
@@ -91,7 +91,7 @@ impl AdminDoor {
     /// Checks that an operator who is not an admin may make a revocation. They must not be able to
     /// lock out the admins. The ledger lists links only, so an id or a batch that it does not list
     /// may be that of an admin token.
-    fn check_revocation(&self, new: &NewRevocation) -> Result<(), AdminError> {
+    async fn check_revocation(&self, new: &NewRevocation) -> Result<(), AdminError> {
         let state = self.ledger.copy().state;
         let is_listed = match new {
             NewRevocation::Token(RevokeToken { token: nonce, .. }) => {
@@ -105,7 +105,7 @@ impl AdminDoor {
                     limit: 1,
                     ..TokenQuery::default()
                 };
-                !state.tokens(&query, self.now()).tokens.is_empty()
+                !self.tokens(query).await.tokens.is_empty()
             }
             // The admin tokens of that name stay valid.
             NewRevocation::User(_) | NewRevocation::Download(_) => true,
@@ -130,7 +130,7 @@ const fn check_count(revocations: usize) -> Result<(), AdminError> {
 
 impl NewRevocation {
     /// Reads the one of the five that is given.
-    fn read(fields: &mut Fields) -> Result<Self, AdminError> {
+    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
         if fields.has("download") {
             return fields.required("download").map(Self::download);
         }

@@ -1,7 +1,7 @@
 //! Revocations.
 
 use super::*;
-use crate::ledger::{LedgerError, OutcomeUnknown};
+use crate::ledger::{LedgerError, Note, OutcomeUnknown, TokenQuery, TokenRecord};
 
 /// A script that uses the wrong time zone must not bring a token back.
 #[actix_web::test]
@@ -85,6 +85,22 @@ async fn an_operator_revokes_only_what_the_node_lists() {
         let (status, answer) = world.post("/api/v1/revocations", &operator, request).await;
         assert_eq!(status, StatusCode::OK, "{answer}");
     }
+}
+
+#[actix_web::test]
+async fn an_operator_revokes_a_batch_at_the_end_of_a_long_list() {
+    let world = world();
+    let link = claims(Purpose::Profile(ProfileKind::UserLocked));
+    let last = u32::try_from(2 * TokenQuery::SCAN_LIMIT).unwrap();
+    for batch in 0..=last {
+        let nonce = Nonce::new(Batch(batch.to_be_bytes()), [1; 12]);
+        let id = TokenId { key_id: KeyId([1; 4]), nonce };
+        let record = TokenRecord::of(id, ProfileKind::UserLocked, &link);
+        world.ledger.record(record, Note::default()).await.unwrap();
+    }
+    let request = json!({ "batch": format!("{last:08x}") });
+    let (status, _) = world.post("/api/v1/revocations", &admin(AdminRole::Operator), request).await;
+    assert_eq!(status, StatusCode::OK);
 }
 
 #[actix_web::test]

@@ -19,6 +19,7 @@ mod socket_transport;
 use std::fmt::Display;
 use std::io::ErrorKind::PermissionDenied;
 use std::path::Path;
+use std::time::Duration;
 use std::{fs, iter};
 
 use clap::ValueHint;
@@ -62,6 +63,9 @@ const DEFAULT_USER: &str = "cli";
 
 /// The most bytes of a response that are read: the backup of ten million links.
 const RESPONSE_LEN_MAX: u64 = 2 << 30;
+
+/// How long a backup may take: the longest response at 5 Mbit/s.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The number of tokens or downloads in one request, the most that a node returns.
 const PAGE_LEN: u32 = 1_000;
@@ -204,8 +208,8 @@ impl AdminClient {
         &self,
         revocation: &NewRevocation,
     ) -> Result<Option<UnixSeconds>, ClientError> {
-        let revoked: RevocationInfo =
-            self.post(revocation.needed_role(), "revocations", revocation)?;
+        // An operator may revoke only what the node lists, and only so often.
+        let revoked: RevocationInfo = self.post(AdminRole::Admin, "revocations", revocation)?;
         Ok(revoked.issued_until)
     }
 
@@ -240,7 +244,12 @@ impl AdminClient {
 
     /// Returns everything that the node has counted, as `jeton ledger restore` reads it.
     pub(crate) fn backup(&self) -> Result<Vec<u8>, ClientError> {
-        let request = self.agent.get(self.url("backup"));
+        let request = self
+            .agent
+            .get(self.url("backup"))
+            .config()
+            .timeout_global(Some(BACKUP_TIMEOUT))
+            .build();
         self.read_bytes(request.header("Authorization", &*self.bearer(AdminRole::Admin)?).call())
     }
 
