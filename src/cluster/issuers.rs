@@ -18,6 +18,9 @@ use crate::ledger::{Membership, NodeId};
 /// How long to wait for an answer.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
 
+/// The same for a list of revoked certificates, which may have a million.
+const CRL_WITHIN: Duration = Duration::from_secs(30);
+
 /// How long a node is relied on that has said that it can sign. If it crashes within this time, a
 /// use may be spent without a certificate, so this is shorter than an election.
 const READY_FOR: Duration = Duration::from_millis(100);
@@ -53,8 +56,10 @@ impl Issuers {
         question: &IssuingQuestion,
     ) -> Result<IssuingAnswer, IssuingError> {
         let failed = |error: &dyn fmt::Display| IssuingError::Peer(error.to_string());
+        let within =
+            if matches!(question, IssuingQuestion::Crl) { CRL_WITHIN } else { ANSWERED_WITHIN };
         let question = postcard::to_stdvec(question).map_err(|error| failed(&error))?;
-        let answer = self.network.ask(to, ISSUING_PATH, question, ANSWERED_WITHIN).await;
+        let answer = self.network.ask(to, ISSUING_PATH, question, within).await;
         let answer = Zeroizing::new(answer.map_err(|error| failed(&error))?);
         postcard::from_bytes(&answer).map_err(|error| failed(&error))
     }

@@ -27,6 +27,9 @@ use crate::ledger::NodeId;
 use crate::ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
 use crate::tls::TlsError;
 
+/// The most bytes of an answer about certificates: a list of five million revoked ones.
+const CRL_LEN_MAX: usize = 256 << 20;
+
 /// How many idle connections to one node are kept.
 const IDLE_MAX: usize = 8;
 
@@ -219,7 +222,8 @@ impl Pool {
     ) -> Result<(StatusCode, Vec<u8>), CallFailure> {
         let pool = Arc::clone(self);
         let asked = tokio::spawn(async move {
-            let asked = connection.post(path, message, MESSAGE_LEN_MAX);
+            let len_max = if path == door::ISSUING_PATH { CRL_LEN_MAX } else { MESSAGE_LEN_MAX };
+            let asked = connection.post(path, message, len_max);
             let answered = timeout_at(deadline + LATE, asked).await;
             let answered = answered.unwrap_or_else(|_| Err(CallFailure::timed_out()));
             answered.map(|answer| {

@@ -20,9 +20,11 @@ use super::connection::{CallFailure, PeerConnection};
 use super::door::{ISSUING_PATH, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
-use crate::issuing::NoPeers;
-use crate::ledger::raft::{Identity, PeerAddress, Transport, TransportError};
-use crate::ledger::{MemberList, Membership, MembershipError, MembershipFuture, NodeId};
+use crate::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
+use crate::ledger::raft::{Identity, MESSAGE_LEN_MAX, PeerAddress, Transport, TransportError};
+use crate::ledger::{
+    MemberList, MemberRole, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
+};
 use crate::token::UnixSeconds;
 
 const LEDGER: [u8; 16] = [7; 16];
@@ -63,6 +65,16 @@ impl Receive for Echo {
     }
 }
 
+/// Answers with a list of revoked certificates that is longer than a message of the ledger.
+#[derive(Debug)]
+struct LongCrl;
+
+impl IssuingPeers for LongCrl {
+    fn ask(&self, _: Option<NodeId>, _: IssuingQuestion) -> IssuingReply<'_> {
+        Box::pin(ready(Ok(IssuingAnswer::Signed("x".repeat(MESSAGE_LEN_MAX)))))
+    }
+}
+
 /// A membership that adds every node, or refuses all.
 #[derive(Debug, Default)]
 struct Members {
@@ -76,7 +88,18 @@ impl Membership for Members {
     }
 
     fn members_known_here(&self) -> MemberList {
-        MemberList { members: Vec::new(), is_by_leader: true, is_half_changed: false }
+        let member = |(node_id, address)| MemberStatus {
+            node_id,
+            address,
+            role: MemberRole::Learner,
+            is_leader: false,
+            lag: None,
+            last_contact: None,
+            clock_offset: None,
+            version: None,
+        };
+        let members = self.added.lock().unwrap().iter().cloned().map(member).collect();
+        MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
     fn peer_errors(&self) -> Vec<String> {
@@ -144,7 +167,7 @@ impl TestNode {
             },
             receiver: Arc::clone(&echo) as _,
             membership: Arc::clone(&members) as _,
-            issuing: Arc::new(NoPeers),
+            issuing: Arc::new(LongCrl),
             invites: Arc::clone(&invites),
             authority: Arc::clone(&authority),
             public_url: "https://vpn.example.com".to_owned(),
@@ -209,6 +232,16 @@ async fn the_ledger_gets_the_authenticated_sender_of_a_message() {
     let three = network(&node.authority, 3);
     let answer = three.call(&node.to(1), b"x".to_vec(), PATIENCE).await.unwrap();
     assert_eq!(answer, [&3_u64.to_be_bytes()[..], b"x"].concat());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_list_of_revoked_certificates_may_be_longer_than_a_message() {
+    let node = TestNode::new();
+    node.members.add_learner(NodeId(2), own_address().to_string()).await.unwrap();
+    let question = postcard::to_stdvec(&IssuingQuestion::Crl).unwrap();
+    let answer =
+        network(&node.authority, 2).ask(&node.to(1), ISSUING_PATH, question, PATIENCE).await;
+    assert!(answer.unwrap().len() > MESSAGE_LEN_MAX);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -272,7 +272,10 @@ impl Issuing {
         let began = Instant::now();
         loop {
             let crl = self.peers.ask(None, IssuingQuestion::Crl).await?.signed()?;
-            if count_revoked(&crl) >= ended {
+            let counting = tokio::task::spawn_blocking(move || (count_revoked(&crl), crl));
+            let (listed, crl) =
+                counting.await.map_err(|error| IssuingError::Peer(error.to_string()))?;
+            if listed >= ended {
                 return Ok(crl);
             }
             if began.elapsed() > APPLIED_WITHIN {
