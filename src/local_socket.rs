@@ -102,6 +102,15 @@ mod tests {
     }
 
     #[test]
+    fn keeps_the_socket_of_a_process_that_is_too_busy_to_accept() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("socket");
+        let _listener = listen(&path).unwrap();
+        while connect(&path, Duration::from_millis(1)).is_ok() {}
+        assert_eq!(listen(&path).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+    }
+
+    #[test]
     fn replaces_an_abandoned_socket_and_nothing_else() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("socket");

@@ -298,3 +298,15 @@ impl fmt::Debug for Profile {
         f.debug_struct("Profile").field("bytes", &self.text().len()).finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_profile_is_valid_until_the_authority_that_signs_for_it_expires() {
+        let terms = CertificateTerms { lifetime: 3_600, authority_until: UnixSeconds::new(100) };
+        let profile = Profile::new(String::new().into(), None).with_certificates(terms);
+        assert_eq!([99, 100].map(|now| profile.is_valid_at(UnixSeconds::new(now))), [true, false]);
+    }
+}
