@@ -17,7 +17,9 @@ fi
 for target in ${*:-$(cargo fuzz list)}; do
     mkdir -p "fuzz/corpus/$target"
     log="fuzz/corpus/$target.log"
-    if cargo fuzz run -s none "$target" "fuzz/corpus/$target" "fuzz/seeds/$target" -- \
+    features=$(sed -n "/^name = \"$target\"/,/^$/s/^required-features = \[\"\(.*\)\"\]/\1/p" fuzz/Cargo.toml)
+    if cargo fuzz run -s none --features="$features" "$target" \
+        "fuzz/corpus/$target" "fuzz/seeds/$target" -- \
         -max_total_time="$seconds" -max_len=4096 >"$log" 2>&1
     then
         echo "$target: $(grep '^Done ' "$log")"

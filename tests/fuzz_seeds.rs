@@ -11,8 +11,8 @@ use proptest::test_runner::{RngSeed, TestRunner};
 /// A property that must hold for any bytes.
 type Body = fn(&[u8]);
 
-/// The fuzz targets and the functions that they call, sorted by name.
-const TARGETS: [(&str, Body); 15] = [
+/// The fuzz targets and the functions that they call.
+const TARGETS: &[(&str, Body)] = &[
     ("download_rules", jeton::ledger::fuzzing::download_rules),
     ("key_file", jeton::keyring::fuzzing::key_file),
     ("key_metadata", jeton::profile::fuzzing::key_metadata),
@@ -28,6 +28,14 @@ const TARGETS: [(&str, Body); 15] = [
     ("token_forge", jeton::token::fuzzing::token_forge),
     ("token_text", jeton::token::fuzzing::token_text),
     ("url_query", jeton::token::fuzzing::url_query),
+    #[cfg(feature = "server")]
+    ("admin_body", jeton::admin::fuzzing::body),
+    #[cfg(feature = "server")]
+    ("config", jeton::config::fuzzing::config),
+    #[cfg(feature = "server")]
+    ("node_message", jeton::ledger::raft::fuzzing::message),
+    #[cfg(feature = "server")]
+    ("orders_csv", jeton::cli::fuzzing::orders),
 ];
 
 fn fuzz_path(name: &str) -> PathBuf {
@@ -35,6 +43,7 @@ fn fuzz_path(name: &str) -> PathBuf {
 }
 
 /// Returns the names in a directory below `fuzz/`, without their extension, sorted.
+#[cfg(feature = "server")]
 fn names(dir: &str) -> Vec<String> {
     let entries = fs::read_dir(fuzz_path(dir)).unwrap();
     let stem = |path: PathBuf| path.file_stem().unwrap().to_str().unwrap().to_owned();
@@ -44,8 +53,10 @@ fn names(dir: &str) -> Vec<String> {
 }
 
 #[test]
+#[cfg(feature = "server")]
 fn every_target_is_listed_and_has_seeds() {
-    let expected: Vec<_> = TARGETS.iter().map(|(name, _)| *name).collect();
+    let mut expected: Vec<_> = TARGETS.iter().map(|(name, _)| *name).collect();
+    expected.sort_unstable();
     assert_eq!(names("fuzz_targets"), expected);
     assert_eq!(names("seeds"), expected);
 }

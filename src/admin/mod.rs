@@ -39,6 +39,8 @@ use rustls::ServerConfig;
 
 use crate::http_server::{HttpServer, TrustedProxies, run_until};
 use crate::web_security::security_headers;
+#[doc(hidden)]
+pub use api::fuzzing;
 use door::Exposed;
 pub use door::{AdminDoor, ServedCertificate};
 use error::AdminError;

@@ -26,6 +26,8 @@ use command::{CliCommand, sacli};
 use global::Global;
 
 pub use error::CliError;
+#[doc(hidden)]
+pub use minting::fuzzing;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -10,6 +10,8 @@
 mod cluster;
 mod document;
 mod error;
+#[doc(hidden)]
+pub mod fuzzing;
 mod limits;
 mod log;
 mod profiles;

@@ -33,7 +33,12 @@ impl Fields {
         if !request.content_type().eq_ignore_ascii_case("application/json") {
             return Err(AdminError::ContentType);
         }
-        let Object(pairs) = serde_json::from_slice(body.bytes()).map_err(|error| {
+        Self::of_json(body.bytes())
+    }
+
+    /// Reads one JSON object.
+    pub(super) fn of_json(json: &[u8]) -> Result<Self, AdminError> {
+        let Object(pairs) = serde_json::from_slice(json).map_err(|error| {
             RequestFault::NoObject { line: error.line(), column: error.column() }
         })?;
         Self::collect(Part::Body, pairs)

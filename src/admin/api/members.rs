@@ -99,7 +99,7 @@ impl MemberInfo {
 
 impl NewMemberChange {
     /// Reads the one of the five that is given.
-    fn read(fields: &mut Fields) -> Result<Self, AdminError> {
+    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
         Ok(if fields.has("promote") {
             Self::Promote(Promotion { promote: nodes(fields, "promote")? })
         } else if fields.has("demote") {

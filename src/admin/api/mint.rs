@@ -141,7 +141,7 @@ fn unusable(refusal: Refusal) -> AdminError {
 }
 
 impl NewToken {
-    fn read(fields: &mut Fields) -> Result<Self, AdminError> {
+    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
         Ok(Self {
             user: fields.required("user")?,
             profile_type: fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::as_str)?,
@@ -160,7 +160,7 @@ impl NewToken {
 }
 
 impl NewTokenUrl {
-    fn read(fields: &mut Fields) -> Result<Self, AdminError> {
+    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
         let kind =
             fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::access_server_name)?;
         Ok(Self { username: fields.required("username")?, profile_type: kind })

@@ -10,6 +10,7 @@ mod clock;
 mod downloads;
 mod error_responses;
 mod fields;
+pub mod fuzzing;
 mod health;
 mod inspect;
 mod invites;

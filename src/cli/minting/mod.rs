@@ -7,6 +7,7 @@
 //! or printed ([`sheet`]).
 
 pub(crate) mod expiry;
+pub mod fuzzing;
 pub(crate) mod order_check;
 pub(crate) mod orders_csv;
 pub(crate) mod permission;

@@ -67,7 +67,7 @@ const HINT_FILE: &str = "name a readable file, or `-` for stdin";
 
 /// Why a file of orders was rejected.
 #[derive(Debug, Error)]
-enum OrdersError {
+pub(super) enum OrdersError {
     #[error("cannot be read")]
     Io(#[from] io::Error),
     #[error(transparent)]
@@ -91,7 +91,7 @@ enum OrdersError {
 }
 
 #[derive(Debug, Default, Error)]
-struct LineErrors {
+pub(super) struct LineErrors {
     /// The first errors.
     reported: Vec<LineError>,
     /// The number of further errors.
@@ -151,7 +151,7 @@ fn whole(mut from: impl Read) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-fn parse(
+pub(super) fn parse(
     file: &[u8],
     order_for: impl Fn(&NewUserName) -> Order,
     check: &OrderCheck,

@@ -49,6 +49,8 @@ mod types;
 
 pub use life::{JOINED, LedgerCopy, Options, create, create_from, create_joined, encode_backup};
 pub use node::RaftLedger;
+#[doc(hidden)]
+pub use peers::fuzzing;
 pub use peers::{
     Alone, MESSAGE_FORMAT, MESSAGE_FORMATS, MESSAGE_LEN_MAX, PeerAddress, Reply, Transport,
     TransportError,

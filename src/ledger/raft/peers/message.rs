@@ -273,39 +273,27 @@ pub(crate) fn decode_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, PeerRe
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
+    use std::path::Path;
+    use std::{env, fs};
 
     use super::*;
 
-    /// Messages that are read as they were written.
-    fn messages() -> Vec<Vec<u8>> {
+    /// A seed in an older format would be refused at its first bytes.
+    #[test]
+    fn the_seeds_of_the_fuzzer_are_current() {
         let head = Envelope::first([7; 16], NodeId(1), NodeId(2));
-        let change = MemberChange::AddLearner(NodeId(3), "host:9".to_owned());
-        let requests = [
-            Request::Members,
-            Request::Change(change),
-            Request::Forward(UnixSeconds::new(9), vec![Command::Upgrade(StateVersion::NEWEST)]),
-        ];
-        requests.iter().map(|request| encode(MESSAGE_FORMAT, &head, request).unwrap()).collect()
-    }
-
-    proptest! {
-        #[test]
-        fn any_bytes_are_read_as_they_were_written_or_refused(
-            mut bytes in prop::sample::select(messages()),
-            at in any::<prop::sample::Index>(),
-            part in prop::collection::vec(any::<u8>(), 0..9),
-        ) {
-            let at = at.index(bytes.len());
-            let end = bytes.len().min(at + part.len());
-            bytes.splice(at..end, part);
-            let Ok((format, head, body)) = decode_head(&bytes, &MESSAGE_FORMATS) else { return Ok(()) };
-            let _ = decode_body::<Response>(body);
-            let Ok(request) = decode_body::<Request>(body) else { return Ok(()) };
-            let again = encode(format, &head, &request).unwrap();
-            let (_, _, body) = decode_head(&again, &MESSAGE_FORMATS).unwrap();
-            let read: Request = decode_body(body).unwrap();
-            prop_assert_eq!(format!("{request:?}"), format!("{read:?}"));
+        let upgrade = vec![Command::Upgrade(StateVersion::NEWEST)];
+        for (name, request) in [
+            ("members", Request::Members),
+            ("learner", Request::Change(MemberChange::AddLearner(NodeId(3), "host:9".to_owned()))),
+            ("forward", Request::Forward(UnixSeconds::new(9), upgrade)),
+        ] {
+            let seed = Path::new("fuzz/seeds/node_message").join(name);
+            let bytes = encode(MESSAGE_FORMAT, &head, &request).unwrap();
+            if env::var("SNAPSHOTS").is_ok_and(|mode| mode == "overwrite") {
+                fs::write(&seed, &bytes).unwrap();
+            }
+            assert_eq!(fs::read(seed).unwrap(), bytes, "run `make snapshots`");
         }
     }
 }

@@ -18,6 +18,7 @@ mod append_stream;
 mod echoes;
 mod exchange;
 mod formats;
+pub mod fuzzing;
 mod message;
 mod peer_errors;
 mod raft_network;

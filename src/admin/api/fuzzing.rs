@@ -1,0 +1,24 @@
+//! What must hold for any body of a request: for the fuzzer and its seeds.
+
+use super::fields::Fields;
+use crate::admin::error::AdminError;
+use crate::api::cluster::NewMemberChange;
+use crate::api::revocations::NewRevocation;
+use crate::api::tokens::{NewToken, NewTokenUrl};
+use crate::plain_text::steers;
+
+/// No error can steer a terminal, and a revocation is read as the command line writes it.
+pub fn body(data: &[u8]) {
+    read(data, NewToken::read);
+    read(data, NewTokenUrl::read);
+    read(data, NewMemberChange::read);
+    if let Some(revocation) = read(data, NewRevocation::read) {
+        let written = serde_json::to_vec(&revocation).unwrap_or_default();
+        assert_eq!(read(&written, NewRevocation::read), Some(revocation));
+    }
+}
+
+fn read<T>(json: &[u8], take: fn(&mut Fields) -> Result<T, AdminError>) -> Option<T> {
+    let read = Fields::of_json(json).and_then(|fields| fields.read(take));
+    read.inspect_err(|error| assert!(!error.to_string().contains(steers), "{error:?}")).ok()
+}
