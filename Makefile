@@ -4,11 +4,12 @@ CARGO ?= cargo
 TEST_OPTIMIZED = $(CARGO) test --locked --profile simulation --no-default-features --features raft
 # With a test beside it, the program has the dependencies that `cargo test` has built.
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --test cli
+PYTHON = tests/e2e/.venv/bin/python -B
 
 .DEFAULT_GOAL := help
 .PHONY: help run build dist reproduce deb rpm test test-core simulate model planted proof crashes \
         mutants coverage e2e chaos floods lint house floor fmt fmt-check doc book vectors fuzz fuzz-smoke snapshots client-options \
-        peers commands scaling instructions bench deny check clean
+        ordeal races scaling instructions bench bench-smoke deny check clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z][a-z0-9-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
@@ -34,8 +35,7 @@ rpm: build ## build the RPM package: target/dist/jeton-*.rpm
 test: ## run everything: unit, property, vector and crash tests, simulation, e2e
 	tests/e2e/install.sh
 	$(CARGO) test --locked -- --skip ledger::raft::tests
-	@# Each benchmark runs for a moment, to see that it works.
-	$(CARGO) test --locked --bench '*'
+	$(MAKE) --no-print-directory bench-smoke
 	@# Unoptimized, openraft checks itself at each step. Optimized, the tests take a tenth.
 	JETON_SEEDS=10 $(CARGO) test --locked --lib simulated_faults_never
 	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib ledger::raft::tests
@@ -52,11 +52,8 @@ simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks
 model: ## explore all states of small clusters, and plant faults into their rules (some minutes)
 	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 model::$(PART)
 
-proof: ## print the figures of docs/proof.md again (an hour or more)
-	$(MAKE) --no-print-directory model
-	$(MAKE) --no-print-directory simulate FIRST=1000000 SEEDS=1000
-	$(MAKE) --no-print-directory planted
-	$(MAKE) --no-print-directory crashes SEEDS=50000
+proof: ## run the long checks, and write their figures into docs/proof.md (root, hours): make proof PARTS=model
+	python3 -B tests/e2e/proof.py $(PARTS)
 
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B tests/planted/run.py $(or $(SEEDS),1000)
@@ -83,6 +80,15 @@ chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make cha
 	tests/e2e/install.sh
 	$(BUILD_TESTED)
 	JETON_OLD=$(OLD) CHAOS_FAULTS=$(or $(FAULTS),200) CHAOS_TOKENS=$(or $(TOKENS),10000) tests/e2e/run.sh test_chaos
+
+ordeal: build ## run five machines with real file systems under 2,000 faults (root, half an hour)
+	tests/e2e/install.sh
+	ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
+	    JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_ordeal
+
+races: build ## have 64 requests for one link end at the same moment, 100,000 times
+	tests/e2e/install.sh
+	RACES=$(or $(ROUNDS),100000) JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_uses.Races
 
 floods: build ## measure good clients while 1,000 and 4,000 connections flood each door
 	tests/e2e/install.sh
@@ -120,7 +126,7 @@ vectors: ## regenerate the token vectors and check that they did not change
 	$(CARGO) run --locked --quiet --no-default-features --example generate-vectors
 	git diff --exit-code tests/vectors
 
-fuzz: ## run one fuzz target for S seconds: make fuzz T=token_text S=60
+fuzz: ## run the fuzz targets, or one, for S seconds: make fuzz T=token_text S=60
 	fuzz/smoke.sh $(or $(S),60) $(T)
 
 fuzz-smoke: ## run each fuzz target for 20 seconds
@@ -128,19 +134,10 @@ fuzz-smoke: ## run each fuzz target for 20 seconds
 
 snapshots: ## accept the current output of the commands and the current OpenAPI document
 	SNAPSHOTS=overwrite $(CARGO) test --locked --test cli
-	SNAPSHOTS=overwrite $(CARGO) test --locked --lib the_copy_in_docs_is_current
+	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
 
 client-options: ## read what clients do with each option: make client-options OPENVPN=DIR OPENVPN3=DIR
 	python3 -B tests/e2e/client_options.py $(OPENVPN) $(OPENVPN3)
-
-peers: build ## measure jeton next to nginx, Redis, PostgreSQL and etcd; writes docs/performance.svg
-	tests/e2e/install.sh
-	tests/e2e/.venv/bin/pip install -q matplotlib==3.11.2
-	JETON=$$PWD/target/release/jeton tests/e2e/.venv/bin/python -B tests/e2e/peers.py $(ROUNDS)
-
-commands: build ## measure commands with many links: mint, record and list a million
-	tests/e2e/install.sh
-	JETON=$$PWD/target/release/jeton tests/e2e/.venv/bin/python -B tests/e2e/commands.py $(LINKS)
 
 scaling: ## simulate the capacity of a group of nodes from measured costs
 	$(CARGO) run --release --locked --quiet --example scaling
@@ -148,8 +145,17 @@ scaling: ## simulate the capacity of a group of nodes from measured costs
 instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
 	python3 -B benches/instructions.py $(if $(ACCEPT),--accept)
 
-bench: ## measure jeton next to its lower bounds
-	$(CARGO) bench --locked
+bench: build ## measure jeton next to its limits, nginx, Redis, PostgreSQL and etcd; writes docs/performance.md
+	tests/e2e/install.sh
+	@# `cargo bench` replaces the program by one with the features of the tests.
+	cp target/release/jeton target/release/jeton-measured
+	JETON=$$PWD/target/release/jeton-measured $(PYTHON) tests/e2e/bench.py
+
+bench-smoke: ## run each benchmark for a moment, to see that it works
+	tests/e2e/install.sh
+	$(BUILD_TESTED)
+	$(CARGO) test --locked --bench million --bench operations
+	$(PYTHON) tests/e2e/bench.py --smoke
 
 deny: ## check licenses, bans and sources of the dependencies (needs cargo-deny)
 	$(CARGO) deny --locked check bans licenses sources

@@ -37,7 +37,7 @@ use jeton::ledger::raft::{
 use jeton::ledger::{Membership as _, NodeId};
 use jeton::token::UnixSeconds;
 
-use self::support::{is_filtered, size, spend_for};
+use self::support::{is_filtered, print_rates, size, spend_for};
 
 const ROUND: Duration = Duration::from_millis(400);
 const LEDGER: [u8; 16] = [1; 16];
@@ -64,7 +64,7 @@ fn compare() {
     }
     nodes[0].request("promote 2 3");
 
-    println!("{:<44} {:>12} {:>12} {:>8}", "three nodes | one alone", "three", "alone", "ratio");
+    println!("{:<50} {:>12} {:>12} {:>8}", "three nodes | one alone", "three", "alone", "ratio");
     measure("spend, 1 client, at the leader", &mut nodes, &mut lone, &[1, 0, 0]);
     measure("spend, 1 client, at a follower", &mut nodes, &mut lone, &[0, 1, 0]);
     measure("spend, 64 at once, at all three", &mut nodes, &mut lone, &[22, 21, 21]);
@@ -107,10 +107,7 @@ fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, clients: &[u32]) {
             (three, alone as f64 / started.elapsed().as_secs_f64())
         })
         .collect();
-    let three = median(rounds.iter().map(|(three, _)| *three));
-    let alone = median(rounds.iter().map(|(_, alone)| *alone));
-    let ratio = median(rounds.iter().map(|(three, alone)| three / alone));
-    println!("{name:<44} {three:>10.0}/s {alone:>10.0}/s {ratio:>7.2}x");
+    print_rates(name, &rounds);
 
     let costs: Vec<Cost> =
         nodes.iter_mut().zip(before).map(|(node, before)| node.cost().since(before)).collect();
@@ -126,12 +123,6 @@ fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, clients: &[u32]) {
         costs[0].sent as f64 / granted as f64 / others,
         f64::midpoint(costs[1].sent as f64, costs[2].sent as f64) / granted as f64,
     );
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<_> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
 }
 
 /// A node's process, as the benchmark controls it.

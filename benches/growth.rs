@@ -16,6 +16,7 @@ mod support;
 
 use std::env;
 use std::fs::{self, File};
+use std::iter;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::process::Command;
@@ -24,11 +25,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use jeton::clock::SystemClock;
-use jeton::ledger::Ledger as _;
+use jeton::clock::{Clock as _, SystemClock};
 use jeton::ledger::raft::{Options, RaftLedger};
+use jeton::ledger::{self, Entry, Ledger as _, State, StateVersion, snapshot};
 
-use self::support::{LEDGER, is_filtered, lone_ledger, resident_bytes, size, spend};
+use self::support::{LEDGER, is_filtered, lone_ledger, report, resident_bytes, size, spend};
 
 const CLIENTS: u64 = 1_024;
 const MILLION: u64 = 1_000_000;
@@ -59,10 +60,31 @@ async fn main() {
     grow(&ledger, links).await;
     ledger.close_shared().await;
     let dir = directory.path().join(LEDGER);
+    print_lengths();
     // The disk is still busy with the links during the first start.
     for _ in 0..3 {
         let restarted = Command::new(env::current_exe().unwrap()).arg(RESTART).arg(&dir).status();
         assert!(restarted.unwrap().success());
+    }
+}
+
+/// Prints the bytes of one use among many: in the log, and in a snapshot once its verdict is
+/// forgotten.
+fn print_lengths() {
+    let now = SystemClock.now();
+    let mut state = State::new(now);
+    let spends = (0..CLIENTS).map(|_| ledger::Command::Spend(spend()));
+    let commands = iter::once(ledger::Command::Upgrade(StateVersion::NEWEST)).chain(spends);
+    let entry = Entry { timestamp: now, commands: commands.collect() };
+    state.apply(&entry);
+    state.apply(&Entry { timestamp: now.plus(60), commands: Vec::new() });
+    let logged = postcard::to_stdvec(&entry).unwrap();
+    for (name, bytes) in
+        [("bytes in the log", logged), ("bytes in a snapshot", snapshot::encode(&state))]
+    {
+        let each = bytes.len() as f64 / CLIENTS as f64;
+        println!("{name}, for each use: {each:.0}");
+        report(name, [each]);
     }
 }
 
@@ -89,6 +111,7 @@ fn print_limit(dir: &Path, time: Duration) {
             (slowest, syncs) = (slowest.max(started.elapsed()), syncs + 1);
         }
         println!("slowest of {syncs} syncs beside a file that grows: {slowest:.1?}");
+        report("slowest sync", [slowest.as_secs_f64() * 1e3]);
     });
     fs::remove_file(dir.join("growing")).unwrap();
 }
@@ -119,12 +142,14 @@ async fn grow(ledger: &Arc<RaftLedger>, links: u64) {
             client.await.unwrap();
         }
         total += step;
-        println!(
-            "{total:>12} {:>12.0} {:>14.1?} {:>9} MB",
-            step as f64 / started.elapsed().as_secs_f64(),
-            Duration::from_micros(slowest.load(Ordering::Relaxed)),
-            resident_bytes() / MILLION,
-        );
+        let rate = step as f64 / started.elapsed().as_secs_f64();
+        let slowest = slowest.load(Ordering::Relaxed) as f64 / 1e3;
+        let memory = resident_bytes() as f64 / 1e6;
+        println!("{total:>12} {rate:>12.0} {slowest:>11.1} ms {memory:>9.0} MB");
+        report("links", [total as f64]);
+        report("spends per second", [rate]);
+        report("slowest spend", [slowest]);
+        report("memory", [memory]);
     }
     let memory = (resident_bytes() - empty) as f64 / total as f64;
     println!("memory of a link, with all of the node: {memory:.0} bytes");
@@ -135,9 +160,8 @@ async fn restart(dir: &Path) {
     let (empty, started) = (resident_bytes(), Instant::now());
     let ledger = RaftLedger::open(dir, Arc::new(SystemClock), Options::default()).await.unwrap();
     let _grant = ledger.spend(spend()).await.unwrap().unwrap();
-    println!(
-        "start to the first grant: {:.1?}, then {} MB",
-        started.elapsed(),
-        (resident_bytes() - empty) / MILLION
-    );
+    let (time, memory) = (started.elapsed(), resident_bytes() - empty);
+    println!("start to the first grant: {time:.1?}, then {} MB", memory / MILLION);
+    report("start", [time.as_secs_f64()]);
+    report("memory after a start", [memory as f64]);
 }

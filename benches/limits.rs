@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ed25519_dalek::Signer as _;
 use jeton::cache::CacheSizes;
 use jeton::clock::{Clock as _, SystemClock};
 use jeton::keyring::Keyring;
@@ -32,15 +33,15 @@ use jeton::token::{
 };
 use sha2::{Digest as _, Sha256};
 
-use self::support::{is_filtered, lone_ledger, size, spend_for};
+use self::support::{is_filtered, lone_ledger, print_rates, size, spend_for};
 
 fn main() {
     if is_filtered() {
         return;
     }
-    println!("{:<44} {:>12} {:>12} {:>8}", "jeton | its bound", "jeton", "bound", "ratio");
+    println!("{:<50} {:>12} {:>12} {:>8}", "jeton | its bound", "jeton", "bound", "ratio");
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let token = token();
+    let token = sign(&claims(), &key()).unwrap();
     let dir = tempfile::tempdir_in(".").unwrap();
     let ledger: Arc<dyn Ledger> = runtime.block_on(lone_ledger(dir.path()));
     let redeemer = redeemer(Arc::clone(&ledger));
@@ -51,6 +52,13 @@ fn main() {
         "verify a token | dalek's verify_strict",
         || per_second(2_000, || drop(black_box(verify(black_box(token.as_str()), &keys)))),
         || per_second(2_000, || drop(black_box(public.verify_strict(&message, &signature)))),
+    );
+    let (key, raw_key) = (key(), ed25519_dalek::SigningKey::from_bytes(&[7; 32]));
+    let claims = claims();
+    pair(
+        "mint a token | dalek's sign",
+        || per_second(2_000, || drop(black_box(sign(black_box(&claims), &key)))),
+        || per_second(2_000, || _ = black_box(raw_key.sign(black_box(&message)))),
     );
     pair(
         "verify it again, cached | SHA-256 of its text",
@@ -78,16 +86,7 @@ fn main() {
 /// Alternates between both measurements; prints the medians, in operations per second.
 fn pair(name: &str, mut ours: impl FnMut() -> f64, mut bound: impl FnMut() -> f64) {
     let rounds: Vec<_> = (0..size(15, 1)).map(|_| (ours(), bound())).collect();
-    let ours = median(rounds.iter().map(|(ours, _)| *ours));
-    let bound = median(rounds.iter().map(|(_, bound)| *bound));
-    let ratio = median(rounds.iter().map(|(ours, bound)| ours / bound));
-    println!("{name:<44} {ours:>10.0}/s {bound:>10.0}/s {ratio:>7.2}x");
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<_> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
+    print_rates(name, &rounds);
 }
 
 fn per_second(times: u32, mut operation: impl FnMut()) -> f64 {
@@ -143,8 +142,8 @@ fn keyring() -> Keyring {
     Keyring::new([("bench".into(), trusted)]).unwrap()
 }
 
-fn token() -> Token {
-    let claims = Claims {
+fn claims() -> Claims {
+    Claims {
         purpose: Purpose::Profile(ProfileKind::UserLocked),
         nonce: Nonce::new(Batch([0; 4]), [1; 12]),
         issued_at: SystemClock.now(),
@@ -152,13 +151,11 @@ fn token() -> Token {
         uses: UseLimit::Unlimited,
         user: UserName::new("alice").unwrap(),
         network: None,
-    };
-    sign(&claims, &key()).unwrap()
+    }
 }
 
 /// Returns a key, a message as long as a token's signed part, and its signature.
 fn raw_signature() -> (ed25519_dalek::VerifyingKey, [u8; 54], ed25519_dalek::Signature) {
-    use ed25519_dalek::Signer as _;
     let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
     let message = [3; 54];
     (key.verifying_key(), message, key.sign(&message))

@@ -29,6 +29,16 @@ missing() {
     command -v mmdebstrap >/dev/null || echo mmdebstrap
     command -v rpmbuild >/dev/null || echo rpm
     command -v valgrind >/dev/null || echo valgrind
+    command -v nbdkit >/dev/null || echo nbdkit
+    command -v nbdfuse >/dev/null || echo libnbd-bin
+    command -v mkfs.ext4 >/dev/null || echo e2fsprogs
+    command -v mkfs.xfs >/dev/null || echo xfsprogs
+    command -v nginx >/dev/null || echo nginx-core
+    command -v redis-server >/dev/null || echo redis-server
+    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || echo postgresql
+    command -v etcd >/dev/null || echo etcd-server
+    command -v protoc >/dev/null || echo protobuf-compiler
+    [ -d /usr/include/google/protobuf ] || echo libprotobuf-dev
     command -v prometheus >/dev/null || echo prometheus
     [ -x "$easyrsa" ] || echo easy-rsa
     command -v chromium >/dev/null || echo chromium

@@ -33,11 +33,13 @@ fn claims() -> Value {
 }
 
 /// Returns both halves of [`key`] as the others take them: for PASETO, and for JWT.
-fn other_keys() -> ((AsymmetricSecretKey<V4>, AsymmetricPublicKey<V4>), (EncodingKey, DecodingKey)) {
+fn other_keys() -> ((AsymmetricSecretKey<V4>, AsymmetricPublicKey<V4>), (EncodingKey, DecodingKey))
+{
     let (seed, public) = (key().dangerous_seed(), key().verifying_key().to_bytes());
     let secret = AsymmetricSecretKey::from(&[*seed, public].concat()).unwrap();
     // RFC 8410, section 7: the fixed bytes before the seed.
-    let pkcs8 = [b"\x30\x2e\x02\x01\0\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20", &seed[..]].concat();
+    let pkcs8 =
+        [b"\x30\x2e\x02\x01\0\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20", &seed[..]].concat();
     (
         (secret, AsymmetricPublicKey::from(&public).unwrap()),
         (EncodingKey::from_ed_der(&pkcs8), DecodingKey::from_ed_der(&public)),
@@ -79,6 +81,8 @@ fn verifies(criterion: &mut Criterion) {
     });
     let (token, rules) = (jwt(&jwt_key), Validation::new(Algorithm::EdDSA));
     group.bench_function("JWT", |bencher| {
-        bencher.iter(|| jsonwebtoken::decode::<Value>(black_box(&token), &jwt_public, &rules).unwrap());
+        bencher.iter(|| {
+            jsonwebtoken::decode::<Value>(black_box(&token), &jwt_public, &rules).unwrap()
+        });
     });
 }

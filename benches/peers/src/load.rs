@@ -7,16 +7,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use etcd_client::{Client, Compare, CompareOp, Txn, TxnOp};
-use rustls::crypto::{CryptoProvider, aws_lc_rs};
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::AnyError;
+use crate::{AnyError, tls};
 
 /// What is downloaded, and how.
 pub(crate) struct Target {
@@ -36,16 +33,7 @@ impl Target {
         links: &str,
         keeps: bool,
     ) -> Result<Self, AnyError> {
-        let mut roots = RootCertStore::empty();
-        roots.add(CertificateDer::from_pem_file(certificate)?)?;
-        // The only one that jeton and nginx have in common, and that both compute fast.
-        let kx_groups = vec![aws_lc_rs::kx_group::X25519];
-        let provider = Arc::new(CryptoProvider { kx_groups, ..aws_lc_rs::default_provider() });
-        let tls = ClientConfig::builder_with_provider(provider);
-        let tls = tls.with_safe_default_protocol_versions()?;
-        let mut tls = tls.with_root_certificates(roots).with_no_client_auth();
-        // Each download is somebody else's.
-        tls.resumption = rustls::client::Resumption::disabled();
+        let tls = tls::client(certificate.as_ref())?;
         let connection = if keeps { "keep-alive" } else { "close" };
         let request = |path| {
             format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: {connection}\r\n\r\n")
@@ -60,17 +48,27 @@ impl Target {
         Ok(self.tls.connect(ServerName::try_from("localhost")?, stream).await?)
     }
 
-    /// Downloads until `end`. Returns the time of each download.
+    /// Returns a request that was not sent yet, unless there is only one. A server may have cached
+    /// the signature of a link that it has seen.
+    fn next_request(&self) -> Option<&String> {
+        match self.requests.as_slice() {
+            [only] => Some(only),
+            all => all.get(self.next.fetch_add(1, Ordering::Relaxed)),
+        }
+    }
+
+    /// Downloads until `end` or the last link. Returns the time of each download.
     async fn client(&self, end: Instant) -> Result<Vec<Duration>, AnyError> {
         let (mut times, mut buffer, mut kept) = (Vec::new(), Vec::new(), None);
-        while Instant::now() < end {
+        while Instant::now() < end
+            && let Some(request) = self.next_request()
+        {
             let started = Instant::now();
             let mut stream = match kept.take() {
                 Some(stream) => stream,
                 None => self.connect().await?,
             };
-            let number = self.next.fetch_add(1, Ordering::Relaxed) % self.requests.len();
-            stream.write_all(self.requests[number].as_bytes()).await?;
+            stream.write_all(request.as_bytes()).await?;
             receive(&mut stream, &mut buffer).await?;
             times.push(started.elapsed());
             kept = self.keeps.then_some(stream);
@@ -117,10 +115,10 @@ pub(crate) async fn downloads(
     for client in clients.collect::<Vec<_>>() {
         times.extend(client.await??);
     }
-    let rate = times.len() as f64 / started.elapsed().as_secs_f64();
+    let seconds = started.elapsed().as_secs_f64();
     times.sort_unstable();
     let at = |percent: usize| times[(times.len() - 1) * percent / 100].as_secs_f64() * 1e3;
-    println!("{rate:.1} {:.3} {:.3}", at(50), at(99));
+    println!("{} {seconds:.4} {:.3} {:.3}", times.len(), at(50), at(99));
     Ok(())
 }
 

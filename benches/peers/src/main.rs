@@ -1,11 +1,14 @@
-//! What people would write without jeton's ledger, and the load for both: for `make peers`.
+//! What people would write without jeton's ledger, and the load for both: for `make bench`.
 //!
 //! ```text
-//! jeton-peers serve redis|postgres|none PORT DIR
-//!     a download node that counts in a database; with `none`, it gives everyone the profile
+//! jeton-peers serve redis|postgres|signature|none PORT DIR
+//!     a download node that counts in a database, checks only the signature, or checks nothing
 //! jeton-peers load PORT CERTIFICATE LINKS CLIENTS SECONDS new|kept
-//!     downloads the links of a file in turns, on new connections or on kept ones; prints the
-//!     downloads per second, and the median and the 99th percentile of their times in ms
+//!     downloads each link of a file once, or its only link again and again, on new connections
+//!     or on kept ones; prints the number of downloads, the seconds, and the median and the 99th
+//!     percentile of their times in ms
+//! jeton-peers handshakes DIR
+//!     prints the microseconds that rustls takes for the server's side of a handshake
 //! jeton-peers etcd CLIENTS SECONDS ENDPOINT...
 //!     prints how many uses per second etcd counts
 //! ```
@@ -15,6 +18,7 @@
 
 mod load;
 mod node;
+mod tls;
 
 use std::env;
 use std::time::Duration;
@@ -28,16 +32,13 @@ fn main() -> Result<(), AnyError> {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let seconds = |text: &str| text.parse().map(Duration::from_secs);
     match arguments.as_slice() {
-        ["serve", store, port, dir] => {
+        ["serve", check, port, dir] => {
             let serve = async {
-                let counter = match *store {
-                    "none" => None,
-                    store => Some(node::Counter::open(store).await?),
-                };
-                node::serve(counter, port.parse()?, dir.as_ref()).await
+                node::serve(node::Check::open(check).await?, port.parse()?, dir.as_ref()).await
             };
             actix_web::rt::System::new().block_on(serve)
         }
+        ["handshakes", dir] => tls::handshakes(dir.as_ref()),
         ["load", port, certificate, links, clients, time, connections] => {
             let target =
                 load::Target::read(port.parse()?, certificate, links, *connections == "kept")?;

@@ -3,7 +3,6 @@
 use std::env;
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use actix_web::web::{Bytes, Data, Query};
@@ -13,12 +12,9 @@ use jeton::keyring::Keyring;
 use jeton::token::{UnixSeconds, verify};
 use redis::AsyncCommands as _;
 use redis::aio::MultiplexedConnection;
-use rustls::ServerConfig;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_postgres::NoTls;
 
-use crate::AnyError;
+use crate::{AnyError, tls};
 
 /// How many statements PostgreSQL carries out at once. Each waits for the disk.
 const CONNECTIONS: usize = 32;
@@ -30,8 +26,14 @@ const COUNT: &str = "INSERT INTO uses VALUES ($1, 1) ON CONFLICT (nonce) \
 struct Service {
     keys: Keyring,
     profile: Bytes,
-    /// Without one, everyone gets the profile, and no link is looked at.
-    counter: Option<Counter>,
+    check: Check,
+}
+
+/// What a link must pass.
+pub(crate) enum Check {
+    Nothing,
+    Signature,
+    Count(Counter),
 }
 
 pub(crate) enum Counter {
@@ -40,32 +42,24 @@ pub(crate) enum Counter {
 }
 
 /// Serves the links of the jeton node in `dir`.
-pub(crate) async fn serve(counter: Option<Counter>, port: u16, dir: &Path) -> Result<(), AnyError> {
+pub(crate) async fn serve(check: Check, port: u16, dir: &Path) -> Result<(), AnyError> {
     let service = Data::new(Service {
         keys: Keyring::load(&dir.join("keys/trusted"))?,
         profile: Bytes::from(fs::read(dir.join("profile.ovpn"))?),
-        counter,
+        check,
     });
     let app = move || {
         let app = App::new().app_data(service.clone());
         app.route("/rest/GetProfileViaToken", actix_web::web::get().to(download))
     };
-    let server = HttpServer::new(app).bind_rustls_0_23(("127.0.0.1", port), tls(dir)?)?;
+    let server = HttpServer::new(app).bind_rustls_0_23(("127.0.0.1", port), tls::server(dir)?)?;
     Ok(server.run().await?)
 }
 
-fn tls(dir: &Path) -> Result<ServerConfig, AnyError> {
-    let certificates = CertificateDer::pem_file_iter(dir.join("tls/cert.pem"))?;
-    let key = PrivateKeyDer::from_pem_file(dir.join("tls/key.pem"))?;
-    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let config =
-        ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
-    let config = config.with_no_client_auth();
-    Ok(config.with_single_cert(certificates.collect::<Result<_, _>>()?, key)?)
-}
-
 async fn download(service: Data<Service>, query: Query<Vec<(String, String)>>) -> HttpResponse {
-    let Some(counter) = &service.counter else { return deliver(&service.profile) };
+    if matches!(service.check, Check::Nothing) {
+        return deliver(&service.profile);
+    }
     let Some((_, token)) = query.iter().find(|(name, _)| name == "token") else {
         return HttpResponse::NotFound().finish();
     };
@@ -76,11 +70,14 @@ async fn download(service: Data<Service>, query: Query<Vec<(String, String)>>) -
     if claims.validate_time(now()).is_err() {
         return HttpResponse::Gone().finish();
     }
-    if let Some(max) = claims.uses.count() {
+    if let (Check::Count(counter), Some(max)) = (&service.check, claims.uses.count()) {
         match counter.count(&claims.nonce.0, max).await {
             Ok(true) => {}
             Ok(false) => return HttpResponse::Gone().finish(),
-            Err(_) => return HttpResponse::ServiceUnavailable().finish(),
+            Err(error) => {
+                eprintln!("the database has not counted: {error:?}");
+                return HttpResponse::ServiceUnavailable().finish();
+            }
         }
     }
     deliver(&service.profile)
@@ -94,9 +91,19 @@ fn deliver(profile: &Bytes) -> HttpResponse {
         .body(profile.clone())
 }
 
+impl Check {
+    pub(crate) async fn open(name: &str) -> Result<Self, AnyError> {
+        Ok(match name {
+            "none" => Self::Nothing,
+            "signature" => Self::Signature,
+            store => Self::Count(Counter::open(store).await?),
+        })
+    }
+}
+
 impl Counter {
     /// Connects to the database that the environment names: `REDIS_URL`, or `PGHOST`.
-    pub(crate) async fn open(store: &str) -> Result<Self, AnyError> {
+    async fn open(store: &str) -> Result<Self, AnyError> {
         if store == "redis" {
             let client = redis::Client::open(env::var("REDIS_URL")?)?;
             return Ok(Self::Redis(client.get_multiplexed_async_connection().await?));
