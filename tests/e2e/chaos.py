@@ -73,12 +73,12 @@ def plan(seed, count):
     ]
 
 
-def affected_links(kind, target):
-    """Returns the links that a fault affects."""
+def affected_links(kind, target, links):
+    """Returns those of the links that a fault affects."""
     if kind == "split all":
-        return LINKS
+        return links
     if kind == "isolate":
-        return [link for link in LINKS if target in link]
+        return [link for link in links if target in link]
     return [target, target[::-1]] if kind.endswith("a pair") else [target]
 
 
@@ -89,6 +89,8 @@ def effect(fault):
         return False, 0.3 + 0.6 * fault.strength, 0.0
     if fault.kind.startswith("delay"):
         return False, 0.0, 0.02 + 0.28 * fault.strength
+    if fault.kind.startswith("hold back"):
+        return False, 0.0, 90 * fault.strength
     return True, 0.0, 0.0
 
 
@@ -100,6 +102,9 @@ class Nemesis:
 
     def __init__(self, worlds, network, history, base=(0.0, 0.0)):
         self.worlds, self.network, self.history, self.base = worlds, network, history, base
+        # The numbers of the members, and all links.
+        self.nodes = [*range(len(worlds))]
+        self.links = [*itertools.permutations(self.nodes, 2)]
         # The active faults by the time of their end, and their effects on links.
         self.active = []
         self.effects = {}
@@ -154,13 +159,13 @@ class Nemesis:
         """Starts a fault and returns the function that undoes it."""
         if fault.kind in ("kill", "pause"):
             return self.take_down(target, is_killed=fault.kind == "kill")
-        if fault.kind in DISK_FAULTS:
+        if fault.kind.startswith(("pwrite64:", "fdatasync:")):
             return self.break_disk(target, fault.kind, number=1 + int(5 * fault.strength))
         if fault.kind == "demote a pair":
             self.change_voters("demote", target)
             return lambda: self.change_voters("promote", target)
-        name = len(self.log)
-        self.effects[name] = dict.fromkeys(affected_links(fault.kind, target), effect(fault))
+        name, links = len(self.log), affected_links(fault.kind, target, self.links)
+        self.effects[name] = dict.fromkeys(links, effect(fault))
         self.apply_effects()
 
         def undo():
@@ -175,6 +180,9 @@ class Nemesis:
         self.restarts[node] += 1
         if self.restarts[node] > 2 * node:
             self.worlds[node].program = JETON
+        self.start(node)
+
+    def start(self, node):
         self.worlds[node].start()
 
     def take_down(self, node, is_killed):
@@ -220,7 +228,7 @@ class Nemesis:
         """Has one voter become three, or three one. As the command may wait for a leader, this does
         not wait for the command. It may also fail."""
         command = ["cluster", verb, *(self.worlds[node].id for node in nodes)]
-        asked = next((node for node in NODES if node not in self.down), 0)
+        asked = next((node for node in self.nodes if node not in self.down), 0)
 
         def change():
             self.changed += self.worlds[asked].jeton(*command).returncode == 0
@@ -234,15 +242,15 @@ class Nemesis:
         for change in self.changes:
             change.join()
         self.changes = []
-        promote = ["cluster", "promote", *(world.id for world in self.worlds)]
-        is_done = lambda: self.worlds[0].jeton(*promote).returncode == 0
+        promote = ["cluster", "promote", *(self.worlds[node].id for node in self.nodes)]
+        is_done = lambda: self.worlds[self.nodes[0]].jeton(*promote).returncode == 0
         wait_until("all nodes to be voters", is_done)
 
     def apply_effects(self):
         """Sets each link to the combination of all effects on it."""
         loss, delay = self.base
         links = {}
-        for link in LINKS:
+        for link in self.links:
             on_it = [effects[link] for effects in self.effects.values() if link in effects]
             links[link] = (
                 any(cut for cut, _, _ in on_it),
@@ -261,14 +269,16 @@ class Nemesis:
                 return
             self.active.pop(0)[2]()
 
+    def undo_all(self):
+        while self.active:
+            self.active.pop(0)[2]()
+
     def heal(self):
         """Undoes all faults and waits until each node grants again."""
-        for _, _, undo in self.active:
-            undo()
-        self.active = []
+        self.undo_all()
         self.restore_voters()
         healed = time.monotonic()
-        for node in NODES:
+        for node in self.nodes:
             wait_until(
                 f"node {node} to grant after all faults were healed",
                 lambda: self.history.first_grant(healed, [node]),
@@ -279,7 +289,7 @@ class Nemesis:
     def leader(self):
         """Returns the number of the leader as reported by the first running node that
         knows it, or of any node if none does."""
-        running = [node for node in NODES if node not in self.down]
+        running = [node for node in self.nodes if node not in self.down]
         for node in running:
             leaders = [id for id, one in self.try_status(node).items() if one["is_leader"]]
             for number, world in enumerate(self.worlds):
@@ -299,7 +309,7 @@ class Nemesis:
         nodes grant nothing."""
         self.heal()
         leader = self.leader()
-        others = [node for node in NODES if node != leader]
+        others = [node for node in self.nodes if node != leader]
         self.record(fault, leader)
         undo = self.take_down(leader, is_killed=True)
         died = time.monotonic()

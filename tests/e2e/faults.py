@@ -15,7 +15,7 @@ def require_strace():
 
 def strace_command(fault, log):
     """Returns the strace command that injects a fault and logs the traced calls."""
-    calls = ["-e", "trace=fdatasync,pwrite64", "-e", f"inject={fault}"]
+    calls = ["-e", f"trace={fault.partition(':')[0]}", "-e", f"inject={fault}"]
     return ["strace", "-f", "-o", str(log), *calls]
 
 

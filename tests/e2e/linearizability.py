@@ -26,6 +26,27 @@ def violation(limit, operations):
     return None
 
 
+def forbidden(operations, changes, grace_s=0):
+    """Returns the operations that these changes of a link do not explain. The outcome of a change is
+    "allowed" or "denied", and it has taken effect by the time of its answer, if ever. A node may go
+    on granting for `grace_s` after a denial."""
+    denials = [one for one in changes if one.outcome == "denied"]
+    first_denial = min((one.requested for one in denials), default=math.inf)
+
+    def end(allowed):
+        later = (one.answered for one in denials if one.requested > allowed.answered)
+        return min(later, default=math.inf) + grace_s
+
+    spans = [(one.requested, end(one)) for one in changes if one.outcome == "allowed"]
+
+    def is_explained(one):
+        if one.outcome == "granted":
+            return any(begin <= one.answered and one.requested <= end for begin, end in spans)
+        return one.outcome == "unknown" or first_denial <= one.answered
+
+    return [one for one in operations if not is_explained(one)]
+
+
 def fits(limit, operations):
     """Returns `True` if the operations fit the counter in any order. It tries all orders (Wing and
     Gong, 1993; Lowe, 2017), so it is slow."""

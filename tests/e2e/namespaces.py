@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from jeton import must, require, run
+from jeton import Host, must, require, run
 
 WIRE = Path(__file__).with_name("wire.py")
 
@@ -80,7 +80,12 @@ class Network:
 
     def command_prefix(self, number):
         """Returns the prefix of commands that run in this namespace."""
-        return ["ip", "netns", "exec", self.names[number]]
+        # `ip netns exec` would copy the mounts, too, and keep a file system that a test unmounts.
+        return ["nsenter", f"--net=/run/netns/{self.names[number]}"]
+
+    def hosts(self):
+        """Returns the namespaces as hosts for nodes."""
+        return [Host(one, tuple(self.command_prefix(at))) for at, one in enumerate(self.addresses)]
 
     def set_links(self, links):
         """Sets what happens to packets between namespaces. `links[a, b]` applies from

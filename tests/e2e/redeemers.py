@@ -32,6 +32,8 @@ class Token:
     def __init__(self, id, text, limit):
         self.id, self.text, self.limit = id, text, limit
         self.operations = []
+        # The only final refusal that it may get.
+        self.refusal = "used up"
 
     def count(self, outcome):
         return sum(one.outcome == outcome for one in self.operations)
@@ -42,11 +44,11 @@ class Token:
         return granted, min(self.limit, granted + self.count("unknown"))
 
 
-def mint(world, limits):
+def mint(world, limits, *options):
     """Mints one token for each limit, offline, in one run."""
     rows = "".join(f"alice,{limit}\n" for limit in limits)
-    command = ("mint", "--unchecked", "--csv", "-", "--format", "csv", "--expires", "8h")
-    table = world.must(*command, input=f"user,uses\n{rows}", timeout=600)
+    command = ("mint", "--unchecked", "--csv", "-", "--format", "csv", "--expires", "30d")
+    table = world.must(*command, *options, input=f"user,uses\n{rows}", timeout=600)
     minted = csv.DictReader(io.StringIO(table))
     return [
         Token(row["id"], row["download_url"].partition("token=")[2], limit)
@@ -85,7 +87,7 @@ class History:
             self.longest[outcome] = max(self.longest[outcome], round(answered - requested, 1))
             if outcome == "granted":
                 self.grants.append(Grant(requested, answered, node))
-            if outcome in ("granted", "used up"):
+            if outcome in ("granted", token.refusal):
                 token.operations.append(Operation(requested, answered, outcome))
             elif outcome in ("unknown", "no answer", "cut short", "timeout"):
                 token.operations.append(Operation(requested, answered, "unknown"))
@@ -94,7 +96,7 @@ class History:
             if outcome == "timeout":
                 message = f"no answer within {RESPONSE_TIMEOUT_S} s"
                 self.violations.append((message, node, requested))
-        return outcome in ("granted", "used up")
+        return outcome in ("granted", token.refusal)
 
     def outcome(self, answer):
         if answer in ("timeout", "no answer"):
@@ -107,6 +109,8 @@ class History:
             return "cut short"
         for status, text, outcome in (
             (410, b"this link is used up", "used up"),
+            (410, b"this link was revoked", "revoked"),
+            (403, b"NEED_AUTOLOGIN", "denied"),
             (503, b"nothing was used up", "not given"),
             (503, b"one use of this link may have been used up", "unknown"),
         ):
@@ -238,8 +242,13 @@ class LoadGenerator:
 
     def work(self, seed):
         rng, client = random.Random(seed), Client(self.worlds, self.history)
+        any_node = lambda: rng.randrange(len(self.worlds))
+        node = any_node()
         while token := self.take():
-            while not client.redeem(token, rng.randrange(len(self.worlds))):
+            # With another node for each attempt, all clients would soon wait at one that is cut off.
+            node = any_node() if rng.random() < 0.02 else node
+            while not client.redeem(token, node):
+                node = any_node()
                 with self.condition:
                     pause_s = rng.uniform(0.01, 0.2)
                     if self.condition.wait_for(lambda: self.is_aborted, pause_s):

@@ -43,9 +43,10 @@ class Result(unittest.TextTestResult):
 
 
 # Files in a network of their own have the same ports and addresses without a conflict. Without an
-# address like the second one, aria2 looks up no names.
+# address like the second one, aria2 looks up no names. With mounts of their own, the containers of
+# one keep no file system that another unmounts.
 NETWORK = 'ip link set lo up && ip address add 192.0.2.1/32 dev lo && exec "$@"'
-IN_ITS_OWN_NETWORK = ["unshare", "--net", "sh", "-c", NETWORK, "sh"]
+IN_ITS_OWN_NETWORK = ["unshare", "--net", "--mount", "sh", "-c", NETWORK, "sh"]
 
 
 def run_all():

@@ -8,21 +8,19 @@ with an older jeton, and upgrades them meanwhile.
 """
 
 import collections
-import json
 import os
 import random
 import shutil
 import statistics
-import subprocess
 import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
 from chaos import Nemesis, plan
-from cluster import start_three_voters, wait_for_same_index
-from jeton import HERE, JETON, Case, Host, World, wait_until
-from linearizability import violation
+from checks import check_counts, check_same_state, check_steps
+from cluster import start_three_voters
+from jeton import JETON, Case, World, wait_until
 from namespaces import Network, require_namespaces
 from redeemers import History, LoadGenerator, Probers, mint
 
@@ -48,11 +46,7 @@ class Chaos(Case):
         print(f"        JETON_SEED={seed}", flush=True)
         with ExitStack() as stack:
             network = stack.enter_context(Network(3, seed))
-            hosts = [
-                Host(address, tuple(network.command_prefix(number)))
-                for number, address in enumerate(network.addresses)
-            ]
-            worlds = start_three_voters(stack, hosts=hosts)
+            worlds = start_three_voters(stack, hosts=network.hosts())
             history = History()
             nemesis = Nemesis(worlds, network, history, self.base)
             try:
@@ -64,7 +58,10 @@ class Chaos(Case):
                 # Their logs are read one after the other.
                 for world in worlds:
                     world.node.kill()
-                check_steps(worlds)
+                logs = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+                for world in worlds:
+                    (logs / f"{world.id}.log").symlink_to(world.log)
+                print(f"        {check_steps(logs)}", flush=True)
             except BaseException as error:
                 error.add_note(f"JETON_SEED={seed}, logs in {save_logs(worlds, nemesis)}")
                 raise
@@ -88,33 +85,14 @@ class Chaos(Case):
         self.report(history, nemesis, network, elapsed)
         self.assertEqual(history.violations, [])
         # First, so that the node whose counts are read has applied the last grants.
-        self.check_same_state(worlds)
-        self.check_counts(worlds, [*tokens, *probe_tokens])
+        check_same_state(worlds)
+        check_counts(worlds, [*tokens, *probe_tokens])
         for world in worlds:
             wait_until("a profile", lambda: world.download(worlds[0].mint().token).is_profile)
         self.assertGreater(grants_during_faults(history, nemesis), count / 2)
         gaps = sorted(nemesis.gaps)
         self.assertLessEqual(max(gaps[: len(gaps) - self.long_gaps_max]), GAP_MAX_S, gaps)
         self.assertLessEqual(max(gaps), 2 * GAP_MAX_S, gaps)
-
-    def check_counts(self, worlds, tokens):
-        """Compares the ledger's counts with the clients' responses, and these with each other."""
-        listed = worlds[0].must("list", "--state", "all", "--format", "json")
-        used = {token["id"]: token["used"] for token in json.loads(listed)}
-        wrong = []
-        for token in tokens:
-            least, most = token.use_bounds()
-            counted = used.get(token.id, 0)
-            is_free = token.count("used up") and counted < token.limit
-            misfit = violation(token.limit, token.operations)
-            if misfit or not least <= counted <= most or is_free:
-                wrong.append((token.id, counted, misfit, vars(token)))
-        self.assertEqual(wrong, [], f"{len(wrong)} tokens")
-
-    def check_same_state(self, worlds):
-        """Compares the state of all nodes at the same index of the log."""
-        states = wait_for_same_index(worlds)
-        self.assertEqual(len({state["hash"] for state in states}), 1, states)
 
     def report(self, history, nemesis, network, elapsed):
         kinds = collections.Counter(kind for _, kind, *_ in nemesis.log)
@@ -178,20 +156,3 @@ def save_logs(worlds, nemesis):
     faults = "".join(f"{entry}\n" for entry in nemesis.log)
     (directory / "faults.txt").write_text(faults)
     return directory
-
-
-def check_steps(worlds):
-    """Checks what each node did by the rules that the simulation has, too."""
-    test = "the_steps_of_real_nodes_keep_the_rules"
-    with tempfile.TemporaryDirectory() as logs:
-        for world in worlds:
-            Path(logs, f"{world.id}.log").symlink_to(world.log)
-        done = subprocess.run(
-            ["cargo", "test", "--locked", "--offline", "--lib", test, "--", "--ignored", "--nocapture"],
-            env=os.environ | {"JETON_TRACE": logs},
-            cwd=HERE.parents[1],
-            capture_output=True,
-            text=True,
-        )
-    assert done.returncode == 0, f"{done.stdout[-6000:]}{done.stderr[-2000:]}"
-    print(f"        {done.stderr.splitlines()[-1]}", flush=True)

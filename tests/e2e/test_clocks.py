@@ -3,33 +3,11 @@
 import json
 from contextlib import ExitStack
 
+from clocks import Clock
 from cluster import Member, enable_cluster_listener, own_id, promote
 from jeton import JETON, Case, World, must, wait_until
 
-LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 STEPS = ("+2h", "+2d", "+400d", "-2d", "@2100-01-01 00:00:00")
-
-
-class Clock:
-    """The clock of one machine. Programs that run with its environment see it, and see
-    at once when it is set. Their monotonic clocks stay right."""
-
-    def __init__(self, world):
-        self.file = world.dir / "clock"
-        self.set("+0")
-        self.environment = {
-            "LD_PRELOAD": LIBRARY,
-            "FAKETIME_TIMESTAMP_FILE": str(self.file),
-            "FAKETIME_NO_CACHE": "1",
-            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-        }
-
-    def set(self, time):
-        """Sets the clock, relative to the right time or to an absolute one."""
-        # Replaced as a whole: a program must not read half of it.
-        new = self.file.with_suffix(".new")
-        new.write_text(f"{time}\n")
-        new.replace(self.file)
 
 
 def readiness(world):

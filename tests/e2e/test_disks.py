@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cluster import alarms
+from devices import FILE_SYSTEMS, Device
 from faults import Faults, require_strace
 from jeton import REST, Case, World, copy_directory, must, require, wait_until
 from operators import Operator
@@ -186,6 +187,39 @@ class Disks(Case):
                 self.assertEqual(first.wait(), 0)
                 wait_until("the disk to answer", world.is_ready)
             self.assertEqual(self.uses_left(world, token), 98)
+
+    def test_a_use_survives_a_power_failure_also_after_a_sync_that_failed(self):
+        """The kernel calls a page clean that it could not write. A node that reads it at its next
+        start, and builds on it, loses everything after it with the power ("fsyncgate")."""
+        for file_system in FILE_SYSTEMS:
+            with self.subTest(file_system), Device(file_system) as device, World() as world:
+                self.move_ledger(world, device.path)
+                world.serve()
+                token = world.mint(uses=99).token
+                self.assert_profile(world.download(token))
+                # With nothing left for its journal, the file system does not give up.
+                must(["sync", "--file-system", device.path])
+                device.fail()
+                self.assert_refused(world.download(token), 503, "try again shortly")
+                device.repair()
+                self.assertEqual(world.node.wait_for_exit(), 1)
+                if not device.is_writable():
+                    device.power_off()
+                    device.power_on()
+                world.serve()
+                for _ in range(20):
+                    self.assert_profile(world.download(token))
+                left = self.uses_left(world, token)
+                self.assertIn(99 - left, (21, 22))
+
+                (device.path / "unsynced").write_text("lost")
+                device.fail()
+                world.node.kill()
+                device.power_off()
+                device.power_on()
+                self.assertNotIn("lost", [one.read_text() for one in device.path.glob("unsynced")])
+                world.serve()
+                self.assertEqual(self.uses_left(world, token), left)
 
     def test_lost_lines_of_the_audit_log_are_an_alarm(self):
         with small_disk("size=4k") as disk, World() as world:

@@ -1,9 +1,10 @@
 """The rule that judges the histories of the chaos test agrees with a search of all orders."""
 
+import math
 import random
 import unittest
 
-from linearizability import Operation, fits, violation
+from linearizability import Operation, fits, forbidden, violation
 
 OUTCOMES = ["granted", "used up", "unknown"]
 HISTORIES = 50_000
@@ -41,3 +42,19 @@ class Rule(unittest.TestCase):
             (1, [granted, refused], None),
         ):
             self.assertEqual(violation(limit, history), expected)
+
+    def test_finds_a_grant_after_a_denial_and_a_refusal_before_it(self):
+        changes = [Operation(1, 2, "allowed"), Operation(10, 12, "denied")]
+        for operation, more, grace_s, is_forbidden in (
+            (Operation(0, 0.5, "granted"), [], 0, True),
+            (Operation(11, 20, "granted"), [], 0, False),
+            (Operation(13, 14, "granted"), [], 0, True),
+            (Operation(13, 14, "granted"), [], 2, False),
+            (Operation(13, 14, "granted"), [Operation(9, 11, "allowed")], 0, False),
+            (Operation(13, 14, "granted"), [Operation(15, 16, "allowed")], 0, True),
+            (Operation(8, 9, "granted"), [Operation(3, math.inf, "denied")], 0, False),
+            (Operation(8, 9, "revoked"), [], 0, True),
+            (Operation(8, 11, "revoked"), [], 0, False),
+        ):
+            found = forbidden([operation], changes + more, grace_s)
+            self.assertEqual(bool(found), is_forbidden, (operation, more))

@@ -5,7 +5,7 @@ import time
 from contextlib import ExitStack
 
 from cluster import ClusterCase, alarms, leader, start_three_voters
-from jeton import Case, Host, wait_until
+from jeton import Case, wait_until
 from namespaces import Network, require_namespaces
 
 MAX_STALENESS_S = 10
@@ -19,11 +19,7 @@ class LatePackets(Case):
         require_namespaces()
         with ExitStack() as stack:
             network = stack.enter_context(Network(3, 1))
-            hosts = [
-                Host(address, tuple(network.command_prefix(number)))
-                for number, address in enumerate(network.addresses)
-            ]
-            worlds = start_three_voters(stack, hosts=hosts)
+            worlds = start_three_voters(stack, hosts=network.hosts())
             for delay_s in os.environ.get("LATE_PACKETS_S", "14").split():
                 with self.subTest(delay_s=delay_s):
                     self.check(worlds, network, float(delay_s))

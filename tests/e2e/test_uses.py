@@ -92,8 +92,18 @@ class Races(Case):
                 client.sendall(request[:-1])
             for client in clients:
                 client.sendall(request[-1:])
-            answers = Counter(Response.read(client).status for client in clients)
+            answers = Counter(map(self.read_status, clients))
             self.assertEqual(answers, {200: token.limit, 410: self.CLIENTS - token.limit})
+        print(f"requests: {len(limits):,} rounds of {self.CLIENTS}, {sum(limits):,} profiles")
+
+    def read_status(self, client):
+        """Reads a whole response. `Response.read` would take most of the test's time."""
+        received = b""
+        while True:
+            received += client.recv(65_536) or self.fail("the node has closed a connection")
+            head, end, body = received.partition(b"\r\n\r\n")
+            if end and b"content-length: %d\r\n" % len(body) in head + end:
+                return int(head[9:12])
 
 
 class Killed(Case):
@@ -260,6 +270,25 @@ class FailingDisk(Case):
         node.kill()
         self.assertLess(profiles, self.USES)
         self.assert_counts_after_restart(token, profiles)
+
+    def test_a_kill_at_any_change_of_a_file_from_start_to_stop_adds_no_use(self):
+        for call in ("pwrite64", "fdatasync", "fsync", "/^rename"):
+            when = 1
+            while self.lives_and_dies_at(call, when):
+                when += 1
+            self.assertGreater(when, 1, call)
+
+    def lives_and_dies_at(self, call, when):
+        """Starts a node, uses a link and stops the node. Returns `True` if it was killed before."""
+        token = self.world.mint(uses=self.USES)
+        strace = strace_command(f"{call}:signal=SIGKILL:when={when}", self.trace)
+        node = self.world.start(under=[*strace, "-D"])
+        wait_until("a start", lambda: node.process.poll() is not None or self.world.is_ready())
+        profiles = self.status(token.token) == 200
+        node.terminate()
+        is_killed = node.wait_for_exit() != 0
+        self.assert_counts_after_restart(token, profiles)
+        return is_killed
 
     def test_grants_nothing_after_a_fault_at_startup(self):
         token = self.world.mint(uses=99).token

@@ -4,6 +4,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 
 use openraft::vote::RaftLeaderId as _;
@@ -292,9 +293,11 @@ fn check_logs(directory: &Path) -> (usize, usize) {
     // They have the form of RFC 3339 and the same length.
     steps.sort_by(|(a, ..), (b, ..)| a.cmp(b));
     let (mut trace, count) = (Trace::default(), steps.len());
-    for (time, NodeId(node), step) in steps {
-        println!("{time} {node:016x} {step:?}");
-        trace.check(node, step);
+    for (time, node, step) in steps {
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| trace.check(node.0, step))) {
+            eprintln!("at {time} in {node}.log");
+            resume_unwind(panic);
+        }
     }
     assert!(!trace.committed.is_empty(), "the logs have {count} steps");
     (trace.disks.len(), count)

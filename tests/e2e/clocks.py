@@ -1,0 +1,34 @@
+"""Clocks that libfaketime sets while real nodes run."""
+
+from pathlib import Path
+
+LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
+
+
+class Clock:
+    """The clock of one machine. Programs that run with its environment see it, and see
+    at once when it is set. Their monotonic clocks stay right."""
+
+    def __init__(self, world):
+        self.file = world.dir / "clock"
+        self.set("+0")
+        self.environment = {
+            "LD_PRELOAD": LIBRARY,
+            "FAKETIME_TIMESTAMP_FILE": str(self.file),
+            "FAKETIME_NO_CACHE": "1",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+        }
+
+    def set(self, time):
+        """Sets the clock, relative to the right time or to an absolute one."""
+        # Replaced as a whole: a program must not read half of it.
+        new = self.file.with_suffix(".new")
+        new.write_text(f"{time}\n")
+        new.replace(self.file)
+
+
+def remove_shared_memory():
+    """Removes what libfaketime has left behind of processes that were killed."""
+    for file in Path("/dev/shm").glob("*faketime_s?m_*"):
+        if not Path("/proc", file.name.rpartition("_")[2]).exists():
+            file.unlink(missing_ok=True)

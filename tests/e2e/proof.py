@@ -1,0 +1,61 @@
+"""`make proof`: runs the long checks, and writes what they print into docs/proof.md.
+
+    proof.py [PART...]
+
+Each part is written as soon as it has passed, with its command, the date and the machine.
+"""
+
+import re
+import subprocess
+import sys
+import time
+
+from pages import DOCS, filled, here_and_now, table
+
+PAGE = DOCS / "proof.md"
+
+
+def printed_table(output):
+    head, *rows = (row.split(" | ") for row in re.findall(r"(?m)\| (.*) \|$", output))
+    return table(head, rows)
+
+
+def facts(output):
+    found = re.findall(r"(?m)\b(faults|machines|requests|operator|checked): (\d.*)$", output)
+    return table(["", "in this run"], found)
+
+
+def executions(output):
+    runs = [(name, int(count)) for name, count in re.findall(r"(?m)^(\w+): Done (\d+)", output)]
+    rows = [*runs, ("all", sum(count for _, count in runs))]
+    return table(["target", "executions"], [(name, f"{count:,}") for name, count in rows])
+
+
+# The command of each part, and what the page shows of its output.
+PARTS = {
+    "model": ("make model PART=every_scope", printed_table),
+    "simulation": ("make simulate FIRST=2000000 SEEDS=3000", printed_table),
+    "ordeal": ("make ordeal", facts),
+    "races": ("make races", facts),
+    "fuzzing": ("make fuzz S=60", executions),
+}
+
+
+def prove(name):
+    command, show = PARTS[name]
+    began, lines = time.monotonic(), []
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+    with subprocess.Popen(command.split(), cwd=DOCS.parent, **options) as process:
+        for line in process.stdout:
+            print(line, end="", flush=True)
+            lines.append(line)
+    if process.returncode:
+        sys.exit(f"error: `{command}` has failed")
+    minutes = (time.monotonic() - began) / 60
+    part = f"{show(''.join(lines))}\n\n`{command}`: {minutes:.0f} minutes, {here_and_now()}."
+    PAGE.write_text(filled(PAGE, {name: part}))
+
+
+if __name__ == "__main__":
+    for name in sys.argv[1:] or PARTS:
+        prove(name)
