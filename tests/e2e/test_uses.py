@@ -3,6 +3,7 @@ disks."""
 
 import os
 import random
+import socket
 import subprocess
 import threading
 from collections import Counter
@@ -85,6 +86,9 @@ class Races(Case):
         world.serve("--log-level", "warn")
         limits = [number % 5 + 1 for number in range(int(os.environ.get("RACES") or 500))]
         clients = [self.enterContext(world.connect()) for _ in range(self.CLIENTS)]
+        for client in clients:
+            # The last byte would wait until the others are acknowledged.
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for token in mint(world, limits):
             line = f"GET {REST}?token={token.text} HTTP/1.1\r\n"
             request = f"{line}Host: localhost\r\nX-Forwarded-For: 192.0.2.9\r\n\r\n".encode()
