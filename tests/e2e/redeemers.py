@@ -201,13 +201,18 @@ class LoadGenerator:
     paces them, so that the load lasts as long as the faults."""
 
     EXTRA_ATTEMPTS = 2
+    # How many other tokens may be begun between two attempts with one.
+    SPREAD = 3_000
 
     def __init__(self, worlds, history, tokens, seed, clients):
         rng = random.Random(seed)
-        self.attempts = [
-            token for token in tokens for _ in range(token.limit + self.EXTRA_ATTEMPTS)
+        # Some attempts with a token race, and others have many faults between them.
+        places = [
+            (number + self.SPREAD * rng.random() ** 3, number)
+            for number, token in enumerate(tokens)
+            for _ in range(token.limit + self.EXTRA_ATTEMPTS)
         ]
-        rng.shuffle(self.attempts)
+        self.attempts = [tokens[number] for _, number in sorted(places)]
         self.next, self.share = 0, 0.0
         self.condition = threading.Condition()
         self.is_aborted = False
