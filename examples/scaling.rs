@@ -52,14 +52,14 @@ struct Costs {
 }
 
 const MEASURED: Costs = Costs {
-    download: 210 * MICRO,
-    entry: 50 * MICRO,
-    spend: 5 * MICRO,
-    message: 75 * MICRO,
+    download: 610 * MICRO,
+    entry: 110 * MICRO,
+    spend: 11 * MICRO,
+    message: 100 * MICRO,
     message_spend: MICRO,
-    write: 45 * MICRO,
-    sync: 110 * MICRO,
-    message_len: 140,
+    write: 60 * MICRO,
+    sync: 145 * MICRO,
+    message_len: 105,
     spend_len: 55,
 };
 
