@@ -165,9 +165,11 @@ impl FromStr for DownloadRules {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let rules = text.strip_prefix(FIRST_LINE).and_then(|rest| rest.strip_prefix('\n'));
         let rules = rules.ok_or(DownloadRulesError::FirstLine)?;
-        let rules = rules.strip_suffix("end\n").ok_or(DownloadRulesError::LastLine)?;
-        let mut lines = rules.split_terminator('\n').zip(2..);
-        lines.by_ref().map(|(line, at)| rule(line).ok_or(DownloadRulesError::Rule(at))).collect()
+        let mut lines = rules.strip_suffix('\n').unwrap_or_default().split('\n');
+        if lines.next_back() != Some(LAST_LINE) {
+            return Err(DownloadRulesError::LastLine);
+        }
+        lines.zip(2..).map(|(line, at)| rule(line).ok_or(DownloadRulesError::Rule(at))).collect()
     }
 }
 
