@@ -337,15 +337,12 @@ impl Redeemer {
                 let number = UseNumber::Counted(standing.used.saturating_add(1));
                 Spent { uses_left, number, issued: None }
             }
-            Intent::Spend(request_id) => match certificate_until {
-                None => self.spend(token, request_id).await?,
-                Some(until) => {
-                    let record = TokenRecord::of(token.id(), kind, claims);
-                    // Boxed, because every redemption would have the size of this future.
-                    Box::pin(self.spend_and_issue(attempt, token, record, request_id, (now, until)))
-                        .await?
-                }
-            },
+            Intent::Spend(id) if let Some(until) = certificate_until => {
+                let record = TokenRecord::of(token.id(), kind, claims);
+                // Boxed, because every redemption would have the size of this future.
+                Box::pin(self.spend_and_issue(attempt, token, record, id, (now, until))).await?
+            }
+            Intent::Spend(id) => self.spend(token, id).await?,
         };
 
         let TokenId { key_id, nonce } = token.id();
