@@ -25,7 +25,7 @@ use crate::token::UnixSeconds;
 const RENEWED_BEFORE: u64 = 30 * 24 * 60 * 60;
 
 /// How often it is checked whether the certificate is still good, also after the clock was set.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// This node's certificate. Each handshake uses the one that is current when it begins.
 pub struct NodeCertificate {
