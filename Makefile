@@ -54,6 +54,11 @@ model: ## explore all states of small clusters, and plant faults into their rule
 
 proof: ## run the long checks, and write their figures into docs/proof.md (root, hours): make proof PARTS=model
 	python3 -B tests/e2e/proof.py $(PARTS)
+ifndef PARTS
+	$(MAKE) --no-print-directory model PART=finds_each_fault
+	$(MAKE) --no-print-directory planted
+	$(MAKE) --no-print-directory crashes SEEDS=50000
+endif
 
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B tests/planted/run.py $(or $(SEEDS),1000)
