@@ -5,15 +5,13 @@
 //! rendered profiles; and the QR codes of share pages. After every hit, the clock and the ledger's
 //! state decide whether a token is expired, revoked or used up.
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use moka::sync::Cache;
-use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
+use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
 use crate::profile::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource};
 use crate::qr::QrDrawing;
@@ -43,8 +41,8 @@ impl Default for CacheSizes {
 /// longer than its request.
 #[derive(Debug)]
 pub(crate) struct VerifiedTokens {
-    live: Cache<[u8; 32], Verified>,
-    dead: Cache<[u8; 32], Verified>,
+    live: DigestCache<Verified>,
+    dead: DigestCache<Verified>,
     hits: AtomicU64,
     misses: AtomicU64,
 }
@@ -59,7 +57,6 @@ pub struct Lookups {
 }
 
 /// A token and the key that verified it.
-#[derive(Clone, Debug)]
 struct Verified {
     trusted: TrustedKey,
     token: Arc<VerifiedToken>,
@@ -68,8 +65,8 @@ struct Verified {
 impl VerifiedTokens {
     pub(crate) fn new(sizes: CacheSizes) -> Self {
         Self {
-            live: Cache::new(sizes.verified_tokens),
-            dead: Cache::new(sizes.dead_tokens),
+            live: DigestCache::new(sizes.verified_tokens),
+            dead: DigestCache::new(sizes.dead_tokens),
             hits: AtomicU64::new(0),
             misses: AtomicU64::new(0),
         }
@@ -83,18 +80,18 @@ impl VerifiedTokens {
         keys: &Keyring,
         comes_again: impl FnOnce(&Claims) -> bool,
     ) -> Result<Arc<VerifiedToken>, VerifyError> {
-        let hash = hash(text);
-        let cached = self.live.get(&hash).or_else(|| self.dead.get(&hash));
+        let hash = KeyDigest::of(text);
+        let cached = self.live.get(hash).or_else(|| self.dead.get(hash));
         if let Some(cached) = cached.filter(|cached| cached.is_trusted_by(keys)) {
             self.hits.fetch_add(1, Ordering::Relaxed);
-            return Ok(cached.token);
+            return Ok(Arc::clone(&cached.token));
         }
         self.misses.fetch_add(1, Ordering::Relaxed);
         let token = Arc::new(token::verify(text, keys)?);
         if comes_again(token.claims())
             && let Some(verified) = Verified::by(keys, &token)
         {
-            self.live.insert(hash, verified);
+            self.live.insert(hash, Arc::new(verified));
         }
         Ok(token)
     }
@@ -110,12 +107,12 @@ impl VerifiedTokens {
     /// Moves a token that is used up or revoked to the cache of dead tokens. `token` is what
     /// [`VerifiedTokens::verify`] has returned for `text` and `keys`.
     pub(crate) fn mark_dead(&self, text: &str, keys: &Keyring, token: &Arc<VerifiedToken>) {
-        let hash = hash(text);
-        if !self.dead.contains_key(&hash)
+        let hash = KeyDigest::of(text);
+        if self.dead.get(hash).is_none()
             && let Some(verified) = Verified::by(keys, token)
         {
-            self.live.invalidate(&hash);
-            self.dead.insert(hash, verified);
+            self.live.remove(hash);
+            self.dead.insert(hash, Arc::new(verified));
         }
     }
 }
@@ -134,11 +131,10 @@ impl Verified {
 #[derive(Debug)]
 pub(crate) struct RenderedProfiles {
     source: Box<dyn ProfileSource>,
-    rendered: Cache<(UserName, ProfileKind), Rendered>,
+    rendered: DigestCache<Rendered>,
 }
 
 /// A rendered profile, and the files that it was rendered from.
-#[derive(Clone, Debug)]
 struct Rendered {
     profile: Profile,
     files: Fingerprint,
@@ -148,7 +144,7 @@ struct Rendered {
 
 impl RenderedProfiles {
     pub(crate) fn new(source: Box<dyn ProfileSource>, sizes: CacheSizes) -> Self {
-        Self { source, rendered: Cache::new(sizes.profiles) }
+        Self { source, rendered: DigestCache::new(sizes.profiles) }
     }
 
     pub(crate) fn passwords(&self) -> Passwords {
@@ -173,8 +169,8 @@ impl RenderedProfiles {
         now: UnixSeconds,
         max_age: Duration,
     ) -> Result<Profile, ProfileError> {
-        let key = (user.clone(), kind);
-        let known = self.rendered.get(&key).filter(|known| known.profile.is_valid_at(now));
+        let key = KeyDigest::of((user, kind));
+        let known = self.rendered.get(key).filter(|known| known.profile.is_valid_at(now));
         if let Some(known) = &known
             && known.seen_at.elapsed() < max_age
         {
@@ -185,11 +181,11 @@ impl RenderedProfiles {
         let (seen_at, files) = (Instant::now(), self.source.fingerprint(user, kind));
         let profile = match known.filter(|known| known.files == files) {
             // The next load looks again anyway.
-            Some(known) if max_age.is_zero() => return Ok(known.profile),
-            Some(known) => known.profile,
+            Some(known) if max_age.is_zero() => return Ok(known.profile.clone()),
+            Some(known) => known.profile.clone(),
             None => self.source.load(user, kind, now)?,
         };
-        self.rendered.insert(key, Rendered { profile: profile.clone(), files, seen_at });
+        self.rendered.insert(key, Arc::new(Rendered { profile: profile.clone(), files, seen_at }));
         Ok(profile)
     }
 
@@ -203,7 +199,8 @@ impl RenderedProfiles {
 const QR_CODES_MAX: u64 = 500;
 
 /// The QR codes of links, by the SHA-256 of the link. Drawing one takes longer than a download.
-pub(crate) struct QrCodes(Cache<[u8; 32], Arc<QrCode>>);
+#[derive(Debug)]
+pub(crate) struct QrCodes(DigestCache<QrCode>);
 
 /// A QR code as an SVG path. It contains a token, so there is no `Debug`.
 pub(crate) struct QrCode {
@@ -214,27 +211,15 @@ pub(crate) struct QrCode {
 
 impl QrCodes {
     pub(crate) fn new() -> Self {
-        Self(Cache::new(QR_CODES_MAX))
+        Self(DigestCache::new(QR_CODES_MAX))
     }
 
     /// Returns the code of a link, or `None` if the link is too long for one.
     pub(crate) fn of(&self, link: &str) -> Option<Arc<QrCode>> {
-        self.0.optionally_get_with(hash(link), || {
-            let drawing = QrDrawing::of(link).ok()?;
-            let path = Zeroizing::new(drawing.path());
-            Some(Arc::new(QrCode { side: drawing.side(), path }))
-        })
+        let code =
+            |drawing: QrDrawing| QrCode { side: drawing.side(), path: drawing.path().into() };
+        self.0.get_or_insert(KeyDigest::of(link), || QrDrawing::of(link).map(code)).ok()
     }
-}
-
-impl fmt::Debug for QrCodes {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("QrCodes").finish_non_exhaustive()
-    }
-}
-
-fn hash(text: &str) -> [u8; 32] {
-    Sha256::digest(text).into()
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@
 //! | 3 | `public`, `admin`, `cluster`, `tls` | the doors for users, operators and other nodes; certificates |
 //! | 2 | `redeem`, `cache`, `issuing`, `ca`, `mint`, `signing`, `activity`, `metrics`, `api` | the whole decision; its caches; certificates for downloads, and their authority; from orders to tokens and links; private keys; recent events and the audit log; counters and gauges; the JSON of the admin API |
 //! | 1 | [`keyring`], [`profile`], [`ledger`], `humanize`, `failure`, `http_server` | trusted keys and key files; profiles and their sources; uses, revocations and permissions; texts for people; how a command fails; the server of the public and the admin door |
-//! | 0 | [`token`], [`clock`], [`disk_fault`], `durable`, `random`, `processors`, [`plain_text`], `percent`, `qr`, `rate_limit`, `connection_limit`, `web_security`, `file_access`, `local_socket` | claims, signing, verification and links; the wall clock; what is wrong with a disk; files that survive a power failure; randomness; work that all processors share; texts from outside; percent-encoding; QR codes; rates of subnets; which connections stay open; security headers; who can change a file; the socket of the command line |
+//! | 0 | [`token`], [`clock`], [`disk_fault`], `durable`, `random`, `processors`, [`plain_text`], `digest_cache`, `percent`, `qr`, `rate_limit`, `connection_limit`, `web_security`, `file_access`, `local_socket` | claims, signing, verification and links; the wall clock; what is wrong with a disk; files that survive a power failure; randomness; work that all processors share; texts from outside; caches that store no keys; percent-encoding; QR codes; rates of subnets; which connections stay open; security headers; who can change a file; the socket of the command line |
 //!
 //! # Where to start
 //!
@@ -96,6 +96,8 @@ pub mod cluster;
 pub mod config;
 #[cfg(feature = "server")]
 mod connection_limit;
+#[cfg(feature = "server")]
+mod digest_cache;
 #[cfg_attr(docsrs, doc(hidden))]
 pub mod disk_fault;
 mod durable;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 const ROOMS: &[(&str, u8, &[&str])] = &[
     ("token", 0, &["plain_text"]),
     ("clock", 0, &["token"]),
+    ("digest_cache", 0, &[]),
     ("disk_fault", 0, &[]),
     ("durable", 0, &[]),
     ("file_access", 0, &[]),

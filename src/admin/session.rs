@@ -5,6 +5,7 @@
 //! trust at every request.
 
 use std::collections::VecDeque;
+use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -12,13 +13,11 @@ use actix_web::HttpRequest;
 use actix_web::cookie::{Cookie, SameSite};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use moka::policy::EvictionPolicy;
-use moka::sync::Cache;
-use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
+use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::random::NoRandomness;
-use crate::token::{TokenId, TrustedKey, UnixSeconds, VerifiedToken};
+use crate::token::{TrustedKey, UnixSeconds, VerifiedToken};
 
 /// The prefix makes browsers reject the cookie unless it is secure and limited to this host, with
 /// the path `/`.
@@ -50,12 +49,12 @@ pub(super) enum SessionError {
 /// a copy of the memory signs no one in.
 #[derive(Debug)]
 pub(super) struct Sessions {
-    kept: Cache<[u8; 32], Session>,
+    kept: DigestCache<Session>,
     /// When the sessions of a token were opened, and their hashes, oldest first.
-    opened: Cache<TokenId, Arc<Mutex<Opened>>>,
+    opened: DigestCache<Mutex<Opened>>,
 }
 
-type Opened = VecDeque<(UnixSeconds, [u8; 32])>;
+type Opened = VecDeque<(UnixSeconds, KeyDigest)>;
 
 /// A browser that has signed in.
 #[derive(Clone, Debug)]
@@ -68,17 +67,10 @@ pub(super) struct Session {
 
 impl Default for Sessions {
     fn default() -> Self {
-        // Other policies may reject a new entry when the cache is full.
-        let kept = Cache::builder()
-            .max_capacity(SESSIONS_MAX)
-            .eviction_policy(EvictionPolicy::lru())
-            .time_to_idle(IDLE_MAX)
-            .build();
-        let opened = Cache::builder()
-            .max_capacity(SESSIONS_MAX)
-            .eviction_policy(EvictionPolicy::lru())
-            .build();
-        Self { kept, opened }
+        Self {
+            kept: DigestCache::recently_used(SESSIONS_MAX, Some(IDLE_MAX)),
+            opened: DigestCache::recently_used(SESSIONS_MAX, None),
+        }
     }
 }
 
@@ -90,7 +82,8 @@ impl Sessions {
         now: UnixSeconds,
         random: impl FnOnce() -> Result<[u8; 32], NoRandomness>,
     ) -> Result<Cookie<'static>, SessionError> {
-        let opened = self.opened.get_with(session.token.id(), Arc::default);
+        let none = || Ok::<_, Infallible>(Mutex::default());
+        let Ok(opened) = self.opened.get_or_insert(KeyDigest::of(session.token.id()), none);
         let mut opened = opened.lock().unwrap_or_else(PoisonError::into_inner);
         if opened.len() == PER_TOKEN_MAX
             && let Some((first, oldest)) = opened.front()
@@ -98,23 +91,23 @@ impl Sessions {
             if now < first.plus(OPENING_WINDOW) {
                 return Err(SessionError::TooOften);
             }
-            self.kept.invalidate(oldest);
+            self.kept.remove(*oldest);
             opened.pop_front();
         }
         let id = BASE64_URL_SAFE_NO_PAD.encode(random()?);
-        opened.push_back((now, hash(&id)));
-        self.kept.insert(hash(&id), session);
+        opened.push_back((now, KeyDigest::of(&id)));
+        self.kept.insert(KeyDigest::of(&id), Arc::new(session));
         Ok(cookie(id))
     }
 
     /// Returns the session in the cookie of a request, unless its token has expired at `now`.
     pub(super) fn find(&self, request: &HttpRequest, now: UnixSeconds) -> Option<Session> {
-        let hash = hash(request.cookie(COOKIE)?.value());
-        let session = self.kept.get(&hash)?;
+        let hash = KeyDigest::of(request.cookie(COOKIE)?.value());
+        let session = self.kept.get(hash)?;
         if now < session.token.claims().expires_at() {
-            return Some(session);
+            return Some(Session::clone(&session));
         }
-        self.kept.invalidate(&hash);
+        self.kept.remove(hash);
         None
     }
 
@@ -127,7 +120,7 @@ impl Sessions {
     /// forget it.
     pub(super) fn end(&self, request: &HttpRequest) -> Cookie<'static> {
         if let Some(id) = request.cookie(COOKIE) {
-            self.kept.invalidate(&hash(id.value()));
+            self.kept.remove(KeyDigest::of(id.value()));
         }
         let mut gone = cookie(String::new());
         gone.make_removal();
@@ -143,10 +136,6 @@ fn cookie(id: String) -> Cookie<'static> {
         .http_only(true)
         .same_site(SameSite::Strict)
         .finish()
-}
-
-fn hash(id: &str) -> [u8; 32] {
-    Sha256::digest(id).into()
 }
 
 #[cfg(test)]

@@ -20,11 +20,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
-use moka::sync::Cache;
 use tokio::sync::Mutex;
 use tokio::time::sleep;
 
 use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, count_revoked};
+use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::ledger::{
     CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,
 };
@@ -72,9 +72,9 @@ pub struct Issuing {
     /// If this node has an authority's key.
     issuer: ArcSwapOption<Issuer>,
     peers: Arc<dyn IssuingPeers>,
-    keys: Cache<(RequestId, TokenId), Arc<IssuedKey>>,
+    keys: DigestCache<IssuedKey>,
     /// So that an authority that is asked twice gives the same certificate.
-    signed: Cache<DownloadId, Arc<str>>,
+    signed: DigestCache<Arc<str>>,
     crl: Mutex<Option<CurrentCrl>>,
 }
 
@@ -94,8 +94,8 @@ impl Issuing {
             ledger,
             issuer: ArcSwapOption::empty(),
             peers,
-            keys: Cache::builder().max_capacity(KEPT_MAX).time_to_live(KEPT).build(),
-            signed: Cache::builder().max_capacity(KEPT_MAX).time_to_live(KEPT).build(),
+            keys: DigestCache::with_lifetime(KEPT_MAX, KEPT),
+            signed: DigestCache::with_lifetime(KEPT_MAX, KEPT),
             crl: Mutex::default(),
         }
     }
@@ -133,11 +133,13 @@ impl Issuing {
         if let Some(public) = own {
             return Ok(Arc::new(IssuedKey::of_client(public.clone())));
         }
-        let make = || ClientKey::generate().map(|key| Arc::new(IssuedKey::from(key)));
+        let make = || ClientKey::generate().map(IssuedKey::from);
         if request_id.made_at().is_none() {
-            return make().map_err(|_| IssuingError::NoKey);
+            return make().map(Arc::new).map_err(|_| IssuingError::NoKey);
         }
-        self.keys.try_get_with((request_id, token), make).map_err(|_| IssuingError::NoKey)
+        self.keys
+            .get_or_insert(KeyDigest::of((request_id, token)), make)
+            .map_err(|_| IssuingError::NoKey)
     }
 
     /// Gets the certificate of a download whose use was spent for `key`. If an earlier request with
@@ -170,7 +172,7 @@ impl Issuing {
             }
             Err(IssuingError::OtherKey(node)) if !key.is_of_client() => {
                 let delivered = self.delivered_by(node, text, request_id).await?;
-                self.keys.insert((request_id, token.id()), Arc::clone(&delivered));
+                self.keys.insert(KeyDigest::of((request_id, token.id())), Arc::clone(&delivered));
                 Ok(delivered)
             }
             Err(error) => Err(error),
@@ -214,8 +216,9 @@ impl Issuing {
             issuer.authority.issue(&download, &name, public_key).map(Arc::from)
         };
         self.signed
-            .try_get_with(id, signing)
-            .map_err(|error: Arc<CaError>| IssuingError::Peer(error.to_string()))
+            .get_or_insert(KeyDigest::of(id), signing)
+            .map(Arc::unwrap_or_clone)
+            .map_err(|error: CaError| IssuingError::Peer(error.to_string()))
     }
 
     /// Returns a download once this node has applied it.
@@ -288,7 +291,7 @@ impl Issuing {
 
     /// Wipes the keys of downloads that no client may repeat any more.
     pub fn forget(&self) {
-        self.keys.run_pending_tasks();
+        self.keys.drop_expired();
     }
 
     /// Answers another member of the ledger. `token` is the verified one of the question, if it has
@@ -313,7 +316,7 @@ impl Issuing {
                 signed.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
             (IssuingQuestion::Repeat { request_id, .. }, Some(token)) => {
-                let kept = self.keys.get(&(request_id, token.id()));
+                let kept = self.keys.get(KeyDigest::of((request_id, token.id())));
                 kept.and_then(|kept| kept.to_answer()).ok_or(IssuingError::NotSpent)
             }
             (IssuingQuestion::Sign { .. } | IssuingQuestion::Repeat { .. }, None) => {

@@ -1,0 +1,143 @@
+//! A bounded cache that stores only the SHA-256 of each key.
+//!
+//! Keys are often secrets, such as tokens and session ids, and a copy of the memory must not reveal
+//! them. All caches have the same type of moka inside, because each further one adds 70 KB to the
+//! program.
+
+use std::any::Any;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+
+use moka::policy::EvictionPolicy;
+use moka::sync::{Cache, CacheBuilder};
+use sha2::{Digest as _, Sha256};
+
+type Value = Arc<dyn Any + Send + Sync>;
+
+/// A cache of shared values by the [`KeyDigest`] of their keys.
+pub(crate) struct DigestCache<V>(Cache<KeyDigest, Value>, PhantomData<V>);
+
+/// The SHA-256 of a key.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub(crate) struct KeyDigest([u8; 32]);
+
+impl<V: Any + Send + Sync> DigestCache<V> {
+    /// Returns a cache that keeps the `capacity` most popular values. It may reject a new one.
+    pub(crate) fn new(capacity: u64) -> Self {
+        Self(Cache::new(capacity), PhantomData)
+    }
+
+    /// Returns a cache like [`DigestCache::new`] whose values expire `lifetime` after they are added.
+    pub(crate) fn with_lifetime(capacity: u64, lifetime: Duration) -> Self {
+        Self(CacheBuilder::new(capacity).time_to_live(lifetime).build(), PhantomData)
+    }
+
+    /// Returns a cache that accepts each new value, and evicts the least recently used one. Values
+    /// that are not used for `idle_max` expire.
+    pub(crate) fn recently_used(capacity: u64, idle_max: Option<Duration>) -> Self {
+        let mut builder = CacheBuilder::new(capacity).eviction_policy(EvictionPolicy::lru());
+        if let Some(idle_max) = idle_max {
+            builder = builder.time_to_idle(idle_max);
+        }
+        Self(builder.build(), PhantomData)
+    }
+
+    pub(crate) fn get(&self, key: KeyDigest) -> Option<Arc<V>> {
+        self.0.get(&key).map(Self::typed)
+    }
+
+    /// Returns the value of `key`, and adds that of `make` if there is none. Concurrent callers get
+    /// the same value.
+    pub(crate) fn get_or_insert<E>(
+        &self,
+        key: KeyDigest,
+        make: impl FnOnce() -> Result<V, E>,
+    ) -> Result<Arc<V>, E> {
+        match self.get(key) {
+            Some(value) => Ok(value),
+            None => Ok(Self::typed(insert_if_absent(&self.0, key, Arc::new(make()?)))),
+        }
+    }
+
+    pub(crate) fn insert(&self, key: KeyDigest, value: Arc<V>) {
+        self.0.insert(key, value);
+    }
+
+    pub(crate) fn remove(&self, key: KeyDigest) {
+        self.0.invalidate(&key);
+    }
+
+    /// Drops the values that have expired. Otherwise they stay until the cache is next used.
+    pub(crate) fn drop_expired(&self) {
+        self.0.run_pending_tasks();
+    }
+
+    #[expect(clippy::expect_used, reason = "only values of this type are inserted")]
+    fn typed(value: Value) -> Arc<V> {
+        value.downcast().expect("a cache has one type of values")
+    }
+}
+
+/// Returns the value of `key`, which is `value` unless another thread was first.
+fn insert_if_absent(cache: &Cache<KeyDigest, Value>, key: KeyDigest, value: Value) -> Value {
+    cache.get_with(key, || value)
+}
+
+impl<V> fmt::Debug for DigestCache<V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("DigestCache").finish_non_exhaustive()
+    }
+}
+
+impl KeyDigest {
+    /// Returns the digest of what `key` passes to a hasher. That must differ for unequal keys, as it
+    /// does if `Hash` is derived.
+    pub(crate) fn of(key: impl Hash) -> Self {
+        let mut hasher = Sha256Hasher(Sha256::new());
+        key.hash(&mut hasher);
+        Self(hasher.0.finalize().into())
+    }
+}
+
+struct Sha256Hasher(Sha256);
+
+impl Hasher for Sha256Hasher {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0.clone().finalize().first_chunk().copied().map_or(0, u64::from_le_bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+    use std::thread;
+
+    use super::*;
+
+    #[test]
+    fn the_parts_of_a_key_do_not_run_together() {
+        assert_ne!(KeyDigest::of(("ab", "c")), KeyDigest::of(("a", "bc")));
+    }
+
+    #[test]
+    fn callers_that_miss_at_the_same_time_get_one_value() {
+        let (cache, missed) = (DigestCache::new(10), Barrier::new(2));
+        let get = |value: u8| {
+            cache.get_or_insert(KeyDigest::of("key"), || {
+                missed.wait();
+                Ok::<_, ()>(value)
+            })
+        };
+        thread::scope(|scope| {
+            let other = scope.spawn(|| get(1));
+            assert_eq!(get(2), other.join().unwrap());
+        });
+    }
+}
