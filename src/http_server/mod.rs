@@ -5,6 +5,7 @@
 
 mod client_address;
 mod connection;
+pub(crate) mod form;
 mod proxy_header;
 
 use std::future::Future;

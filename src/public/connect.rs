@@ -4,15 +4,15 @@
 //!
 //! Source: openvpn3, `doc/webauth.md`.
 
-use actix_web::error::Error;
 use actix_web::http::header::HeaderName;
-use actix_web::web::{self, Data, Form};
+use actix_web::web::{self, Data, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use serde::Deserialize;
 
 use super::door::PublicDoor;
 use super::page::{self, ConnectPage};
 use super::response;
+use crate::http_server::form;
 use crate::token::url::{SHARE_PATH, token_in_pasted};
 
 const PATH: &str = "/openvpn-api/profile";
@@ -39,8 +39,8 @@ async fn show(door: Data<PublicDoor>) -> HttpResponse {
     answer(&door, false)
 }
 
-async fn find(door: Data<PublicDoor>, form: Result<Form<Pasted>, Error>) -> HttpResponse {
-    let link = form.map(|form| form.into_inner().link).unwrap_or_default();
+async fn find(request: HttpRequest, door: Data<PublicDoor>, body: Payload) -> HttpResponse {
+    let link = form::read(&request, body).await.map(|Pasted { link }| link).unwrap_or_default();
     match token_in_pasted(&link) {
         Ok(token) => response::see_other(&door.public_path(&format!("{SHARE_PATH}/{token}"))),
         Err(_) => answer(&door, true),

@@ -8,8 +8,8 @@
 use actix_web::cookie::Cookie;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderName, HeaderValue};
-use actix_web::web::{Data, Form, Payload};
-use actix_web::{FromRequest as _, HttpRequest, HttpResponse};
+use actix_web::web::{Data, Payload};
+use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use serde::Deserialize;
 
@@ -21,6 +21,7 @@ use crate::admin::api::BODY_TIME;
 use crate::admin::door::TokenFault;
 use crate::admin::same_origin::{self, Sender};
 use crate::admin::{AdminDoor, AdminError};
+use crate::http_server::form;
 use crate::humanize::Moment;
 use crate::random;
 use crate::token::url::token_in_pasted;
@@ -142,12 +143,8 @@ pub(super) async fn submit(
 /// Reads the form, which must arrive within [`BODY_TIME`]. On failure, returns the status of the
 /// response.
 async fn read_form(request: &HttpRequest, body: Payload) -> Result<SignInForm, StatusCode> {
-    let form = Form::<SignInForm>::from_request(request, &mut body.into_inner());
-    match tokio::time::timeout(BODY_TIME, form).await {
-        Ok(Ok(Form(form))) => Ok(form),
-        Ok(Err(error)) => Err(error.as_response_error().status_code()),
-        Err(_elapsed) => Err(StatusCode::REQUEST_TIMEOUT),
-    }
+    let form = tokio::time::timeout(BODY_TIME, form::read(request, body)).await;
+    form.unwrap_or(Err(StatusCode::REQUEST_TIMEOUT))
 }
 
 /// `POST /sign-out`.
