@@ -1,13 +1,10 @@
 //! `GET /openapi.json`: the description of the API (OpenAPI 3.1).
 //!
-//! It is built from the annotations of the handlers and their types. `docs/openapi.json` is a copy,
-//! which a test compares.
-
-use std::sync::LazyLock;
+//! A test builds `docs/openapi.json` from the annotations of the handlers and their types. The
+//! program contains that file, which is far smaller than the code that builds it.
 
 use actix_web::HttpResponse;
 use actix_web::http::header::ContentType;
-use actix_web::web::Data;
 use utoipa::openapi::OpenApi as Description;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::{Modify, OpenApi};
@@ -15,9 +12,6 @@ use utoipa::{Modify, OpenApi};
 use crate::activity::EventName;
 use crate::api::error::ErrorBody;
 use crate::ledger::StateFilter;
-
-/// The API document, which is built when it is first requested.
-pub(super) type ApiDocument = LazyLock<String>;
 
 /// Returns the description of the API with these operations.
 pub(super) fn describe(operations: Description) -> String {
@@ -49,8 +43,10 @@ struct Api;
     security(()),
     responses((status = 200, description = "The document", body = Object)),
 )]
-pub(super) async fn show(document: Data<&'static ApiDocument>) -> HttpResponse {
-    HttpResponse::Ok().content_type(ContentType::json()).body(document.as_str())
+pub(super) async fn show() -> HttpResponse {
+    HttpResponse::Ok()
+        .content_type(ContentType::json())
+        .body(include_str!("../../../docs/openapi.json"))
 }
 
 /// Adds the security scheme.

@@ -5,11 +5,10 @@ use std::future::ready;
 use std::sync::LazyLock;
 
 use actix_web::http::{Method, header};
-use actix_web::web::{self, Data, PayloadConfig, ServiceConfig};
+use actix_web::web::{self, PayloadConfig, ServiceConfig};
 use actix_web::{HttpResponse, Resource, ResponseError as _, Route, guard};
 use utoipa::OpenApi;
 
-use super::openapi::ApiDocument;
 use super::{
     activity, clock, downloads, health, inspect, invites, members, metrics, mint, openapi, records,
     revocations, session_info, state, status, tokens, users,
@@ -68,13 +67,14 @@ routes! {
     GET "/readyz" => health::ready;
 }
 
-/// The API document.
-pub(in crate::admin) static DOCUMENT: ApiDocument =
+/// The API document, as the annotations have it.
+#[cfg_attr(not(test), expect(dead_code, reason = "the program serves the copy in docs/"))]
+pub(in crate::admin) static DOCUMENT: LazyLock<String> =
     LazyLock::new(|| openapi::describe(Operations::openapi()));
 
 /// Adds the routes to an application. Requests without a route are answered in JSON.
 pub(in crate::admin) fn configure(app: &mut ServiceConfig) {
-    app.app_data(PayloadConfig::new(BODY_MAX)).app_data(Data::new(&DOCUMENT));
+    app.app_data(PayloadConfig::new(BODY_MAX));
     let mut paths: Vec<_> = ROUTES.iter().map(|route| route.path).collect();
     paths.sort_unstable();
     paths.dedup();
