@@ -1,5 +1,6 @@
 //! How a request at the admin door fails: its status, code, message and hint.
 
+use actix_web::error::BlockingError;
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, ResponseError};
 use thiserror::Error;
@@ -74,6 +75,13 @@ pub(super) enum AdminError {
     Ledger(#[from] LedgerError),
     #[error(transparent)]
     Profiles(#[from] ProfileError),
+}
+
+/// Work on another thread fails only if it panics, or if the node is stopping.
+impl From<BlockingError> for AdminError {
+    fn from(_: BlockingError) -> Self {
+        LedgerError::Unavailable(Unavailable::Aborted).into()
+    }
 }
 
 impl AdminError {

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use actix_web::web;
 
 use super::door::AdminDoor;
+use super::error::AdminError;
 use crate::api::users::{ProfileReadiness, UserInfo};
+use crate::ledger::State;
 use crate::plain_text::error_chain;
 use crate::profile::ProfileError;
 use crate::redeem::Redeemer;
@@ -17,22 +19,11 @@ impl AdminDoor {
     ///
     /// # Errors
     ///
-    /// [`ProfileError`] if the profiles cannot be read.
-    pub(super) fn roster(&self) -> Result<Vec<UserInfo>, ProfileError> {
-        let mut with_profile: BTreeSet<_> = self.redeemer.users()?.into_iter().collect();
-        let autologin = self.ledger.autologin_users();
-        if self.redeemer.serves_any_user() {
-            let state = self.ledger.copy().state;
-            with_profile.extend(state.downloads().iter().map(|download| download.user.clone()));
-            with_profile.extend(autologin.iter().cloned());
-        }
-        let users = with_profile.union(&autologin).map(|user| UserInfo {
-            user: user.clone(),
-            autologin: autologin.contains(user),
-            profile: with_profile.contains(user),
-            ready: None,
-        });
-        Ok(users.collect())
+    /// [`AdminError::Profiles`] if the profiles cannot be read.
+    pub(super) async fn roster(&self) -> Result<Vec<UserInfo>, AdminError> {
+        let (redeemer, state) = (Arc::clone(&self.redeemer), self.ledger.copy().state);
+        // It reads a directory, or looks at each certificate.
+        Ok(web::block(move || roster(&redeemer, &state)).await??)
     }
 
     /// Loads the profiles of `users`, and adds what these can have.
@@ -47,6 +38,23 @@ impl AdminDoor {
         // It fails only if the node is stopping.
         web::block(load).await.unwrap_or_default()
     }
+}
+
+fn roster(redeemer: &Redeemer, state: &State) -> Result<Vec<UserInfo>, ProfileError> {
+    let listed = redeemer.users()?;
+    let mut with_profile: BTreeSet<_> = listed.iter().collect();
+    let autologin: BTreeSet<_> = state.autologin_users().iter().collect();
+    if redeemer.serves_any_user() {
+        with_profile.extend(state.downloads().iter().map(|download| &download.user));
+        with_profile.extend(&autologin);
+    }
+    let users = with_profile.union(&autologin).map(|&user| UserInfo {
+        user: user.clone(),
+        autologin: autologin.contains(user),
+        profile: with_profile.contains(user),
+        ready: None,
+    });
+    Ok(users.collect())
 }
 
 fn readiness(redeemer: &Redeemer, user: &UserInfo) -> ProfileReadiness {

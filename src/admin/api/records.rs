@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use actix_web::HttpRequest;
-use actix_web::web::{Data, Json};
+use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
 
 use super::body::RequestBody;
@@ -15,7 +15,9 @@ use crate::admin::error::AdminError;
 use crate::api::tokens::{NewRecords, RECORDS_MAX, RecordedToken};
 use crate::ledger::{Note, TokenRecord};
 use crate::redeem::Refusal;
-use crate::token::{AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, VerifiedToken};
+use crate::token::{
+    AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, VerifiedToken, VerifyError,
+};
 
 /// Record tokens that were minted elsewhere
 ///
@@ -41,7 +43,11 @@ pub(super) async fn record(
             Ok((fields.list("tokens", RECORDS_MAX, "tokens")?, fields.optional("note")?))
         })?;
     let note = note.unwrap_or_default();
-    let checked = tokens.iter().map(|token| check(&door, token)).collect::<Result<Vec<_>, _>>()?;
+    // The door has one thread, and signatures take most of this request's time.
+    let redeemer = Arc::clone(&door.redeemer);
+    let verify = move || tokens.iter().map(|token| redeemer.verify(token)).collect::<Vec<_>>();
+    let verified = web::block(verify).await?.into_iter();
+    let checked = verified.map(|token| check(&door, token)).collect::<Result<Vec<_>, _>>()?;
     let recorded = checked.iter().map(|(token, kind)| {
         let (kind, claims, note) = (*kind, token.claims(), note.clone());
         let what = format!("recorded {kind} token {} for {}", claims.nonce, claims.user);
@@ -57,8 +63,11 @@ pub(super) async fn record(
 }
 
 /// Returns a token that still gives profiles, and their kind.
-fn check(door: &AdminDoor, token: &str) -> Result<(Arc<VerifiedToken>, ProfileKind), AdminError> {
-    let token = door.redeemer.verify(token).map_err(|_| AdminError::NotAProfileToken)?;
+fn check(
+    door: &AdminDoor,
+    token: Result<Arc<VerifiedToken>, VerifyError>,
+) -> Result<(Arc<VerifiedToken>, ProfileKind), AdminError> {
+    let token = token.map_err(|_| AdminError::NotAProfileToken)?;
     let Purpose::Profile(kind) = token.claims().purpose else {
         return Err(AdminError::NotAProfileToken);
     };

@@ -30,8 +30,7 @@ pub(super) async fn show(
     Fields::none(&request)?;
     let StateAt { applied, state } = door.ledger.copy();
     // Millions of tokens take a while, and other requests must not wait for it.
-    let hash = web::block(move || snapshot::state_hash(&state)).await;
-    let hash = hash.map_err(|_| LedgerError::Unavailable(Unavailable::Aborted))?;
+    let hash = web::block(move || snapshot::state_hash(&state)).await?;
     let hash = hash.iter().map(|byte| format!("{byte:02x}")).collect();
     Ok(Json(StateHash { applied, hash }))
 }
@@ -60,7 +59,6 @@ pub(super) async fn backup(
     let members = door.cluster.members_known_here().members.into_iter();
     let others = members.filter(|member| member.node_id != own).map(|member| member.address);
     let (others, state) = (others.collect::<Vec<_>>(), door.ledger.copy().state);
-    let bytes = web::block(move || encode_backup(&state, &others)).await;
-    let bytes = bytes.map_err(|_| LedgerError::Unavailable(Unavailable::Aborted))?;
+    let bytes = web::block(move || encode_backup(&state, &others)).await?;
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }

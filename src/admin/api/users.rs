@@ -39,7 +39,7 @@ pub(super) async fn list(
 ) -> Result<Json<UserList>, AdminError> {
     door.enter(&request, AdminRole::Viewer)?;
     let query = Fields::of_query(&request)?.read(UserListQuery::read)?;
-    let users = door.roster()?;
+    let users = door.roster().await?;
     let users = if query.ready { door.with_readiness(users).await } else { users };
     Ok(Json(UserList { users, any_user: door.redeemer.serves_any_user() }))
 }

@@ -94,12 +94,11 @@ pub(super) async fn show(
     let frame = Frame::enter(&request, &door, USERS)?;
     let query: UsersPageQuery = parse_query(&request)?;
     let part = query.q.trim().to_lowercase();
-    let mut matching = door.roster().map_err(AdminError::from)?;
+    let mut matching = door.roster().await?;
     matching.retain(|entry| entry.user.as_str().to_lowercase().contains(&part));
     let any_user = door.redeemer.serves_any_user();
     if any_user && let Some(new) = new_user(query.q.trim(), &matching) {
-        matching.push(new);
-        matching.sort_by(|one, other| one.user.cmp(&other.user));
+        matching.insert(matching.partition_point(|entry| entry.user < new.user), new);
     }
     let total = matching.len();
     let rest = matching.into_iter().filter(|entry| entry.user.as_str() > query.after.as_str());
