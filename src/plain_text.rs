@@ -64,7 +64,8 @@ pub fn is_invisible(c: char) -> bool {
 /// Returns `text` with each character that [`steers`] replaced.
 #[cfg(feature = "raft")]
 pub(crate) fn without_steering(text: &str) -> String {
-    text.replace(steers, "\u{fffd}")
+    let is_printable = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    if is_printable { text.to_owned() } else { text.replace(steers, "\u{fffd}") }
 }
 
 /// Returns the same JSON with escapes such as `\\u202e` for characters that steer a terminal or do

@@ -2,6 +2,8 @@
 
 use std::num::NonZero;
 use std::panic::resume_unwind;
+#[cfg(feature = "server")]
+use std::sync::mpsc;
 use std::thread::{self, ScopedJoinHandle};
 
 /// Splits `items` into one share for each processor, but none with fewer than `min` items, except
@@ -25,9 +27,29 @@ pub(crate) fn share<T: Sync, R: Send>(
     })
 }
 
+/// Passes `items` to `consume`, while another thread makes the next one. That thread stops when
+/// `consume` returns.
+#[cfg(feature = "server")]
+pub(crate) fn prefetch<T: Send, R>(
+    mut items: impl Iterator<Item = T> + Send,
+    consume: impl FnOnce(mpsc::IntoIter<T>) -> R,
+) -> R {
+    thread::scope(|scope| {
+        let (made, waiting) = mpsc::sync_channel(1);
+        scope.spawn(move || items.try_for_each(|item| made.send(item)));
+        consume(waiting.into_iter())
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(feature = "server")]
+    #[test]
+    fn prefetching_keeps_the_order_and_stops_with_the_consumer() {
+        assert_eq!(prefetch(0_u64.., |items| items.take(3).collect::<Vec<_>>()), [0, 1, 2]);
+    }
 
     #[test]
     fn each_item_is_in_one_share_and_none_is_too_small() {

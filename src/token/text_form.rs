@@ -1,10 +1,11 @@
 //! The serialized form of values that have a text: that text in formats that people read, such as
 //! JSON, and their bytes in all others, such as postcard.
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
+use std::marker::PhantomData;
 use std::str::FromStr;
 
-use serde::{Deserialize as _, Deserializer, de};
+use serde::{Deserializer, de};
 
 /// Implements `Serialize` and `Deserialize` for newtypes with `Display` and `FromStr`.
 macro_rules! text_form {
@@ -39,7 +40,22 @@ where
     T: FromStr<Err: Display>,
     D: Deserializer<'de>,
 {
-    String::deserialize(from)?.parse().map_err(de::Error::custom)
+    from.deserialize_str(Parser(PhantomData))
+}
+
+/// Parses a text without copying it.
+struct Parser<T>(PhantomData<T>);
+
+impl<T: FromStr<Err: Display>> de::Visitor<'_> for Parser<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+        text.parse().map_err(E::custom)
+    }
 }
 
 #[cfg(test)]

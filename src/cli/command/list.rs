@@ -12,6 +12,7 @@ use crate::cli::terminal::{moment, output, progress};
 use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::ledger::StateFilter;
+use crate::processors;
 use crate::token::{Batch, ProfileKind, UserName};
 
 const EXAMPLES: &str = "\
@@ -84,8 +85,8 @@ pub(crate) fn print(
 /// Prints a list of items, or the remark `none` for people. Each page is printed when it arrives,
 /// with whether it is the last one: `table` makes its rows, and is told whether the page is the
 /// whole list. `unit` is the word for an item.
-pub(crate) fn print_pages<T>(
-    pages: impl Iterator<Item = Result<(Vec<T>, bool), ClientError>>,
+pub(crate) fn print_pages<T: Send>(
+    pages: impl Iterator<Item = Result<(Vec<T>, bool), ClientError>> + Send,
     unit: &str,
     format: ListFormat,
     none: &str,
@@ -94,20 +95,22 @@ pub(crate) fn print_pages<T>(
     let (mut parts, mut listed) = (TableParts::new(format), 0);
     let progress =
         if output::is_to_file() { progress::counter("listed") } else { ProgressBar::hidden() };
-    for page in pages {
-        let (items, is_last) = page.map_err(|error| incomplete(error.into(), listed, unit))?;
-        let is_whole = listed == 0 && is_last;
-        if is_whole && items.is_empty() && format == ListFormat::Text {
-            output::remark(none);
-            return Ok(());
+    processors::prefetch(pages, |pages| {
+        for page in pages {
+            let (items, is_last) = page.map_err(|error| incomplete(error.into(), listed, unit))?;
+            let is_whole = listed == 0 && is_last;
+            if is_whole && items.is_empty() && format == ListFormat::Text {
+                output::remark(none);
+                return Ok(());
+            }
+            if output::show_part(&parts.add(&table(&items, is_whole))?)?.is_break() {
+                return Ok(());
+            }
+            listed += items.len();
+            progress.inc(items.len() as u64);
         }
-        if output::show_part(&parts.add(&table(&items, is_whole))?)?.is_break() {
-            return Ok(());
-        }
-        listed += items.len();
-        progress.inc(items.len() as u64);
-    }
-    output::show(parts.end())
+        output::show(parts.end())
+    })
 }
 
 fn incomplete(failure: Failure, listed: usize, unit: &str) -> Failure {

@@ -1,9 +1,8 @@
 //! `jeton mint`: mints tokens offline, for users or for each line of a file.
 
 use std::collections::BTreeMap;
+use std::iter;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc;
-use std::{iter, thread};
 
 use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
@@ -28,8 +27,8 @@ use crate::mint::{MintError, Minted, Order};
 use crate::node::source;
 use crate::plain_text::without_steering;
 use crate::profile::Passwords;
-use crate::random;
 use crate::token::{Batch, IpNetwork, NewUserName, ProfileKind, Token, UnixSeconds, UseLimit};
+use crate::{processors, random};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -248,12 +247,7 @@ impl MintArgs {
             tokens.extend(part.into_iter().map(|one| one.token).take(kept - tokens.len()));
             Ok(())
         };
-        thread::scope(|scope| {
-            let (minted, waiting) = mpsc::sync_channel(0);
-            // If the next part cannot be shown, the rest need not be minted.
-            scope.spawn(move || parts.map(|part| minted.send(part)).find(Result::is_err));
-            waiting.into_iter().try_for_each(|part| show(part?))
-        })?;
+        processors::prefetch(parts, |mut parts| parts.try_for_each(|part| show(part?)))?;
         bar.finish_and_clear();
         Ok(tokens)
     }

@@ -1,7 +1,7 @@
 //! Tables for people and for programs.
 
 use std::borrow::Cow;
-use std::mem;
+use std::{iter, mem};
 
 use anstyle::Style;
 use serde::ser::{Serialize, Serializer};
@@ -12,7 +12,8 @@ use crate::failure::Failure;
 use crate::plain_text::{visible_json, without_steering};
 use crate::token::UseLimit;
 
-const GAP: &str = "  ";
+/// The blanks between two columns.
+const GAP: usize = 2;
 
 /// The columns with text that people wrote. An id may begin with a hyphen as well, but programs
 /// need it unchanged.
@@ -97,7 +98,7 @@ impl Table {
         let rows: Vec<Vec<_>> =
             self.rows.iter().map(|row| row.iter().map(for_people).collect()).collect();
         widths.resize(head.len(), 0);
-        for row in std::iter::once(&head).chain(&rows) {
+        for row in iter::once(&head).chain(&rows) {
             let cells = widths.iter_mut().zip(row);
             cells.for_each(|(width, cell)| *width = (*width).max(cell.chars().count()));
         }
@@ -114,17 +115,25 @@ impl Table {
 
     /// Returns what [`Table::to_csv`] does, with the line of names only on request.
     pub(crate) fn csv(&self, with_head: bool) -> Result<String, Failure> {
-        let cell = |(at, (name, cell)): (usize, (&Cow<'_, str>, &Value))| match shown(cell) {
-            text if self.own <= at || FREE_TEXT.contains(&&**name) => as_text(text),
-            text if text.is_empty() && USES.contains(&&**name) => UseLimit::Unlimited.to_string(),
-            text => text,
-        };
-        let row = |row: &Vec<Value>| self.head.iter().zip(row).enumerate().map(cell).collect();
-        let rows = self.rows.iter().map(row);
-        let head: Vec<_> = self.head.iter().cloned().map(Cow::into_owned).collect();
         let mut lines = csv::Writer::from_writer(Vec::new());
-        for line in with_head.then_some(head).into_iter().chain(rows) {
-            lines.write_record(&line).map_err(|error| bug(&error))?;
+        if with_head {
+            let head = self.head.iter().map(|name| name.as_bytes());
+            lines.write_record(head).map_err(|error| bug(&error))?;
+        }
+        let mut line = csv::ByteRecord::new();
+        for row in &self.rows {
+            line.clear();
+            for (at, (name, cell)) in self.head.iter().zip(row).enumerate() {
+                let text = match shown(cell) {
+                    text if self.own <= at || FREE_TEXT.contains(&&**name) => as_text(text),
+                    text if text.is_empty() && USES.contains(&&**name) => {
+                        UseLimit::Unlimited.to_string().into()
+                    }
+                    text => text,
+                };
+                line.push_field(text.as_bytes());
+            }
+            lines.write_byte_record(&line).map_err(|error| bug(&error))?;
         }
         let bytes = lines.into_inner().map_err(|error| bug(&error))?;
         String::from_utf8(bytes).map_err(|error| bug(&error))
@@ -203,16 +212,18 @@ fn for_people(cell: &Value) -> String {
     }
 }
 
-fn shown(cell: &Value) -> String {
+fn shown(cell: &Value) -> Cow<'_, str> {
     match cell {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        Value::Bool(_) | Value::Number(_) | Value::Array(_) | Value::Object(_) => cell.to_string(),
+        Value::Null => Cow::default(),
+        Value::String(text) => text.into(),
+        Value::Bool(_) | Value::Number(_) | Value::Array(_) | Value::Object(_) => {
+            cell.to_string().into()
+        }
     }
 }
 
-fn as_text(cell: String) -> String {
-    if is_formula(&cell) { format!("'{cell}") } else { cell }
+fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
+    if is_formula(&cell) { format!("'{cell}").into() } else { cell }
 }
 
 /// Returns a cell of free text without the apostrophe that [`Table::to_csv`] added.
@@ -226,8 +237,13 @@ fn is_formula(cell: &str) -> bool {
 }
 
 fn aligned(row: &[String], widths: &[usize]) -> String {
-    let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
-    cells.collect::<Vec<_>>().join(GAP).trim_end().to_owned()
+    let mut line = String::with_capacity(widths.iter().map(|width| width + GAP).sum());
+    for (cell, width) in row.iter().zip(widths) {
+        line += cell;
+        line.extend(iter::repeat_n(' ', (width + GAP).saturating_sub(cell.chars().count())));
+    }
+    line.truncate(line.trim_end().len());
+    line
 }
 
 #[cfg(test)]
