@@ -36,9 +36,13 @@ impl Note {
     }
 
     fn with_any_characters(text: Box<str>) -> Result<Self, NoteError> {
+        Self::check_length(&text).map(|()| Self(text))
+    }
+
+    pub(super) fn check_length(text: &str) -> Result<(), NoteError> {
         match text.chars().count() {
             length if length > Self::LEN_MAX => Err(NoteError::TooLong(length)),
-            _ => Ok(Self(text)),
+            _ => Ok(()),
         }
     }
 

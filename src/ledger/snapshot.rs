@@ -19,6 +19,7 @@
 
 use std::sync::Arc;
 
+use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
@@ -38,6 +39,9 @@ const TAG_RULES: u8 = 6;
 const TAG_DOWNLOADS: u8 = 7;
 const TAG_TABLE: u8 = 8;
 const HEAD_LEN: usize = 13;
+
+/// The bytes of a long section that are in memory at once. Tests have short sections.
+const PAGE_LEN: usize = if cfg!(test) { 256 } else { 64 * 1024 };
 
 /// How many downloads a section has.
 const DOWNLOADS_MAX: usize = 1_000;
@@ -76,7 +80,7 @@ pub(super) fn write(state: &State, mut sink: impl FnMut(&[u8])) {
     if state.version() > StateVersion::FIRST {
         sink(&section(TAG_VERSION, &state.version()));
     }
-    sink(&section(TAG_PARTS, state.parts()));
+    write_long_section(TAG_PARTS, state.parts(), &mut sink);
     if state.version() >= StateVersion::SETTLED_TIME {
         sink(&section(TAG_SETTLED, &state.parts().settled));
     }
@@ -93,7 +97,7 @@ pub(super) fn write(state: &State, mut sink: impl FnMut(&[u8])) {
     }
     if state.version() >= StateVersion::CERTIFICATES {
         state.known_tokens().write(|part| {
-            sink(&head(TAG_TABLE, part));
+            sink(&head_of(TAG_TABLE, part));
             sink(part);
         });
         sink(&section(TAG_END, &(state.known_tokens().len() as u64, download_count)));
@@ -146,23 +150,69 @@ pub fn state_hash(state: &State) -> [u8; 32] {
 fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
     #[expect(clippy::expect_used, reason = "writing to a growing vector cannot fail")]
     let mut bytes = postcard::to_stdvec(value).expect("states always encode");
-    bytes.splice(..0, head(tag, &bytes));
+    bytes.splice(..0, head_of(tag, &bytes));
     bytes
 }
 
-/// Returns what a section has before its body.
-fn head(tag: u8, body: &[u8]) -> Vec<u8> {
-    let length = (body.len() as u64).to_le_bytes();
-    let crc = checksum(tag, length, body).to_le_bytes();
-    [&[tag], &length[..], &crc].concat()
+/// Passes a section to `sink` without holding it in memory: under load, the verdicts have many
+/// megabytes. It is encoded twice, because its length and checksum come first.
+fn write_long_section(tag: u8, value: &impl Serialize, sink: &mut dyn FnMut(&[u8])) {
+    let encode = |sink: &mut dyn FnMut(&[u8])| {
+        let pages = Pages { page: Vec::new(), sink };
+        #[expect(clippy::expect_used, reason = "the sink cannot fail")]
+        postcard::serialize_with_flavor(value, pages).expect("states always encode");
+    };
+    let (mut length, mut body) = (0, crc32fast::Hasher::new());
+    encode(&mut |page| {
+        length += page.len();
+        body.update(page);
+    });
+    sink(&head(tag, length, |checksum| checksum.combine(&body)));
+    encode(sink);
 }
 
-fn checksum(tag: u8, length: [u8; 8], body: &[u8]) -> u32 {
-    let mut hasher = crc32fast::Hasher::new();
-    hasher.update(&[tag]);
-    hasher.update(&length);
-    hasher.update(body);
-    hasher.finalize()
+/// Passes what postcard writes to `sink`, in pages.
+struct Pages<'a> {
+    page: Vec<u8>,
+    sink: &'a mut dyn FnMut(&[u8]),
+}
+
+impl Flavor for Pages<'_> {
+    type Output = ();
+
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+        self.page.push(byte);
+        Ok(())
+    }
+
+    /// Each entry of a long list has a varint, which postcard passes here.
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+        if self.page.len() >= PAGE_LEN {
+            (self.sink)(&self.page);
+            self.page.clear();
+        }
+        self.page.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn finalize(self) -> postcard::Result<()> {
+        (self.sink)(&self.page);
+        Ok(())
+    }
+}
+
+/// Returns what a section has before `body`.
+fn head_of(tag: u8, body: &[u8]) -> Vec<u8> {
+    head(tag, body.len(), |checksum| checksum.update(body))
+}
+
+fn head(tag: u8, length: usize, add_body: impl FnOnce(&mut crc32fast::Hasher)) -> Vec<u8> {
+    let mut head = [&[tag], &(length as u64).to_le_bytes()[..]].concat();
+    let mut checksum = crc32fast::Hasher::new();
+    checksum.update(&head);
+    add_body(&mut checksum);
+    head.extend(checksum.finalize().to_le_bytes());
+    head
 }
 
 struct Reader<'a> {
@@ -229,17 +279,16 @@ impl<'a> Reader<'a> {
     /// Reads the next section.
     fn body(&mut self, expected: u8) -> Result<&'a [u8], SnapshotError> {
         let head = self.rest.split_first_chunk::<HEAD_LEN>();
-        let (&[tag, a, b, c, d, e, f, g, h, i, j, k, l], rest) =
+        let (head @ &[tag, length @ .., _, _, _, _], rest) =
             head.ok_or_else(|| self.damaged("it is truncated"))?;
         if tag != expected {
             return Err(self.damaged("another section belongs here"));
         }
-        let length = [a, b, c, d, e, f, g, h];
         let (body, rest) = usize::try_from(u64::from_le_bytes(length))
             .ok()
             .and_then(|length| rest.split_at_checked(length))
             .ok_or_else(|| self.damaged("it is truncated"))?;
-        if checksum(tag, length, body) != u32::from_le_bytes([i, j, k, l]) {
+        if head_of(tag, body) != head {
             return Err(self.damaged("its checksum does not match"));
         }
         self.rest = rest;

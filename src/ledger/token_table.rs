@@ -218,7 +218,7 @@ impl Share {
             let mut rest = *part;
             while !rest.is_empty() {
                 let (record, after) = split(rest)?;
-                let key = try_unpack(record).map(|_| Key::of(record))?;
+                let key = checked_key(record)?;
                 if last.replace(key) >= Some(key) {
                     return None;
                 }
@@ -403,6 +403,14 @@ fn pack(TokenUse { record, used, note }: &TokenUse) -> Vec<u8> {
 #[expect(clippy::expect_used, reason = "records are checked when they are read")]
 fn unpack(record: &[u8]) -> TokenUse {
     try_unpack(record).expect("a record that was checked decodes")
+}
+
+/// Returns the key of a record if [`try_unpack`] accepts it. Allocates nothing.
+fn checked_key(record: &[u8]) -> Option<Key> {
+    let (key, rest) = record.split_first_chunk()?;
+    let rest: (Rest<&str, &str>, &[u8]) = postcard::take_from_bytes(rest).ok()?;
+    let ((.., user, note), []) = rest else { return None };
+    (UserName::check(user).is_ok() && Note::check_length(note).is_ok()).then_some(Key(*key))
 }
 
 fn try_unpack(record: &[u8]) -> Option<TokenUse> {

@@ -27,6 +27,12 @@ impl UserName {
     /// Returns the first rule that `name` breaks.
     pub fn new(name: impl Into<String>) -> Result<Self, UserNameError> {
         let name = name.into();
+        Self::check(&name)?;
+        Ok(Self(name.into_boxed_str()))
+    }
+
+    /// Returns the first rule that `name` breaks.
+    pub(crate) fn check(name: &str) -> Result<(), UserNameError> {
         if name.is_empty() {
             return Err(UserNameError::Empty);
         }
@@ -42,7 +48,7 @@ impl UserName {
         if has_separator || name == "." || name == ".." {
             return Err(UserNameError::PathLike);
         }
-        Ok(Self(name.into_boxed_str()))
+        Ok(())
     }
 
     /// Returns the name as text.
