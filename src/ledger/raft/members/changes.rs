@@ -156,12 +156,28 @@ impl Changes {
         for id in new.difference(old) {
             self.catch_up(*id).await?;
         }
+        self.await_majority(new).await?;
         let staying: BTreeSet<NodeId> = new.intersection(old).copied().collect();
         if !new.contains(&self.own()) && !staying.is_empty() {
             self.transfer_leader(self.best_target(&staying)).await?;
             return Err(unavailable(ChangeUnavailable::LeaderChanged));
         }
         self.propose(ChangeMembers::ReplaceAllVoters(new.clone())).await
+    }
+
+    /// Returns once most of `voters` answer. A change holds as soon as it is in the log, so without
+    /// them nothing could be committed again, not even its reversal.
+    async fn await_majority(&self, voters: &BTreeSet<NodeId>) -> Result<(), MembershipError> {
+        let give_up = Instant::now() + CATCH_UP_MAX;
+        let is_silent = |id: &&NodeId| **id != self.own() && !self.view.answers(**id);
+        let tolerated = voters.len().saturating_sub(1) / 2;
+        while let Some(silent) = voters.iter().filter(is_silent).nth(tolerated) {
+            if Instant::now() >= give_up {
+                return Err(MembershipError::Silent(*silent));
+            }
+            sleep(POLL).await;
+        }
+        Ok(())
     }
 
     /// Returns once a member lacks at most [`LAG_MAX`] entries.

@@ -140,6 +140,21 @@ fn learners_become_voters_only_if_they_answer() {
 }
 
 #[test]
+fn refuses_to_demote_the_voters_that_the_majority_needs() {
+    simulate(5, |world| async move {
+        world.create_cluster(5).await;
+        let first = world.node(1);
+        first.transfer_leader(Some(NodeId(1))).await.unwrap();
+        world.stop(4).await;
+        world.stop(5).await;
+        wait_secs(5).await;
+        assert_eq!(first.demote(nodes([2, 3])).await, Err(MembershipError::Silent(NodeId(5))));
+        assert_eq!(first.demote(nodes([3, 4])).await, Ok(()));
+        assert_eq!(granted(&first, 1, 1, 1).await, Some(1));
+    });
+}
+
+#[test]
 fn a_leader_transfers_its_leadership_to_a_node_that_answers_and_has_the_right_time() {
     for is_silent in [true, false] {
         simulate(6, |world| async move {
