@@ -308,6 +308,20 @@ class Replacing(ClusterCase):
         self.assert_profile(moved.download(token))
         self.assert_refused(worlds[0].download(token), 410, "used up")
 
+    def test_a_node_moves_although_the_majority_needs_it(self):
+        worlds = self.three_voters()
+        first = leader(worlds)
+        dead, moving = (world for world in worlds if world is not first)
+        token = first.mint().token
+        dead.node.kill()
+        self.stop(moving)
+        # Now the log of the first node is longer, so only it can be elected.
+        self.assertEqual(first.download(token).status, 503)
+        moved = self.enter(copy_to_another_machine(moving))
+        moved.must("ledger", "moved", "--is-newest")
+        moved.serve()
+        wait_until("a profile", lambda: moved.download(first.mint().token).is_profile)
+
 
 def may_autologin(world, user):
     """Returns `True` if a node has applied the user's autologin permission."""

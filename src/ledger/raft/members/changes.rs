@@ -87,10 +87,11 @@ impl Changes {
 
     /// Returns this node's address, if the membership has another one.
     pub(crate) fn moved_to(&self) -> Option<String> {
-        // The membership in the log, applied or not: a node that has moved receives nothing that
-        // would let it apply more.
-        let known = self.view.members().remove(&self.own())?;
-        self.address.clone().filter(|address| known.address != *address)
+        // A node that has moved may have applied nothing yet. And until the change is applied, the
+        // others need to be reminded.
+        let logged = self.view.members().remove(&self.own())?;
+        let mut known = self.peers.applied.member(self.own()).into_iter().chain([logged]);
+        self.address.clone().filter(|address| known.any(|known| known.address != *address))
     }
 
     async fn add_learner(&self, id: NodeId, address: String) -> Result<(), MembershipError> {

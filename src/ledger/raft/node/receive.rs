@@ -4,8 +4,8 @@ use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 
 use super::RaftLedger;
 use crate::ledger::raft::peers::{
-    Envelope, PeerRefusal, Request, Response, SnapshotPiece, SnapshotProgress, decode_body,
-    decode_head, encode,
+    Envelope, MemberChange, PeerRefusal, Request, Response, SnapshotPiece, SnapshotProgress,
+    decode_body, decode_head, encode,
 };
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::store::{Snapshot, SnapshotSource};
@@ -57,6 +57,11 @@ impl RaftLedger {
         self.check_member(from, &request).map_err(Response::Refused)?;
         let own = self.peers.clock.now();
         self.peers.reports.note(head, own);
+        if let Request::Change(MemberChange::SetAddress(id, address)) = &request
+            && *id == from
+        {
+            self.peers.reports.note_move(from, address.clone());
+        }
         self.peers.errors.end(from);
         Ok(request)
     }

@@ -376,10 +376,10 @@ impl Peers {
         true
     }
 
-    /// Returns where `node_id` is, as far as this node has applied the log.
+    /// Returns where `node_id` is: by its own report, or by the log that this node has applied.
     pub(crate) fn address(&self, node_id: NodeId) -> Option<PeerAddress> {
-        let address = self.applied.member(node_id)?.address;
-        Some(PeerAddress { node_id, address })
+        let applied = || Some(self.applied.member(node_id)?.address);
+        Some(PeerAddress { node_id, address: self.reports.moved_to(node_id).or_else(applied)? })
     }
 
     /// Returns `true` if the other nodes' reports show that this node's clock is off.

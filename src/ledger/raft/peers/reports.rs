@@ -9,12 +9,16 @@ use crate::ledger::raft::runtime::Instant;
 use crate::ledger::{CLOCK_OFFSET_MAX, NodeId, StateVersion};
 use crate::token::UnixSeconds;
 
-/// How long a reported clock is used.
+/// How long a reported clock or address is used.
 const FRESH: Duration = Duration::from_secs(10);
 
 /// The last report of each other node.
 #[derive(Debug, Default)]
-pub(crate) struct PeerReports(Mutex<BTreeMap<NodeId, PeerReport>>);
+pub(crate) struct PeerReports {
+    last: Mutex<BTreeMap<NodeId, PeerReport>>,
+    /// The addresses to which nodes have moved, and when they last said so.
+    moves: Mutex<BTreeMap<NodeId, (String, Instant)>>,
+}
 
 /// The last report of one node.
 #[derive(Clone, Debug)]
@@ -82,8 +86,21 @@ impl PeerReports {
         fresh.map(|one| one.offset(own)).collect()
     }
 
+    /// Notes that `node_id` has moved. Committing its new address may need that node's own copy.
+    pub(crate) fn note_move(&self, node_id: NodeId, address: String) {
+        let mut moves = self.moves.lock().unwrap_or_else(PoisonError::into_inner);
+        moves.insert(node_id, (address, Instant::now()));
+    }
+
+    /// Returns where `node_id` has moved to, if there is a fresh report.
+    pub(super) fn moved_to(&self, node_id: NodeId) -> Option<String> {
+        let moves = self.moves.lock().unwrap_or_else(PoisonError::into_inner);
+        let (address, at) = moves.get(&node_id)?;
+        (at.elapsed() <= FRESH).then(|| address.clone())
+    }
+
     fn all(&self) -> MutexGuard<'_, BTreeMap<NodeId, PeerReport>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
