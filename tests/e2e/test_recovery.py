@@ -6,11 +6,13 @@ import json
 import re
 import shutil
 import ssl
+import time
 import urllib.error
 import urllib.request
 from datetime import datetime
 
 import forge
+from clocks import Clock
 from cluster import (
     ClusterCase,
     Member,
@@ -27,7 +29,7 @@ from cluster import (
     wait_for_same_index,
     wait_for_voters,
 )
-from jeton import TIMEOUT_S, Case, World, copy_directory, must, tree, wait_until
+from jeton import JETON, TIMEOUT_S, Case, World, copy_directory, must, run, tree, wait_until
 from operators import Operator
 from redeemers import RetryingClients
 
@@ -142,6 +144,33 @@ class SingleNode(Case):
         world.node.kill()
         world.serve()
         self.assert_refused(world.download(once), 410, "used up")
+
+    def test_a_link_from_a_clock_that_was_ahead_gets_no_second_use_by_a_restore(self):
+        world, clock = self.world, Clock(self.world)
+        ahead = int(time.time()) + 3 * 3_600
+        first, later = (forge.token(world.key("profile"), issued_at=ahead, uses=1) for _ in "12")
+
+        def serve_ahead():
+            world.start(environment=clock.environment)
+            trust = ["env", *map("=".join, clock.environment.items()), JETON, "ledger", "trust-clock"]
+            wait_until("trust", lambda: run([*trust, "--config", world.config]).returncode == 0)
+            wait_until("a ready node", world.is_ready)
+
+        clock.set("+3h")
+        serve_ahead()
+        self.assert_profile(world.download(first))
+        self.stop(world)
+        copy_directory(self.ledger, self.backup)
+        serve_ahead()
+        self.assert_profile(world.download(later))
+        self.stop(world)
+        shutil.rmtree(self.ledger)
+        self.assert_failed(world.jeton("ledger", "restore", self.backup), "the copy ends at")
+        world.must("ledger", "restore", self.backup, "--trust-clock")
+        world.must("key", "new")
+        # Three hours later.
+        serve_ahead()
+        self.assert_refused(world.download(later), 410, "revoked")
 
     def test_a_ledger_overwritten_with_a_backup_is_refused(self):
         self.world.serve()

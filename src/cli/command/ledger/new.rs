@@ -27,7 +27,8 @@ because it cannot know which of them were used. Mint new links after that time."
 /// of a minter may be that far ahead. An existing ledger is never changed.
 ///
 /// Revoked keys and permissions are lost with the old ledger. Before serving, remove the public
-/// halves of stolen keys; then allow autologin again.
+/// halves of stolen keys; then allow autologin again. If the clock of a node was ahead lately,
+/// replace the profile keys: links from that time could be used again.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {

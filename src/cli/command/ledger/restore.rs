@@ -13,11 +13,12 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
+use crate::keyring::Keyring;
 use crate::ledger::CLOCK_OFFSET_MAX;
 use crate::ledger::log::LogError;
 use crate::ledger::raft::{self, LedgerCopy, OpenError};
 use crate::node::opening;
-use crate::token::{CLOCK_ALLOWANCE, UnixSeconds};
+use crate::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -39,6 +40,9 @@ cluster invite`, `jeton cluster join`.";
 /// Revocations, permissions and notes are restored as they were in the copy; the members are not.
 /// The copy is only read. An existing ledger is never changed.
 ///
+/// If the clock of a node was ahead lately, replace the profile keys: links from that time have
+/// dates after the start time, and could be used again.
+///
 /// If other nodes still serve the old ledger, do not restore it: both would grant the uses of a
 /// link. Let this machine join them again instead.
 #[derive(Args, Debug)]
@@ -52,7 +56,8 @@ pub(super) struct RestoreArgs {
     #[arg(long)]
     others_are_gone: bool,
 
-    /// Confirm that this machine's clock is right, although the copy is ahead of it
+    /// Confirm that this machine's clock is right, although the copy is ahead of it. This revokes
+    /// all profile keys, because links from that time could be used again
     #[arg(long)]
     trust_clock: bool,
 
@@ -62,7 +67,8 @@ pub(super) struct RestoreArgs {
 }
 
 pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
-    let dir = global.load()?.ledger.dir;
+    let config = global.load()?;
+    let dir = config.ledger.dir;
     if dir.exists() {
         return Err(explain(&OpenError::Exists(dir)));
     }
@@ -71,10 +77,14 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
         return Err(shared(&copy));
     }
     let clock = SystemClock.now();
-    if args.trust_clock {
-        copy.set_time_back(clock);
+    let is_ahead = |copy: &LedgerCopy| clock.plus(CLOCK_OFFSET_MAX) < copy.log_time();
+    let is_set_back = args.trust_clock && is_ahead(&copy);
+    if is_set_back {
+        let keys = Keyring::load(&config.keys.trusted)?;
+        let keys = keys.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
+        copy.set_time_back(clock, keys.map(|(_, trusted)| trusted.key.id()).collect());
     }
-    if clock.plus(CLOCK_OFFSET_MAX) < copy.log_time() {
+    if is_ahead(&copy) {
         return Err(ahead(&copy, clock, args.trust_clock));
     }
     // `born_at` must be later than the log.
@@ -89,6 +99,12 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     created.map_err(|error| explain(&error))?;
     output::show_change(args.format, dir.display(), &for_programs(&dir, &copy, born_at))?;
     output::remark(&summary(&copy, born_at));
+    if is_set_back {
+        output::remark(
+            "All profile keys are revoked, because they may have signed links with dates that are \
+             yet to come. Run `jeton key new` before you start the node.",
+        );
+    }
     Ok(())
 }
 
@@ -139,7 +155,8 @@ fn shared(copy: &LedgerCopy) -> Failure {
 /// Returns the failure of a copy that is ahead of this machine's clock.
 fn ahead(copy: &LedgerCopy, clock: UnixSeconds, is_trusted: bool) -> Failure {
     let hint = if is_trusted {
-        "it was ahead for more than a day. Replace all links: `jeton key new`, then `jeton ledger new`"
+        "it was ahead for more than a day. Run `jeton key new` and `jeton ledger new`, and remove the \
+         old profile keys from keys.trusted"
     } else {
         "set this machine's clock. If it is right, a clock was ahead when the copy was made: use \
          --trust-clock"

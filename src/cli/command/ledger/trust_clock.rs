@@ -20,7 +20,8 @@ revocations are kept. A link that was minted by a clock that was ahead works onc
 has come: revoke it by its id or batch if it must not.
 
 The ledger cannot go back to before a time that it passed more than a day ago. If that is
-needed, all links must be replaced: `jeton key new`, then `jeton ledger new`.";
+needed, all links must be replaced: run `jeton key new` and `jeton ledger new`, and remove
+the old profile keys from keys.trusted.";
 
 /// Confirm that the clock of the node is right
 ///

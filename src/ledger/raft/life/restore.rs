@@ -4,6 +4,7 @@
 //! or not. The copy does not say which entries a majority had. Accepting too many is safe: the new
 //! ledger refuses every link issued before it, and what was revoked stays revoked.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
@@ -14,8 +15,8 @@ use super::open::{check_permissions, last_state};
 use crate::ledger::log::{FileDisk, LedgerId, Log, LogError};
 use crate::ledger::raft::store::{Identity, OpenError, SnapshotFiles, log_store};
 use crate::ledger::raft::types::RaftEntry;
-use crate::ledger::{State, StateVersion};
-use crate::token::UnixSeconds;
+use crate::ledger::{Command, Entry, Revocation, State, StateVersion};
+use crate::token::{KeyId, UnixSeconds};
 
 /// An older copy of a ledger. It is locked until this is dropped, so no node can serve it.
 pub struct LedgerCopy {
@@ -82,8 +83,14 @@ impl LedgerCopy {
 
     /// Sets its time back to `now`, or as far as is safe, if it has followed a clock that was
     /// ahead.
-    pub fn set_time_back(&mut self, now: UnixSeconds) {
-        self.state.set_time_back(now);
+    ///
+    /// Links from that time have dates after the start of the new ledger, and the copy may lack
+    /// their uses. So the keys of all known links are revoked, and so are the `trusted` ones.
+    pub fn set_time_back(&mut self, now: UnixSeconds, mut trusted: BTreeSet<KeyId>) {
+        trusted.extend(self.state.known_tokens().iter().map(|known| known.record.token.key_id));
+        let revocations = trusted.into_iter().map(Revocation::Key).map(Command::Revoke);
+        let commands = revocations.chain([Command::SetTimeBack(now)]).collect();
+        self.state.apply(&Entry { timestamp: now, commands });
     }
 
     /// Returns the addresses of the other members, as far as the copy knows.
