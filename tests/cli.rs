@@ -354,6 +354,18 @@ hint: name a readable file with --config FILE
 }
 
 #[test]
+fn a_new_ledger_forgets_ended_downloads_only_on_request() {
+    let terminal = Terminal::with_init(&[]);
+    fs::remove_dir_all(terminal.path("ledger")).unwrap();
+    let config = fs::read_to_string(terminal.path("jeton.toml")).unwrap();
+    let profiles = "[profiles]\nsource = 'issue'\nca_cert = 'ca.crt'\ntemplate = 'client.ovpn'\n";
+    fs::write(terminal.path("jeton.toml"), config + profiles).unwrap();
+    let refusal = "error: [..] could connect again\nhint: [..] --forget-downloads\n";
+    terminal.jeton(&["ledger", "new"]).assert().code(1).stderr_eq(refusal);
+    terminal.jeton(&["ledger", "new", "--forget-downloads"]).assert().success();
+}
+
+#[test]
 fn a_new_ledger_never_replaces_another() {
     let terminal = Terminal::with_init(&[]);
     let before = footprints(terminal.temp.path());

@@ -8,6 +8,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::clock::{Clock as _, SystemClock};
+use crate::config::{ControlKey, ProfilesConfig};
 use crate::failure::Failure;
 use crate::token::CLOCK_ALLOWANCE;
 
@@ -32,13 +33,31 @@ because it cannot know which of them were used. Mint new links after that time."
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
+    /// Confirm that the VPN server no longer accepts the profiles that were downloaded so far
+    #[arg(long)]
+    forget_downloads: bool,
+
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
     format: ChangeFormat,
 }
 
 pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
-    let dir = global.load()?.ledger.dir;
+    let config = global.load()?;
+    let dir = config.ledger.dir;
+    if let Some(secret) = config.profiles.as_ref().and_then(signer_of_downloads)
+        && !args.forget_downloads
+        && !dir.exists()
+    {
+        return Err(Failure::say(
+            "a new ledger does not know which downloads were ended, so their devices could connect \
+             again",
+            format!(
+                "use `jeton ledger restore` if there is any copy. Otherwise replace {secret}, here \
+                 and at the VPN server, and use --forget-downloads"
+            ),
+        ));
+    }
     let born_at = SystemClock.now().plus(CLOCK_ALLOWANCE.into());
     create(&dir, born_at)?;
     let dir = dir.display();
@@ -54,4 +73,15 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
          is older."
     ));
     Ok(())
+}
+
+/// Returns what makes a key for each download, if downloads can be ended one by one.
+const fn signer_of_downloads(profiles: &ProfilesConfig) -> Option<&'static str> {
+    match profiles {
+        ProfilesConfig::Issue { .. } => Some("the certificate authority"),
+        ProfilesConfig::EasyRsa { control_key: Some(ControlKey::TlsCryptV2Server(_)), .. } => {
+            Some("the server's tls-crypt-v2 key")
+        }
+        ProfilesConfig::EasyRsa { .. } | ProfilesConfig::Directory { .. } => None,
+    }
 }
