@@ -21,8 +21,8 @@ use crate::metrics::Metrics;
 use crate::mint::Minter;
 use crate::redeem::Redeemer;
 use crate::token::{
-    AdminRole, Claims, IpNetwork, KeyId, Purpose, TimeError, TrustedKeys as _, UnixSeconds,
-    UserName, VerifiedToken,
+    AdminRole, CLOCK_ALLOWANCE, Claims, IpNetwork, KeyId, Purpose, TimeError, TrustedKeys as _,
+    UnixSeconds, UserName, VerifiedToken,
 };
 use crate::web_security::values;
 
@@ -123,6 +123,8 @@ pub(super) enum TokenFault {
     Network,
     /// The token, its batch, its user or its key is revoked.
     Revoked,
+    /// It is older than the ledger, which may lack its revocation.
+    BeforeLedger,
     /// The ledger cannot say whether it is revoked.
     Ledger(LedgerError),
 }
@@ -263,8 +265,12 @@ impl AdminDoor {
             Knowledge::Fresh => self.ledger.standing(token),
             Knowledge::LastKnown => self.ledger.last_known_standing(token),
         };
-        if standing.map_err(TokenFault::Ledger)?.revoked {
+        let standing = standing.map_err(TokenFault::Ledger)?;
+        if standing.revoked {
             return Err(TokenFault::Revoked);
+        }
+        if standing.before_ledger && self.may_be_revoked_by_lost_ledger(claims) {
+            return Err(TokenFault::BeforeLedger);
         }
         http_server::exempt_connection(request);
         let (name, key_id) = (claims.user.clone(), token.id().key_id);
@@ -274,6 +280,14 @@ impl AdminDoor {
             redeemer: Arc::clone(&self.redeemer),
             activity: Arc::clone(&self.activity),
         })
+    }
+
+    /// Returns `true` if a token is from before this ledger was created, which is up to
+    /// [`CLOCK_ALLOWANCE`] before its start time. Those of the command line are exempt, so that no
+    /// wrong clock locks out the operator.
+    fn may_be_revoked_by_lost_ledger(&self, claims: &Claims) -> bool {
+        claims.lifetime.seconds() > SHORT_LIFETIME_S
+            && claims.issued_at.plus(CLOCK_ALLOWANCE.into()) < self.ledger.status().born_at
     }
 
     /// Checks that an admin token is valid now.
@@ -353,7 +367,8 @@ impl From<TokenFault> for AdminError {
             TokenFault::Unverified
             | TokenFault::Profile
             | TokenFault::Network
-            | TokenFault::Revoked => Self::NotAdmitted,
+            | TokenFault::Revoked
+            | TokenFault::BeforeLedger => Self::NotAdmitted,
             TokenFault::Time(error) => Self::Time(error),
             TokenFault::Ledger(error) => Self::Ledger(error),
         }

@@ -106,7 +106,8 @@ impl AdminError {
             Self::NoToken => ("no_token", "send the header `Authorization: Bearer TOKEN`"),
             Self::NotAdmitted => (
                 "not_admitted",
-                "check that this node trusts the admin key and that the token is not revoked",
+                "check that this node trusts the admin key and that the token is not revoked or \
+                 older than the ledger",
             ),
             Self::Time(_) => ("not_valid_now", "mint a new admin token, or compare the clocks"),
             Self::AdminRole { .. } => ("role", "use an admin token with that role"),

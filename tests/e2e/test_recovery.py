@@ -30,7 +30,7 @@ from cluster import (
     wait_for_voters,
 )
 from jeton import JETON, TIMEOUT_S, Case, World, copy_directory, must, run, tree, wait_until
-from operators import Operator
+from operators import Operator, admin_token
 from redeemers import RetryingClients
 
 
@@ -171,6 +171,18 @@ class SingleNode(Case):
         # Three hours later.
         serve_ahead()
         self.assert_refused(world.download(later), 410, "revoked")
+
+    def test_a_new_ledger_refuses_older_admin_tokens(self):
+        world = self.world
+        older = Operator(world, token=admin_token(world, issued_at=int(time.time()) - 1))
+        world.serve()
+        older.must("GET", "status")
+        self.stop(world)
+        shutil.rmtree(self.ledger)
+        world.must("ledger", "new")
+        world.serve()
+        self.assertEqual(older.request("GET", "/api/v1/status").status, 401)
+        Operator(world).must("GET", "status")
 
     def test_a_ledger_overwritten_with_a_backup_is_refused(self):
         self.world.serve()

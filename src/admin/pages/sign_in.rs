@@ -250,6 +250,9 @@ impl Problem {
                 "This admin token is not valid from your network",
                 "It is restricted to another network.",
             ),
+            TokenFault::BeforeLedger => {
+                Self::new("This admin token is older than the ledger", "Ask for a new one.")
+            }
             TokenFault::Revoked => Self::new("This admin token was revoked", "Ask for a new one."),
             TokenFault::Ledger(error) => Self::new("Try again later", error.to_string()),
         }

@@ -36,7 +36,8 @@ cluster invite`, `jeton cluster join`.";
 /// Create a ledger from an older copy
 ///
 /// The copy lacks the uses after it was made, so the restored ledger refuses every link that was
-/// minted before its start time, which is one minute from now. Mint new links after that.
+/// minted before its start time, which is one minute from now. Mint new links after that, and new
+/// admin tokens.
 /// Revocations, permissions and notes are restored as they were in the copy; the members are not.
 /// The copy is only read. An existing ledger is never changed.
 ///
