@@ -378,6 +378,10 @@ hint: keep it: a new ledger refuses all links minted so far. If it is damaged, m
     ]]);
     assert_eq!(footprints(terminal.temp.path()), before);
     fs::rename(terminal.path("ledger"), terminal.path("away")).unwrap();
+    fs::create_dir(terminal.path("ledger.new")).unwrap();
+    let refusal = "error: ledger.new is in the way: [..]\nhint: if so, delete it [..]\n";
+    terminal.jeton(&["ledger", "new"]).assert().code(1).stderr_eq(refusal);
+    fs::remove_dir(terminal.path("ledger.new")).unwrap();
     terminal
         .jeton(&["ledger", "new"])
         .assert()

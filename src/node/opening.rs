@@ -231,7 +231,7 @@ pub(crate) fn explain_ledger(error: &OpenError) -> Failure {
         OpenError::Copied(_) => COPIED,
         OpenError::CloneGuard(_) => UNGUARDED,
         OpenError::Exists(_) => "keep it, or name another directory",
-        OpenError::NotFounded(_) => {
+        OpenError::NotFounded(_) | OpenError::Unfinished(_) => {
             "it has never counted a use: remove it, and repeat the command that creates it"
         }
         OpenError::Engine(_) => "start the node again. If that does not help, report it as a bug",

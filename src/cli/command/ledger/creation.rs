@@ -72,6 +72,8 @@ pub(super) fn explain(error: &OpenError) -> Failure {
     let hint = if matches!(error, OpenError::Exists(_)) {
         "keep it: a new ledger refuses all links minted so far. If it is damaged, move it away \
          first"
+    } else if matches!(error, OpenError::Unfinished(_)) {
+        "if so, delete it and try again. Never serve it: it may lack revocations"
     } else {
         "nothing was created; check that the disk is not full and that you may write to the directory"
     };

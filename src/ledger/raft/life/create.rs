@@ -94,7 +94,10 @@ async fn put_in_place(
     let mut name = dir.file_name().unwrap_or_default().to_owned();
     name.push(".new");
     let unfinished = dir.with_file_name(name);
-    // This fails if the directory exists: it is not ours to remove.
+    // It is not ours to remove.
+    if unfinished.exists() {
+        return Err(OpenError::Unfinished(unfinished));
+    }
     FileDisk::create_dir(&unfinished).map_err(OpenError::io("create", &unfinished))?;
     let made = make(&unfinished).await.and_then(|()| {
         FileDisk::rename_dir(&unfinished, dir).map_err(OpenError::io("create", dir))

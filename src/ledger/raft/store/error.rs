@@ -20,6 +20,9 @@ pub enum OpenError {
     /// The path of the new ledger exists.
     #[error("{0} already exists")]
     Exists(PathBuf),
+    /// The directory exists in which a new ledger is prepared.
+    #[error("{0} is in the way: an interrupted command may have left it")]
+    Unfinished(PathBuf),
     /// The directory has no identity, or a damaged one.
     #[error(transparent)]
     Identity(#[from] IdentityError),
