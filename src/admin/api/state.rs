@@ -9,7 +9,7 @@ use super::fields::Fields;
 use crate::admin::{AdminDoor, AdminError};
 use crate::api::node::StateHash;
 use crate::ledger::raft::encode_backup;
-use crate::ledger::{LedgerError, StateAt, Unavailable, snapshot};
+use crate::ledger::{StateAt, snapshot};
 use crate::token::AdminRole;
 
 /// Show the hash of the state that this node has counted

@@ -11,7 +11,7 @@ use super::frame::Frame;
 use super::link::{TOKENS, USERS, link};
 use super::query::parse_query;
 use super::response::html;
-use crate::admin::{AdminDoor, AdminError};
+use crate::admin::AdminDoor;
 use crate::api::users::{ProfileReadiness, UserInfo};
 use crate::humanize::{KindWords, Moment, counted};
 use crate::profile::Passwords;
