@@ -20,6 +20,9 @@ pub enum IssuingError {
     /// The ledger does not know the download, or it was made too long ago.
     #[error("the ledger has no such download, or it was made too long ago")]
     NotSpent,
+    /// The download in the ledger contradicts its token, or is not recent.
+    #[error("the link does not allow this download, or it was not made just now")]
+    NotAllowed,
     /// The authority cannot sign.
     #[error("the authority cannot sign")]
     Authority(#[from] CaError),

@@ -28,7 +28,7 @@ use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::ledger::{
     CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,
 };
-use crate::token::{TokenId, VerifiedToken};
+use crate::token::{Purpose, TokenId, VerifiedToken};
 
 pub use error::IssuingError;
 pub use key::IssuedKey;
@@ -208,8 +208,8 @@ impl Issuing {
         if download.public_key != public_key.hash() {
             return Err(IssuingError::OtherKey(download.made_by));
         }
-        if self.ledger.time().earliest > download.made_at.plus(SIGNED_WITHIN) {
-            return Err(IssuingError::NotSpent);
+        if !self.allows(token, &download) {
+            return Err(IssuingError::NotAllowed);
         }
         let signing = || {
             let name = common_name(&download, issuer.duplicate_cn);
@@ -219,6 +219,20 @@ impl Issuing {
             .get_or_insert(KeyDigest::of(id), signing)
             .map(Arc::unwrap_or_clone)
             .map_err(|error: CaError| IssuingError::Peer(error.to_string()))
+    }
+
+    /// Returns `true` if `token` allows `download`, and that is recent. Any member can write any
+    /// download into the ledger, also one that was stolen; only the claims are signed.
+    fn allows(&self, token: &VerifiedToken, download: &DownloadRecord) -> bool {
+        let (claims, time) = (token.claims(), self.ledger.time());
+        let recent = time.earliest.minus(SIGNED_WITHIN)..=time.latest.plus(SIGNED_WITHIN);
+        let standing = self.ledger.last_known_standing(token);
+        claims.user == download.user
+            && claims.purpose == Purpose::Profile(download.kind)
+            && claims.uses.count().is_none_or(|uses| download.id.number <= uses)
+            && claims.validate_time(download.made_at).is_ok()
+            && recent.contains(&download.made_at)
+            && standing.is_ok_and(|standing| !standing.revoked && !standing.before_ledger)
     }
 
     /// Returns a download once this node has applied it.

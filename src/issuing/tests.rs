@@ -15,7 +15,7 @@ use crate::cache::CacheSizes;
 use crate::clock::ManualClock;
 use crate::keyring::{Keyring, encode_any_private};
 use crate::ledger::volatile::VolatileLedger;
-use crate::ledger::{DownloadQuery, DownloadRule};
+use crate::ledger::{DownloadQuery, DownloadRule, Issuance, Revocation, TokenRecord};
 use crate::profile::{IssuedProfiles, Passwords, SharedFiles};
 use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal};
 use crate::token::{
@@ -75,7 +75,11 @@ fn key() -> SigningKey {
 }
 
 fn token(number: u8, uses: u32) -> String {
-    let claims = Claims {
+    sign(&claims(number, uses), &key()).unwrap().as_str().to_owned()
+}
+
+fn claims(number: u8, uses: u32) -> Claims {
+    Claims {
         purpose: Purpose::Profile(ProfileKind::UserLocked),
         nonce: Nonce([number; 16]),
         issued_at: NOW,
@@ -83,8 +87,7 @@ fn token(number: u8, uses: u32) -> String {
         uses: NonZeroU32::new(uses).map_or(UseLimit::Unlimited, UseLimit::Limited),
         user: UserName::new("alice").unwrap(),
         network: None,
-    };
-    sign(&claims, &key()).unwrap().as_str().to_owned()
+    }
 }
 
 async fn redeem(node: &Redeemer, token: &str, id: RequestId) -> Result<Delivery, Refusal> {
@@ -183,6 +186,40 @@ async fn an_issuer_signs_only_what_was_spent_for_that_key() {
     let question = IssuingQuestion::Repeat { token: forged, request_id: request(1) };
     let answer = issuer.ask(None, question).await.unwrap();
     assert!(matches!(answer, IssuingAnswer::Failed(_)));
+}
+
+#[actix_web::test]
+async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
+    // The ledger gets two uses of an honest link. The thief's link has the same id.
+    let is_signed = async |change: fn(&mut Claims), made_at| {
+        let (world, mut stolen) = (world(), claims(1, 2));
+        let (user, issued_until) = (stolen.user.clone(), NOW.minus(10));
+        world.ledger.revoke(Revocation::User { user, issued_until }).await.unwrap();
+        change(&mut stolen);
+        let (token, own) = (sign(&stolen, &key()).unwrap(), ClientKey::generate().unwrap());
+        for number in 1..=2 {
+            let issuance = Issuance {
+                token: TokenRecord::of(token.id(), ProfileKind::UserLocked, &claims(1, 2)),
+                request_id: request(number),
+                public_key: own.public().hash(),
+                made_at,
+                not_after: NOW.plus(DAY),
+                node: NodeId(2),
+            };
+            let _grant = world.ledger.issue(issuance).await.unwrap().unwrap();
+        }
+        let (token, public_key) = (token.as_str().to_owned().into(), own.public().der().to_vec());
+        let question = IssuingQuestion::Sign { token, number: 2, public_key };
+        world.nodes[0].ask(None, question).await.unwrap().signed().is_ok()
+    };
+    assert!(is_signed(|_| {}, NOW).await);
+    assert!(!is_signed(|_| {}, NOW.plus(SIGNED_WITHIN + 1)).await);
+    assert!(!is_signed(|link| link.user = UserName::new("mallory").unwrap(), NOW).await);
+    assert!(!is_signed(|link| link.purpose = Purpose::Profile(ProfileKind::Autologin), NOW).await);
+    assert!(!is_signed(|link| link.uses = UseLimit::ONCE, NOW).await);
+    assert!(!is_signed(|link| link.issued_at = NOW.minus(10), NOW).await);
+    let short = |link: &mut Claims| link.lifetime = Lifetime::from_seconds(60).unwrap();
+    assert!(!is_signed(short, NOW.plus(60)).await);
 }
 
 #[actix_web::test]
