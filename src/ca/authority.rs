@@ -21,7 +21,7 @@ use x509_cert::spki::SubjectPublicKeyInfoOwned;
 use super::builder::{self, CertificateUsage, Content};
 use super::signer::Signer;
 use super::{CaError, ClientPublicKey};
-use crate::ledger::DownloadRecord;
+use crate::ledger::{DownloadRecord, TimeRange};
 use crate::token::UnixSeconds;
 
 /// How long before its issue a certificate is valid, in seconds, so that a server whose clock is
@@ -123,7 +123,7 @@ impl CertificateAuthority {
     }
 
     /// Returns the list of revoked certificates (CRL, RFC 5280), in PEM: those of `downloads` that
-    /// are ended and that have not expired at `now`.
+    /// are ended and that have not expired. It is right and valid at each time of `now`.
     ///
     /// # Errors
     ///
@@ -131,10 +131,10 @@ impl CertificateAuthority {
     pub fn crl<'a>(
         &self,
         downloads: impl Iterator<Item = &'a DownloadRecord>,
-        now: UnixSeconds,
+        now: TimeRange,
     ) -> Result<String, CaError> {
         let revoked =
-            downloads.filter(|download| now < download.not_after).filter_map(|download| {
+            downloads.filter(|download| now.earliest < download.not_after).filter_map(|download| {
                 let at = download.ended_at?;
                 Some(SerialNumber::new(&download.id.serial()).map_err(CaError::from).and_then(
                     |serial| {
@@ -154,15 +154,15 @@ impl CertificateAuthority {
             ..AuthorityKeyIdentifier::default()
         };
         // It rises with each list (RFC 5280, section 5.2.3).
-        let number = CrlNumber(Uint::new(&now.get().to_be_bytes())?);
+        let number = CrlNumber(Uint::new(&now.latest.get().to_be_bytes())?);
         let extensions =
             vec![(&authority).to_extension(issuer, &[])?, (&number).to_extension(issuer, &[])?];
         let list: TbsCertList = TbsCertList {
             version: x509_cert::Version::V2,
             signature: self.signer.algorithm(),
             issuer: issuer.clone(),
-            this_update: builder::time(now.minus(BACKDATED))?,
-            next_update: Some(builder::time(now.plus(CRL_LIFETIME))?),
+            this_update: builder::time(now.earliest.minus(BACKDATED))?,
+            next_update: Some(builder::time(now.latest.plus(CRL_LIFETIME))?),
             // It must be absent if there are none.
             revoked_certificates: (!revoked.is_empty()).then_some(revoked),
             crl_extensions: Some(extensions),
@@ -285,8 +285,11 @@ mod tests {
         let certificates = [&first, &second].map(issue);
         let second = DownloadRecord { ended_at: Some(NOW), ..second };
         let crls = [
-            root.crl([].into_iter(), NOW).unwrap(),
-            authority.crl([&first, &second].into_iter(), NOW).unwrap(),
+            root.crl([].into_iter(), TimeRange::of(NOW, [])).unwrap(),
+            // A clock that may be years ahead changes nothing.
+            authority
+                .crl([&first, &second].into_iter(), TimeRange::of(NOW, [NOW.plus(100_000_000)]))
+                .unwrap(),
         ];
         let crls =
             crls.map(|crl| CertificateRevocationListDer::from_pem_slice(crl.as_bytes()).unwrap());

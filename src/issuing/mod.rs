@@ -267,7 +267,7 @@ impl Issuing {
         let made = Instant::now();
         let pem: Arc<str> = match self.issuer.load_full() {
             Some(issuer) => {
-                let (state, now) = (self.ledger.copy().state, self.ledger.time().latest);
+                let (state, now) = (self.ledger.copy().state, self.ledger.time());
                 // A million certificates take a while.
                 let signing = tokio::task::spawn_blocking(move || {
                     issuer.authority.crl(state.downloads().iter(), now)
