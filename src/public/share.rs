@@ -97,7 +97,11 @@ async fn press(
     let token = asked.and_then(|()| parts(&request).0);
     match admission::redeem(&request, &door, *id, Intent::Look, token).await {
         Ok(_) => {
-            let begun = request_id::to_hex(id.repeatable(door.now()));
+            // The address of the download is a secret, and the id of this request is in the log.
+            let Ok(secret) = door.request_ids.next() else {
+                return response::unavailable(&request);
+            };
+            let begun = request_id::to_hex(secret.repeatable(door.now()));
             response::see_other(&format!("{}/{begun}", door.public_path(request.uri().path())))
         }
         Err(denial) => response::refusal(&request, &door, &denial),

@@ -67,6 +67,14 @@ class Secrets(Case):
         shutil.copytree(vpn_directory(), self.world.dir / "vpn")
         self.secrets = {"the canary": [CANARY]}
 
+    def test_the_log_has_no_part_of_the_address_of_a_download(self):
+        with World() as world:
+            world.serve()
+            pressed = world.request("POST", f"/t/{world.mint().token}")
+            self.assert_profile(world.get(pressed.headers["location"]))
+            self.stop(world)
+            self.assertNotIn(pressed.headers["location"][-16:], world.log.read_text())
+
     def test_the_text_log_has_no_secrets(self):
         self.search("--log-level", "trace", "--log-format", "text")
 
