@@ -288,7 +288,7 @@ impl Redeemer {
         };
 
         let time = self.ledger.time();
-        let now = time.latest;
+        let (now, is_certain) = (time.latest, time.earliest == time.latest);
         claims.validate_time(now).map_err(|error| {
             if time.proves(&error) { error.into() } else { Refusal::ClockUncertain }
         })?;
@@ -297,13 +297,13 @@ impl Redeemer {
             return Err(Refusal::OutsideNetwork(network));
         }
 
+        let at = self.date_of_download(claims, now);
         let standing = self.ledger.standing(token)?;
         if standing.revoked {
             return Err(Refusal::Revoked);
         }
         if standing.before_ledger {
             // A ledger may have been created while the clock was ahead.
-            let is_certain = time.earliest == time.latest;
             return Err(if is_certain { Refusal::BeforeLedger } else { Refusal::ClockUncertain });
         }
         // This node's state can only lag behind the ledger. A token that is used up here is used up
@@ -320,6 +320,11 @@ impl Redeemer {
             return Err(Refusal::AutologinDenied);
         }
 
+        // A key or a certificate from the future would not work, or could not be ended.
+        if !is_certain && self.has_download_keys() {
+            return Err(Refusal::ClockUncertain);
+        }
+
         // A use is spent only for files that were just looked at.
         let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
         let profile = self.profiles.load().load(&claims.user, kind, now, max_age)?;
@@ -330,13 +335,7 @@ impl Redeemer {
         }
 
         let spent = match attempt.intent {
-            Intent::Look if uses_left.is_none() && certificate_until.is_none() => {
-                Spent { uses_left, number: UseNumber::Random(0), issued: None }
-            }
-            Intent::Look => {
-                let number = UseNumber::Counted(standing.used.saturating_add(1));
-                Spent { uses_left, number, issued: None }
-            }
+            Intent::Look => Spent::next(standing.used, uses_left, certificate_until.is_some()),
             Intent::Spend(id) if let Some(until) = certificate_until => {
                 let record = TokenRecord::of(token.id(), kind, claims);
                 // Boxed, because every redemption would have the size of this future.
@@ -347,10 +346,21 @@ impl Redeemer {
 
         let TokenId { key_id, nonce } = token.id();
         let name = DownloadName { token: nonce, number: spent.number };
-        let download = Download { name, key_id, kind, user: &claims.user, at: now };
+        let download = Download { name, key_id, kind, user: &claims.user, at };
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let profile = profile.for_download(&download, issued);
         Ok(Delivery { token: Arc::clone(token), kind, profile, name, uses_left: spent.uses_left })
+    }
+
+    /// Returns the date for the TLS key of a download: when this node last knew all revocations. One
+    /// of the user that it has missed is later, and so ends this download, too.
+    fn date_of_download(&self, claims: &Claims, now: UnixSeconds) -> UnixSeconds {
+        if !self.has_download_keys() {
+            return now;
+        }
+        let age = self.ledger.status().staleness.age.unwrap_or(Duration::MAX);
+        let seconds = age.as_secs().saturating_add(u64::from(age.subsec_nanos() > 0));
+        now.minus(seconds).max(claims.issued_at.min(now))
     }
 
     /// Verifies a token. The signature of a cached token is not checked again.
@@ -414,6 +424,18 @@ struct Spent {
     uses_left: Option<u32>,
     number: UseNumber,
     issued: Option<Arc<IssuedKey>>,
+}
+
+impl Spent {
+    /// Returns the use after `used` others, without spending it.
+    const fn next(used: u32, uses_left: Option<u32>, has_certificate: bool) -> Self {
+        let number = if uses_left.is_some() || has_certificate {
+            UseNumber::Counted(used.saturating_add(1))
+        } else {
+            UseNumber::Random(0)
+        };
+        Self { uses_left, number, issued: None }
+    }
 }
 
 /// Answers another member of the ledger. The token in its question is verified here, too.

@@ -30,6 +30,7 @@ const DAY: u64 = 24 * 60 * 60;
 struct World {
     dir: tempfile::TempDir,
     ledger: Arc<VolatileLedger>,
+    clock: Arc<ManualClock>,
     nodes: Vec<Arc<Redeemer>>,
 }
 
@@ -54,7 +55,7 @@ fn world() -> World {
     let authority =
         CertificateAuthority::read(&path("ca.crt"), &path("ca.key"), None, NOW).unwrap();
     let clock = Arc::new(ManualClock::at(NOW));
-    let ledger = Arc::new(VolatileLedger::new(NOW.minus(100), clock));
+    let ledger = Arc::new(VolatileLedger::new(NOW.minus(100), clock.clone()));
     let node = || {
         let trusted = TrustedKey { purpose: KeyPurpose::Profile, key: *key().verifying_key() };
         let keys = Keyring::new([("key".into(), trusted)]).unwrap();
@@ -67,7 +68,7 @@ fn world() -> World {
     let issuer = Arc::new(node());
     issuer.issuing().replace_issuer(Some(Issuer { authority, duplicate_cn: false }));
     let second = Arc::new(node().with_peers(Arc::new(Other(Arc::clone(&issuer)))));
-    World { dir, ledger, nodes: vec![issuer, second] }
+    World { dir, ledger, clock, nodes: vec![issuer, second] }
 }
 
 fn key() -> SigningKey {
@@ -151,6 +152,17 @@ async fn without_an_issuer_nothing_is_spent() {
         }
     }
     assert!(issued(&world).is_empty());
+}
+
+#[actix_web::test]
+async fn nothing_is_spent_while_the_date_of_a_certificate_is_uncertain() {
+    let (world, token) = (world(), token(1, 2));
+    world.clock.set(NOW.plus(3_000));
+    assert!(redeem(&world.nodes[0], &token, request(1)).await.is_ok());
+    world.clock.set(NOW);
+    let refused = redeem(&world.nodes[0], &token, request(2)).await;
+    assert!(matches!(refused, Err(Refusal::ClockUncertain)));
+    assert_eq!(issued(&world).len(), 1);
 }
 
 #[actix_web::test]

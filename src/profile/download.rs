@@ -91,7 +91,7 @@ pub struct Download<'a> {
     pub kind: ProfileKind,
     /// The user.
     pub user: &'a UserName,
-    /// When it is delivered.
+    /// When it is delivered, or some seconds before if the node lags.
     pub at: UnixSeconds,
 }
 
