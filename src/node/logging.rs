@@ -56,11 +56,16 @@ fn filter(
 /// dispatcher logs an error whenever a client sends garbage or disconnects, so any client could
 /// fill the log. openraft logs each failed heartbeat to a node that is down; `cluster` logs that
 /// once.
+///
+/// The line for each request is filtered by its target, because the static program has no code for
+/// levels below `info`.
 const fn directives(level: LogLevel) -> &'static str {
     match level {
         LogLevel::Error => "error,actix_http::h1::dispatcher=off",
         LogLevel::Warn => "warn,actix_http::h1::dispatcher=off,openraft=error",
-        LogLevel::Info => "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=info",
+        LogLevel::Info => {
+            "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=info,jeton::request=warn"
+        }
         LogLevel::Debug => "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=debug",
         LogLevel::Trace => "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=trace",
     }
@@ -159,6 +164,15 @@ mod tests {
             let text = text_of(|| tracing::info!("by {name}"));
             assert!(!text.trim_end_matches('\n').contains(steers), "{text:?}");
         }
+    }
+
+    #[test]
+    fn requests_are_logged_only_for_debugging() {
+        let is_logged = |level| {
+            let filter = filter(None, None, level).unwrap();
+            filter.would_enable("jeton::request", &tracing::Level::INFO)
+        };
+        assert!(!is_logged(LogLevel::Info) && is_logged(LogLevel::Debug));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! One log line for each request, for debugging: its route, status and duration.
 //!
 //! Path, query and headers are not logged, because they may contain a token. Health checks are not
-//! logged either. The lines are below the default level, because any client could fill the disk with
+//! logged either. The lines need `log.level = "debug"`, because any client could fill the disk with
 //! them. The redemption log has what operators need.
 
 use std::time::Instant;
@@ -34,7 +34,7 @@ pub(super) async fn log<B: MessageBody>(
     request.extensions_mut().insert(id);
     let response = next.call(request).await?;
     // Finding the route again costs as much as the first time.
-    if tracing::enabled!(target: "jeton::request", tracing::Level::DEBUG) {
+    if tracing::enabled!(target: "jeton::request", tracing::Level::INFO) {
         write_line(&response, id, begun);
     }
     Ok(response.map_into_left_body())
@@ -46,7 +46,7 @@ fn write_line<B>(response: &ServiceResponse<B>, id: RequestId, begun: Instant) {
     if health::PATHS.contains(&route) {
         return;
     }
-    tracing::debug!(
+    tracing::info!(
         target: "jeton::request",
         route,
         method = name_of(response.request().method()),

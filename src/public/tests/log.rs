@@ -172,7 +172,6 @@ fn what_a_client_repeats_is_counted_and_not_written() {
     assert_eq!(lines.len(), 201);
     assert_eq!(lines.iter().filter(|line| line.contains("left_out=")).count(), 2);
     assert!(lines[100].contains("left_out=400") && lines[200].contains("left_out=400"));
-    assert!(log.lines("jeton::request").iter().all(|line| line.contains("DEBUG")));
     assert_eq!(fixture.activity.recent(usize::MAX, |_| true).len(), 201);
     let numbers = fixture.metrics.show(&Readings::default()).unwrap();
     for line in [
