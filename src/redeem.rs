@@ -288,7 +288,7 @@ impl Redeemer {
         };
 
         let time = self.ledger.time();
-        let (now, is_certain) = (time.latest, time.earliest == time.latest);
+        let now = time.latest;
         claims.validate_time(now).map_err(|error| {
             if time.proves(&error) { error.into() } else { Refusal::ClockUncertain }
         })?;
@@ -297,13 +297,13 @@ impl Redeemer {
             return Err(Refusal::OutsideNetwork(network));
         }
 
-        let at = self.date_of_download(claims, now);
         let standing = self.ledger.standing(token)?;
         if standing.revoked {
             return Err(Refusal::Revoked);
         }
         if standing.before_ledger {
             // A ledger may have been created while the clock was ahead.
+            let is_certain = time.earliest == time.latest;
             return Err(if is_certain { Refusal::BeforeLedger } else { Refusal::ClockUncertain });
         }
         // This node's state can only lag behind the ledger. A token that is used up here is used up
@@ -320,15 +320,11 @@ impl Redeemer {
             return Err(Refusal::AutologinDenied);
         }
 
-        // A key or a certificate from the future would not work, or could not be ended.
-        if !is_certain && self.has_download_keys() {
-            return Err(Refusal::ClockUncertain);
-        }
-
         // A use is spent only for files that were just looked at.
         let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
         let profile = self.profiles.load().load(&claims.user, kind, now, max_age)?;
 
+        let at = if profile.has_download_keys() { self.date_of_keys(token, now)? } else { now };
         let certificate_until = profile.certificate_until(now);
         if attempt.public_key.is_some() && certificate_until.is_none() {
             return Err(Refusal::NotSigned);
@@ -354,13 +350,21 @@ impl Redeemer {
 
     /// Returns the date for the TLS key of a download: when this node last knew all revocations. One
     /// of the user that it has missed is later, and so ends this download, too.
-    fn date_of_download(&self, claims: &Claims, now: UnixSeconds) -> UnixSeconds {
-        if !self.has_download_keys() {
-            return now;
+    fn date_of_keys(
+        &self,
+        token: &VerifiedToken,
+        now: UnixSeconds,
+    ) -> Result<UnixSeconds, Refusal> {
+        let status = self.ledger.status();
+        // A key or a certificate from the future would not work, or could not be ended.
+        if status.clock_fault.is_some() {
+            return Err(Refusal::ClockUncertain);
         }
-        let age = self.ledger.status().staleness.age.unwrap_or(Duration::MAX);
-        let seconds = age.as_secs().saturating_add(u64::from(age.subsec_nanos() > 0));
-        now.minus(seconds).max(claims.issued_at.min(now))
+        // The node may have caught up since it first looked.
+        if self.ledger.standing(token)?.revoked {
+            return Err(Refusal::Revoked);
+        }
+        Ok(now.minus(status.staleness.seconds()).max(token.claims().issued_at.min(now)))
     }
 
     /// Verifies a token. The signature of a cached token is not checked again.
@@ -574,6 +578,18 @@ mod tests {
         async fn refusal(&self, token: &str) -> Refusal {
             self.spend(token).await.expect_err("a refusal").refusal
         }
+    }
+
+    #[test]
+    fn a_download_is_dated_before_each_revocation_that_its_node_may_lack() {
+        let world = world();
+        let token = world.redeemer.verify(&text(&claims(1))).unwrap();
+        let date = |now| world.redeemer.date_of_keys(&token, UnixSeconds::new(now)).unwrap().get();
+        assert_eq!(date(NOW + 60), NOW + 60);
+        *world.ledger.cut_off.lock().unwrap() = Duration::from_millis(4_200);
+        assert_eq!(date(NOW + 60), NOW + 55);
+        // A revocation from before the link was minted must not end it.
+        assert_eq!(date(NOW + 1), NOW);
     }
 
     #[actix_web::test]

@@ -123,6 +123,7 @@ impl From<IssuingError> for IssuingAnswer {
             IssuingError::OtherKey(node) => Self::OtherKey(node),
             IssuingError::NoKey
             | IssuingError::NotSpent
+            | IssuingError::NotAllowed
             | IssuingError::Authority(_)
             | IssuingError::Stale
             | IssuingError::Peer(_) => Self::Failed(error_chain(&error)),

@@ -66,6 +66,13 @@ pub struct Staleness {
 }
 
 impl Staleness {
+    /// Returns the age in seconds, rounded up; [`u64::MAX`] if it is unknown.
+    #[must_use]
+    pub fn seconds(&self) -> u64 {
+        let seconds = |age: Duration| age.as_nanos().div_ceil(1_000_000_000).try_into().ok();
+        self.age.and_then(seconds).unwrap_or(u64::MAX)
+    }
+
     /// Returns `true` if the age is greater than [`Staleness::max`] or unknown.
     #[must_use]
     pub fn is_stale(&self) -> bool {

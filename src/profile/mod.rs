@@ -235,6 +235,12 @@ impl Profile {
         self.certificates.map(|terms| terms.until(now))
     }
 
+    /// Returns `true` if each download gets a certificate or a TLS key of its own.
+    #[must_use]
+    pub const fn has_download_keys(&self) -> bool {
+        self.certificates.is_some() || self.server_key.is_some()
+    }
+
     /// Returns the profile as one download gets it: with its name in the first line, with the
     /// certificate that was issued for it and, if the server uses tls-crypt-v2, with a TLS key of
     /// its own at the end.

@@ -70,10 +70,10 @@ class Secrets(Case):
     def test_the_log_has_no_part_of_the_address_of_a_download(self):
         with World() as world:
             world.serve()
-            pressed = world.request("POST", f"/t/{world.mint().token}")
-            self.assert_profile(world.get(pressed.headers["location"]))
+            address = world.get(f"/t/{world.mint().token}", method="POST").header("Location")
+            self.assert_profile(world.get(address))
             self.stop(world)
-            self.assertNotIn(pressed.headers["location"][-16:], world.log.read_text())
+            self.assertNotIn(address[-16:], world.log.read_text())
 
     def test_the_text_log_has_no_secrets(self):
         self.search("--log-level", "trace", "--log-format", "text")
