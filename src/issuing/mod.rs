@@ -16,6 +16,7 @@ mod peers;
 #[cfg(test)]
 mod tests;
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -63,6 +64,8 @@ pub struct Issuer {
     /// Whether the VPN server lets several clients with one common name connect at a time. Each
     /// certificate of a user then has the user's name; otherwise it is unique.
     pub duplicate_cn: bool,
+    /// For how many days a certificate is valid at most, whatever another node asks for.
+    pub days_max: NonZeroU32,
 }
 
 /// The certificates of this node's downloads.
@@ -204,13 +207,15 @@ impl Issuing {
     ) -> Result<Arc<str>, IssuingError> {
         let issuer = self.issuer.load_full().ok_or(IssuingError::NoIssuer)?;
         let id = DownloadId { token: token.id(), number };
-        let download = self.applied(id).await.ok_or(IssuingError::NotSpent)?;
+        let mut download = self.applied(id).await.ok_or(IssuingError::NotSpent)?;
         if download.public_key != public_key.hash() {
             return Err(IssuingError::OtherKey(download.made_by));
         }
         if !self.allows(token, &download) {
             return Err(IssuingError::NotAllowed);
         }
+        let lifetime_max = u64::from(issuer.days_max.get()) * 24 * 60 * 60;
+        download.not_after = download.not_after.min(download.made_at.plus(lifetime_max));
         let signing = || {
             let name = common_name(&download, issuer.duplicate_cn);
             issuer.authority.issue(&download, &name, public_key).map(Arc::from)
@@ -225,7 +230,7 @@ impl Issuing {
     /// download into the ledger, also one that was stolen; only the claims are signed.
     fn allows(&self, token: &VerifiedToken, download: &DownloadRecord) -> bool {
         let (claims, time) = (token.claims(), self.ledger.time());
-        let recent = time.earliest.minus(SIGNED_WITHIN)..=time.latest.plus(SIGNED_WITHIN);
+        let recent = time.earliest.minus(SIGNED_WITHIN)..=time.latest.plus(2 * CLOCK_OFFSET_MAX);
         let standing = self.ledger.last_known_standing(token);
         claims.user == download.user
             && claims.purpose == Purpose::Profile(download.kind)

@@ -6,7 +6,10 @@ use std::num::NonZeroU32;
 use std::os::unix::fs::PermissionsExt as _;
 
 use futures_util::future::join_all;
-
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use x509_cert::Certificate;
+use x509_cert::der::Decode as _;
 use zeroize::Zeroizing;
 
 use super::*;
@@ -66,7 +69,11 @@ fn world() -> World {
         Redeemer::new(keys, Box::new(profiles), ledger.clone(), sizes)
     };
     let issuer = Arc::new(node());
-    issuer.issuing().replace_issuer(Some(Issuer { authority, duplicate_cn: false }));
+    issuer.issuing().replace_issuer(Some(Issuer {
+        authority,
+        duplicate_cn: false,
+        days_max: NonZeroU32::new(30).unwrap(),
+    }));
     let second = Arc::new(node().with_peers(Arc::new(Other(Arc::clone(&issuer)))));
     World { dir, ledger, clock, nodes: vec![issuer, second] }
 }
@@ -166,6 +173,16 @@ async fn nothing_is_spent_while_the_date_of_a_certificate_is_uncertain() {
 }
 
 #[actix_web::test]
+async fn an_issuer_limits_the_lifetime_that_another_node_asks_for() {
+    let world = world();
+    let delivery = redeem(&world.nodes[1], &token(1, 1), request(1)).await.unwrap();
+    let (_, certificate) = delivery.profile.text().split_once("<cert>").unwrap();
+    let certificate = CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap();
+    let validity = *Certificate::from_der(&certificate).unwrap().tbs_certificate().validity();
+    assert!(validity.not_after.to_unix_duration().as_secs() <= NOW.plus(30 * DAY).get());
+}
+
+#[actix_web::test]
 async fn a_client_with_its_own_key_gets_no_other() {
     let world = world();
     let (_key, request) = certificate_request().unwrap();
@@ -225,7 +242,7 @@ async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
         world.nodes[0].ask(None, question).await.unwrap().signed().is_ok()
     };
     assert!(is_signed(|_| {}, NOW).await);
-    assert!(!is_signed(|_| {}, NOW.plus(SIGNED_WITHIN + 1)).await);
+    assert!(!is_signed(|_| {}, NOW.plus(121)).await);
     assert!(!is_signed(|link| link.user = UserName::new("mallory").unwrap(), NOW).await);
     assert!(!is_signed(|link| link.purpose = Purpose::Profile(ProfileKind::Autologin), NOW).await);
     assert!(!is_signed(|link| link.uses = UseLimit::ONCE, NOW).await);

@@ -91,7 +91,9 @@ pub(super) fn profiles(config: &Config) -> Result<Box<dyn ProfileSource>, Failur
 /// Opens the authority for downloads, if this node has its key. The passphrase of an encrypted key
 /// is in JETON_PASSPHRASE.
 pub(super) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
-    let Some(ProfilesConfig::Issue { ca_cert, ca_key, duplicate_cn, .. }) = &config.profiles else {
+    let Some(ProfilesConfig::Issue { ca_cert, ca_key, duplicate_cn, certificate_days, .. }) =
+        &config.profiles
+    else {
         return Ok(None);
     };
     let now = SystemClock.now();
@@ -103,7 +105,11 @@ pub(super) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
     let authority = read.map_err(|error| {
         Failure::new(&error, "correct `profiles.ca_cert` and `profiles.ca_key`, or what they name")
     })?;
-    Ok(authority.map(|authority| Issuer { authority, duplicate_cn: *duplicate_cn }))
+    Ok(authority.map(|authority| Issuer {
+        authority,
+        duplicate_cn: *duplicate_cn,
+        days_max: *certificate_days,
+    }))
 }
 
 /// Reads the certificate of the public door; `None` if it has no TLS.
