@@ -5,13 +5,14 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateRevocationListDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_cert::crl::CertificateList;
 use x509_cert::der::pem::LineEnding;
-use x509_cert::der::{Decode as _, EncodePem as _};
+use x509_cert::der::{Decode as _, Encode as _, EncodePem as _};
 
-use super::CaError;
+use super::{CaError, CertificateChain};
 use crate::durable;
 
 /// Puts the list `new` into the file at `path`, in place of an older one of the same authority.
@@ -38,6 +39,23 @@ pub fn put_crl(path: &Path, new: &str) -> Result<bool, CaError> {
     // The server reads it after it has given up its privileges.
     durable::replace(path, 0o644, text.as_bytes()).map_err(failed)?;
     Ok(true)
+}
+
+/// Checks that the list which [`put_crl`] takes from `text` has the name and the signature of
+/// `authority`. Otherwise a node could replace the list of the authority above, which revokes it.
+///
+/// # Errors
+///
+/// [`CaError::NoCrl`] or [`CaError::ForeignCrl`].
+pub fn check_crl(text: &str, authority: &CertificateChain) -> Result<(), CaError> {
+    let list = lists(text.as_bytes()).into_iter().next().ok_or(CaError::NoCrl)?;
+    let own = authority.own().tbs_certificate();
+    let key = own.subject_public_key_info().subject_public_key.raw_bytes();
+    let (content, signature) = (list.tbs_cert_list.to_der()?, list.signature.raw_bytes());
+    let mut algorithms = default_provider().signature_verification_algorithms.all.iter();
+    let is_own = list.tbs_cert_list.issuer == *own.subject()
+        && algorithms.any(|algorithm| algorithm.verify_signature(key, &content, signature).is_ok());
+    if is_own { Ok(()) } else { Err(CaError::ForeignCrl(authority.name())) }
 }
 
 /// Returns how many certificates the lists in a text have.

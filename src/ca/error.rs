@@ -82,6 +82,9 @@ pub enum CaError {
     /// A text has no list of revoked certificates.
     #[error("that is not a list of revoked certificates")]
     NoCrl,
+    /// A list of revoked certificates is not that of the authority with this name.
+    #[error("{0} did not sign this list of revoked certificates")]
+    ForeignCrl(String),
     /// A certificate request is not valid.
     #[error("the certificate request is not valid")]
     Request(#[from] super::RequestError),

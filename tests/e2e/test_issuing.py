@@ -14,6 +14,7 @@ from pathlib import Path
 import cluster
 import installers
 import vpn
+from clocks import Clock
 from jeton import ENVIRONMENT, HERE, JETON, REST, Case, World, must, request, run, wait_until
 
 
@@ -194,6 +195,23 @@ class Devices(Beside):
         first, again = (self.ask(token, body) for _ in range(2))
         self.assertEqual((first.status, first.body), (200, again.body))
         self.assertEqual(len(self.issued()), 1)
+
+    def test_a_node_issues_certificates_at_once_after_a_reboot(self):
+        world, clock = self.world, Clock(self.world)
+        world.serve()
+        self.assert_profile(world.download(world.mint().token))
+        self.stop(world)
+        (world.dir / "ledger/clock").unlink(missing_ok=True)
+        clock.set("+10m")
+        world.serve(environment=clock.environment)
+        self.assert_profile(world.download(world.mint().token))
+
+    def test_a_node_cannot_replace_the_list_of_the_authority_above(self):
+        parent, new = self.dir / "parent.pem", self.dir / "new.pem"
+        parent.write_text(must(["openssl", "crl", "-in", self.crl]))
+        done = run([JETON, "crl", "follow", "--config", self.world.config, "--from", parent, "--to", new])
+        self.assert_failed(done, "did not sign")
+        self.assertFalse(new.exists())
 
     def test_a_bad_certificate_request_spends_nothing(self):
         self.world.serve()

@@ -1,24 +1,25 @@
 //! `jeton crl`: the certificates of ended downloads, for the VPN server.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
 
-use crate::ca::put_crl;
+use crate::ca::{CertificateChain, check_crl, put_crl};
 use crate::cli::client::public::PublicClient;
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
+use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::token::url::PublicUrl;
 
 const EXAMPLES: &str = "\
 Examples:
   jeton crl | openssl crl -noout -text      show which certificates are revoked
-  jeton crl follow --to /etc/openvpn/server/crl.pem --url https://vpn.example.com
-                                            on the VPN server, as a service that always runs
+  jeton crl follow --to /etc/openvpn/server/crl.pem --url https://vpn.example.com \\
+      --ca-cert jeton-ca.crt                on the VPN server, as a service that always runs
 
 FILE is the one that `crl-verify` names in the configuration of the server. The server reads it at
 each new connection.";
@@ -60,11 +61,17 @@ struct FollowCrlArgs {
     /// Read the list from this file, which a node on this machine writes: `gate.crl` in jeton.toml
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "url")]
     from: Option<PathBuf>,
+
+    /// Accept only lists of this authority [default: profiles.ca_cert in jeton.toml]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    ca_cert: Option<PathBuf>,
 }
 
 pub(crate) fn run(args: CrlArgs, global: &Global) -> Result<(), Failure> {
-    if let Some(CrlCommand::Follow(FollowCrlArgs { to, from: Some(from) })) = &args.command {
-        return keep(to, || {
+    if let Some(CrlCommand::Follow(follow)) = &args.command
+        && let Some(from) = &follow.from
+    {
+        return follow.keep(global, || {
             fs::read_to_string(from).map_err(|error| {
                 let what = format!("cannot read {}: {error}", from.display());
                 Failure::say(what, "start the node that writes it; `gate.crl` names it there")
@@ -81,16 +88,36 @@ pub(crate) fn run(args: CrlArgs, global: &Global) -> Result<(), Failure> {
     let client = PublicClient::new(&url);
     match args.command {
         None => output::show(&client.crl()?),
-        Some(CrlCommand::Follow(args)) => keep(&args.to, || client.crl()),
+        Some(CrlCommand::Follow(args)) => args.keep(global, || client.crl()),
     }
 }
 
-/// Keeps the file `to` current with the list that `read` returns.
-fn keep(to: &Path, read: impl Fn() -> Result<String, Failure>) -> Result<(), Failure> {
-    follow(to, INTERVAL, || {
-        let put = put_crl(to, &read()?);
-        put.map(drop).map_err(|error| {
-            Failure::new(&error, "name the file that `crl-verify` names, with --to")
+impl FollowCrlArgs {
+    /// Keeps the file current with the list that `read` returns.
+    fn keep(
+        &self,
+        global: &Global,
+        read: impl Fn() -> Result<String, Failure>,
+    ) -> Result<(), Failure> {
+        follow(&self.to, INTERVAL, || {
+            let list = read()?;
+            // The authority may be replaced meanwhile.
+            check_crl(&list, &CertificateChain::read(&self.ca_cert(global)?)?)?;
+            put_crl(&self.to, &list).map(drop).map_err(|error| {
+                Failure::new(&error, "name the file that `crl-verify` names, with --to")
+            })
         })
-    })
+    }
+
+    fn ca_cert(&self, global: &Global) -> Result<PathBuf, Failure> {
+        if let Some(path) = &self.ca_cert {
+            return Ok(path.clone());
+        }
+        let hint = "copy the file `profiles.ca_cert` from a node, and name it with --ca-cert";
+        let config = global.load().map_err(|failure| Failure::say(failure.reason(), hint))?;
+        match config.profiles {
+            Some(ProfilesConfig::Issue { ca_cert, .. }) => Ok(ca_cert),
+            _ => Err(Failure::say("it is not known which authority signs the list", hint)),
+        }
+    }
 }

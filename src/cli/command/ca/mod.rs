@@ -92,6 +92,9 @@ impl From<CaError> for Failure {
             CaError::Request(_) => {
                 "create it with `jeton ca new --request` or `jeton ca renew --request`"
             }
+            CaError::ForeignCrl(_) => {
+                "if the authority was replaced, use its new certificate here and at the nodes"
+            }
             CaError::NoCrl => "expected `-----BEGIN X509 CRL-----` and what follows",
             CaError::NameTooLong(..) => "choose a shorter one",
             CaError::Signature | CaError::Encoding(_) | CaError::Build(_) => {
