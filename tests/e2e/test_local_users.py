@@ -197,6 +197,21 @@ class Parents(Case):
                 os.chown(path, 0, 0)
             self.assert_failed(world.jeton("serve"), f"other users can write to {keys}")
 
+    def test_root_follows_no_link_that_the_service_has_put_into_its_ledger(self):
+        with World() as world:
+            state, secret = world.dir / "state", world.dir / "shadow"
+            world.dir.chmod(0o755)
+            state.mkdir()
+            os.chown(state, NOBODY, NOBODY)
+            must(["cp", "-a", world.dir / "ledger", state])
+            world.change('dir = "ledger"', 'dir = "state/ledger"')
+            world.must("ledger", "moved", "--is-newest")
+            self.assertEqual({path.stat().st_uid for path in state.rglob("*")}, {NOBODY})
+            secret.write_text("of root")
+            self.as_nobody('cd "$1/ledger/log"; echo > place; ln -s "$2" place.tmp', state, secret)
+            self.assert_failed(world.jeton("ledger", "moved", "--is-newest"))
+            self.assertEqual((secret.read_bytes(), secret.stat().st_uid), (b"of root", 0))
+
     def test_keys_behind_a_link_of_another_user_are_not_trusted(self):
         with World() as world:
             world.dir.chmod(0o755)

@@ -32,12 +32,11 @@ enum LedgerCommand {
 
 pub(crate) fn run(LedgerArgs { command }: LedgerArgs, global: &Global) -> Result<(), Failure> {
     match command {
-        LedgerCommand::New(args) => new::run(&args, global)?,
-        LedgerCommand::Backup(args) => return backup::run(&args, global),
-        LedgerCommand::Restore(args) => restore::run(&args, global)?,
-        LedgerCommand::Moved(args) => moved::run(&args, global)?,
-        LedgerCommand::Hash(args) => return hash::run(&args, global),
-        LedgerCommand::TrustClock(args) => return trust_clock::run(&args, global),
+        LedgerCommand::New(args) => new::run(&args, global),
+        LedgerCommand::Backup(args) => backup::run(&args, global),
+        LedgerCommand::Restore(args) => restore::run(&args, global),
+        LedgerCommand::Moved(args) => moved::run(&args, global),
+        LedgerCommand::Hash(args) => hash::run(&args, global),
+        LedgerCommand::TrustClock(args) => trust_clock::run(&args, global),
     }
-    creation::give_to_owner_above(&global.load()?.ledger.dir)
 }

@@ -3,6 +3,7 @@
 use clap::Args;
 use serde_json::json;
 
+use super::creation::become_owner_above;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
@@ -47,6 +48,7 @@ pub(super) fn run(args: &MovedArgs, global: &Global) -> Result<(), Failure> {
              on it",
         ));
     }
+    become_owner_above(&dir)?;
     let needed = raft::accept_clone(&dir).map_err(|error| opening::explain_ledger(&error))?;
     let dir = dir.display();
     let json = json!({ "dir": dir.to_string(), "was_needed": needed });

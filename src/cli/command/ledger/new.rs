@@ -3,7 +3,7 @@
 use clap::Args;
 use serde_json::json;
 
-use super::creation::create;
+use super::creation::{become_owner_above, create};
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
@@ -59,6 +59,7 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
         ));
     }
     let born_at = SystemClock.now().plus(CLOCK_ALLOWANCE.into());
+    become_owner_above(&dir)?;
     create(&dir, born_at)?;
     let dir = dir.display();
     let json = json!({ "dir": dir.to_string(), "born_at": born_at.to_string() });

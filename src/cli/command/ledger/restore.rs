@@ -6,7 +6,7 @@ use std::sync::Arc;
 use clap::{Args, ValueHint};
 use serde_json::{Value, json};
 
-use super::creation::{draw_identity, explain};
+use super::creation::{become_owner_above, draw_identity, explain};
 use crate::cli::command::serve::runtime;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
@@ -91,6 +91,7 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     // `born_at` must be later than the log.
     let now = clock.max(copy.log_time());
     let born_at = now.plus(CLOCK_ALLOWANCE.into());
+    become_owner_above(&dir)?;
     let created = runtime()?.block_on(raft::create_from(
         &dir,
         draw_identity(born_at)?,
