@@ -387,7 +387,7 @@ hint: keep it: a new ledger refuses all links minted so far. If it is damaged, m
         .assert()
         .success()
         .stdout_eq("ledger\n")
-        .stderr_eq("Links minted before [..]Z are refused.\nThe ledger has no revocations: [..]\nThe ledger has no permissions: [..]\nWait until that time before you mint, [..]\n");
+        .stderr_eq("Links minted before [..]Z are refused.\nSo are older admin tokens: [..]\nThe ledger has no revocations: [..]\nThe ledger has no permissions: [..]\nWait until that time before you mint, [..]\n");
     fs::rename(terminal.path("ledger"), terminal.path("again")).unwrap();
     terminal
         .jeton(&["ledger", "new", "--format", "json"])

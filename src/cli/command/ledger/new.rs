@@ -66,6 +66,7 @@ pub(super) fn run(args: &NewArgs, global: &Global) -> Result<(), Failure> {
     output::show_change(args.format, dir, &json)?;
     output::remark(&format!(
         "Links minted before {born_at} are refused.\n\
+         So are older admin tokens: replace those of `jeton gate follow` and of your monitoring.\n\
          The ledger has no revocations: remove the public halves of stolen keys from keys.trusted \
          before you serve.\n\
          The ledger has no permissions: run `jeton user allow-autologin` for each user who needs \

@@ -134,6 +134,7 @@ fn summary(copy: &LedgerCopy, born_at: UnixSeconds) -> String {
     );
     format!(
         "Links minted before {born_at} are refused.\n\
+         So are older admin tokens: replace those of `jeton gate follow` and of your monitoring.\n\
          Revocations restored: {revocations}. Users who may have autologin: {users}.\n\
          {end}\n\
          Wait until {born_at} before you mint, and check this machine's clock, which decides what \
