@@ -123,10 +123,14 @@ impl Forwarder {
         }
     }
 
-    /// Sends a request for the leader to all members, and ignores the responses. The leader that
-    /// this node knows may be dead, and no later one reaches a node that has moved.
+    /// Sends a request to the leader, or to all members if no leader is known, and ignores the
+    /// response. A new address goes to all: the known leader may be dead, and no later one reaches a
+    /// node that has moved.
     pub(crate) async fn ask_leader(&self, request: &Request) {
-        let asked = self.view.others();
+        // openraft names this node for as long as it knows no later leader.
+        let leader = self.view.leader().filter(|one| one.node_id != self.peers.identity.node_id);
+        let leader = leader.filter(|_| !matches!(request, Request::Change(_)));
+        let asked = leader.map_or_else(|| self.view.others(), |leader| vec![leader]);
         let asked = asked.iter().map(|one| self.peers.ask(one, request, FORWARD_WITHIN));
         futures_util::future::join_all(asked).await;
     }

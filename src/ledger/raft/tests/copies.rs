@@ -103,7 +103,7 @@ async fn creating_a_ledger_does_not_remove_an_existing_staging_directory() {
     fs::rename(&dir, &staging).unwrap();
     let before = files(&staging);
     let refused = create(&parent.path().join("ledger"), identity(), clock()).await.unwrap_err();
-    assert!(matches!(refused, OpenError::Io { .. }), "{refused:?}");
+    assert!(matches!(refused, OpenError::Unfinished(_)), "{refused:?}");
     assert_eq!(files(&staging), before);
 }
 
