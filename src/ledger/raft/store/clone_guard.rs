@@ -14,11 +14,10 @@
 //! DIR/log/place = "jeton place 1\n", then an Inode as in checksummed.rs
 //! ```
 
-use std::fs::{File, Metadata};
+use std::fs::File;
 use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use rustix::fs::{fstatfs, statfs};
 use serde::{Deserialize, Serialize};
@@ -63,13 +62,8 @@ enum GuardCheck {
 }
 
 impl Inode {
-    fn of(metadata: &Metadata) -> Self {
-        let since = |at: SystemTime| at.duration_since(UNIX_EPOCH).ok();
-        let born = metadata.created().ok().and_then(since);
-        Self {
-            number: metadata.ino(),
-            born: born.map(|born| (born.as_secs(), born.subsec_nanos())),
-        }
+    fn of(file: &File) -> io::Result<Self> {
+        Ok(Self { number: file.metadata()?.ino(), born: creation_time(file) })
     }
 
     /// Compares the creation times only if both are known.
@@ -77,6 +71,21 @@ impl Inode {
         let born = self.born.zip(other.born);
         self.number == other.number && born.is_none_or(|(one, two)| one == two)
     }
+}
+
+/// Asks the kernel itself: with musl, the standard library knows no creation time.
+#[cfg(target_os = "linux")]
+fn creation_time(file: &File) -> Option<(u64, u32)> {
+    use rustix::fs::{AtFlags, StatxFlags, statx};
+    let found = statx(file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME).ok()?;
+    let time = (found.stx_mask & StatxFlags::BTIME.bits() != 0).then_some(found.stx_btime)?;
+    Some((time.tv_sec.try_into().ok()?, time.tv_nsec))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn creation_time(file: &File) -> Option<(u64, u32)> {
+    let time = file.metadata().ok()?.created().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+    Some((time.as_secs(), time.subsec_nanos()))
 }
 
 /// Refuses a ledger that was copied or put back, or whose guard is missing. Changes nothing.
@@ -109,7 +118,7 @@ fn check(dir: &Path, path: &Path) -> io::Result<GuardCheck> {
     let Some(stored) = checksummed::decode::<Inode>(FIRST_LINE, &bytes) else {
         return Ok(GuardCheck::Damaged);
     };
-    let is_copy = !stored.is_same(Inode::of(&file.metadata()?))
+    let is_copy = !stored.is_same(Inode::of(&file)?)
         && has_stable_inodes(u32::try_from(fstatfs(&file)?.f_type).ok());
     Ok(if is_copy { GuardCheck::Copy } else { GuardCheck::Original })
 }
@@ -129,7 +138,7 @@ pub(crate) fn write_clone_guard(dir: &Path) -> Result<(), OpenError> {
         }
         // The inode of the new file, not of the one that it replaces.
         let file = disk.create_file(UNFINISHED)?;
-        let inode = Inode::of(&file.metadata()?);
+        let inode = Inode::of(&file)?;
         let bytes = checksummed::encode(FIRST_LINE, &inode).map_err(io::Error::other)?;
         disk.replace_with(FILE, UNFINISHED, &file, &bytes)
     };
@@ -189,6 +198,15 @@ mod tests {
             Ok(()) => false,
             Err(OpenError::Copied(_)) => true,
             Err(error) => panic!("{error:?}"),
+        }
+    }
+
+    #[test]
+    fn reads_the_creation_time_that_earlier_versions_have_stored() {
+        let file = tempfile::tempfile().unwrap();
+        if let Ok(created) = file.metadata().unwrap().created() {
+            let time = created.duration_since(std::time::UNIX_EPOCH).unwrap();
+            assert_eq!(creation_time(&file), Some((time.as_secs(), time.subsec_nanos())));
         }
     }
 
