@@ -13,7 +13,7 @@ use crate::failure::Failure;
 pub(super) fn follow(
     file: &Path,
     interval: Duration,
-    update: impl Fn() -> Result<(), Failure>,
+    mut update: impl FnMut() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     update()?;
     output::remark(&format!("{} is current, and stays so", file.display()));

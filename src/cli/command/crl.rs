@@ -99,10 +99,14 @@ impl FollowCrlArgs {
         global: &Global,
         read: impl Fn() -> Result<String, Failure>,
     ) -> Result<(), Failure> {
+        let mut ca_cert = self.ca_cert(global)?;
         follow(&self.to, INTERVAL, || {
             let list = read()?;
-            // The authority may be replaced meanwhile.
-            check_crl(&list, &CertificateChain::read(&self.ca_cert(global)?)?)?;
+            // The authority may be replaced meanwhile. A typo in jeton.toml must not stop revocations.
+            if let Ok(path) = self.ca_cert(global) {
+                ca_cert = path;
+            }
+            check_crl(&list, &CertificateChain::read(&ca_cert)?)?;
             put_crl(&self.to, &list).map(drop).map_err(|error| {
                 Failure::new(&error, "name the file that `crl-verify` names, with --to")
             })

@@ -133,7 +133,8 @@ impl AuthorityFiles {
              To have the VPN server refuse what is ended, set in [gate] the file that `crl-verify` names \
              in\nits configuration:\n  crl = \"/etc/openvpn/server/crl.pem\"\n\
              If the node may not write that file, or is on another machine, run as root beside the \
-             server:\n  jeton crl follow --to /etc/openvpn/server/crl.pem",
+             server:\n  jeton crl follow --to /etc/openvpn/server/crl.pem\n\
+             On another machine, add --url and --ca-cert.",
             file.unwrap_or_else(|| Path::new("jeton.toml")).display(),
             setting(&self.certificate)?,
             setting(&self.key)?,
