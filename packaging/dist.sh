@@ -2,12 +2,12 @@
 # Builds what a release consists of, in target/dist: the static program jeton, the list of the
 # packages in it (CycloneDX), and their checksums.
 #
-#   dist.sh [TARGET]        such as x86_64-unknown-linux-musl, if rustup has it
+#   dist.sh [TARGET]        by default, musl for this processor
 #
 # reproduce.sh checks that they do not depend on the directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-target=${1:-$(rustc -vV | sed -n 's/^host: //p')}
+target=${1:-$(uname -m)-unknown-linux-musl}
 cargo=${CARGO:-cargo}
 "$cargo" cyclonedx --version >/dev/null 2>&1 || {
     printf 'error: cargo-cyclonedx is missing\nhint: cargo install --locked cargo-cyclonedx\n' >&2
@@ -15,6 +15,7 @@ cargo=${CARGO:-cargo}
 }
 
 packaging/static.sh "$target"
+awk -v bytes="$(wc -c < target/dist/jeton)" 'BEGIN { printf "the program has %.2f MB\n", bytes / 1e6 }'
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH

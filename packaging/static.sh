@@ -1,16 +1,27 @@
 #!/usr/bin/env bash
-# Builds the static program target/dist/jeton. It needs only Rust and a C compiler, as in the image
-# that container/Dockerfile builds with.
+# Builds the static program target/dist/jeton, with musl.
 #
-#   static.sh [TARGET]        such as x86_64-unknown-linux-musl, if rustup has it
+#   static.sh [TARGET]        by default, the one for this processor
 set -euo pipefail
 cd "$(dirname "$0")/.."
-target=${1:-$(rustc -vV | sed -n 's/^host: //p')}
+target=${1:-$(uname -m)-unknown-linux-musl}
 cargo_home=$(realpath "${CARGO_HOME:-$HOME/.cargo}")
+[ -d "$(rustc --print target-libdir --target "$target")" ] || {
+    printf 'error: Rust cannot build for %s\n' "$target" >&2
+    printf 'hint: rustup target add %s && apt-get install musl-tools\n' "$target" >&2
+    printf 'hint: or link glibc, which is larger: make dist TARGET=%s\n' "${target%-*}-gnu" >&2
+    exit 1
+}
 
-# Panics name their source files, and so do the errors of C code. Packed relocations save 0.5 MB.
-export RUSTFLAGS="-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs \
-    --remap-path-prefix=$PWD=/jeton --remap-path-prefix=$cargo_home=/cargo"
+# Panics name their source files, and so do the errors of C code.
+export RUSTFLAGS="--remap-path-prefix=$PWD=/jeton --remap-path-prefix=$cargo_home=/cargo"
 export CFLAGS="-ffile-prefix-map=$PWD=/jeton -ffile-prefix-map=$cargo_home=/cargo"
-"${CARGO:-cargo}" build --release --locked --target "$target" --target-dir target
+# What takes time in aws-lc is written in assembly.
+CFLAGS+=" -Os"
+# Packed relocations save 0.5 MB, and Rust's own linker also merges equal functions.
+RUSTFLAGS+=" -C target-feature=+crt-static -C link-arg=-zpack-relative-relocs"
+[[ $target != *-musl ]] || RUSTFLAGS+=" -C linker=rust-lld -C link-arg=--icf=all"
+# Only functions that can panic need tables for it.
+RUSTFLAGS+=" -C force-unwind-tables=no"
+"${CARGO:-cargo}" build --release --locked --target "$target" --target-dir target --features small
 install -D -m 755 "target/$target/release/jeton" target/dist/jeton

@@ -4,6 +4,11 @@
 #
 # docs/containers.md shows how to run it.
 FROM rust:1.95-slim-trixie AS build
+# hadolint ignore=DL3008
+RUN apt-get update && \
+    apt-get install -y --no-install-recommends musl-tools && \
+    rm -rf /var/lib/apt/lists/* && \
+    rustup target add "$(uname -m)-unknown-linux-musl"
 WORKDIR /src
 COPY . .
 RUN packaging/static.sh && packaging/container/root.sh target/dist/jeton /image
