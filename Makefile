@@ -88,7 +88,7 @@ chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make cha
 
 ordeal: build ## run five machines with real file systems under 2,000 faults (root, half an hour)
 	tests/e2e/install.sh
-	ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
+	JETON_OLD=$(OLD) ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
 	    JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_ordeal
 
 races: build ## have 64 requests for one link end at the same moment, 100,000 times

@@ -14,7 +14,7 @@ from pathlib import Path
 from chaos import DISK_FAULTS, Fault, Nemesis
 from clocks import Clock
 from cluster import join_command, roles
-from jeton import must, wait_until
+from jeton import HERE, must, wait_until
 from linearizability import Operation, forbidden
 from redeemers import Client, mint
 
@@ -22,7 +22,7 @@ from redeemers import Client, mint
 LINK_FAULTS = dict.fromkeys(["cut a pair", "cut one way", "lose one way", "hold back one way"], 2)
 WEIGHTS = {
     **{"kill": 16, "power failure": 8, "failing device": 4, "power failure everywhere": 1},
-    **{"pause": 3, "isolate": 3, "wrong clock": 3},
+    **{"pause": 3, "isolate": 3, "wrong clock": 3, "short writes": 4},
     **dict.fromkeys([*DISK_FAULTS, "pwrite64:error=EROFS", "pwrite64:error=EINTR"], 1),
     **LINK_FAULTS,
 }
@@ -52,6 +52,8 @@ class Machines(Nemesis):
         self.clocks = [Clock(world) for world in worlds]
         self.counts = collections.Counter()
         self.is_a_clock_wrong = False
+        self.library = logs / "short_writes.so"
+        must(["cc", "-shared", "-fPIC", "-o", self.library, HERE / "short_writes.c"])
         for node, world in enumerate(worlds):
             world.node.kill()
             world.log = world.log.replace(logs / f"{world.id}.log")
@@ -69,6 +71,8 @@ class Machines(Nemesis):
     def start(self, node):
         steps = {"RUST_LOG": "warn,openraft=error,jeton::redemption=off,jeton::ledger=trace"}
         environment = self.clocks[node].environment | steps
+        environment["LD_PRELOAD"] += f" {self.library}"
+        environment["SHORT_WRITES"] = str(self.worlds[node].dir / "short-writes")
         self.worlds[node].start("--log-format", "text", environment=environment)
 
     def restart(self, node):
@@ -92,6 +96,8 @@ class Machines(Nemesis):
                 return self.fail_device(node)
             case "wrong clock":
                 return self.set_clock(node)
+            case "short writes":
+                return self.shorten_writes(node)
         return super().start_fault(fault, node)
 
     def cut_power(self, nodes):
@@ -125,6 +131,18 @@ class Machines(Nemesis):
                 self.take_down(node, is_killed=True)()
             else:
                 self.cut_power([node])()
+
+        return undo
+
+    def shorten_writes(self, node):
+        counter = self.worlds[node].dir / "short-writes"
+        if counter.exists():
+            return lambda: None
+        counter.touch()
+
+        def undo():
+            self.counts["short writes"] += counter.stat().st_size
+            counter.unlink()
 
         return undo
 
