@@ -24,6 +24,7 @@ use std::net::TcpListener;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -69,6 +70,7 @@ fn compare() {
     measure("spend, 1 client, at a follower", &mut nodes, &mut lone, &[0, 1, 0]);
     measure("spend, 64 at once, at all three", &mut nodes, &mut lone, &[22, 21, 21]);
     measure("spend, 1024 at once, at all three", &mut nodes, &mut lone, &[342, 341, 341]);
+    measure_limit(dir.path(), &mut lone);
     for learners in size(vec![2, 6], Vec::new()) {
         for id in nodes.len() as u64 + 1..=3 + learners {
             nodes.push(Node::start(dir.path(), id, "joined"));
@@ -85,6 +87,31 @@ fn compare() {
     }
 }
 
+/// Runs one round with so many clients at each node. Returns the grants, and those per second.
+fn spend_at(nodes: &mut [Node], clients: &[u32]) -> (u64, f64) {
+    let started = Instant::now();
+    for (node, clients) in nodes.iter_mut().zip(clients) {
+        node.send(&format!("spend {clients}"));
+    }
+    let busy = nodes.iter_mut().take(clients.len());
+    let spent: u64 = busy.map(|node| node.response().parse::<u64>().unwrap()).sum();
+    (spent, spent as f64 / started.elapsed().as_secs_f64())
+}
+
+/// Measures three lone nodes at once. Each syncs and counts every use, as a voter does, but sends no
+/// message and waits for no other.
+fn measure_limit(dir: &Path, lone: &mut Node) {
+    let mut three = [101, 102, 103].map(|id| Node::start(dir, id, "alone"));
+    for clients in [64, 1_024] {
+        let round = |_| {
+            let (_, together) = spend_at(&mut three, &[clients; 3]);
+            (together / 3.0, spend_at(slice::from_mut(lone), &[clients]).1)
+        };
+        let rounds: Vec<_> = (0..size(15, 1)).map(round).collect();
+        print_rates(&format!("spend, {clients} at once, at each of 3 lone nodes"), &rounds);
+    }
+}
+
 /// Measures the cluster and the lone node in turns; prints their rates and costs.
 fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, clients: &[u32]) {
     let total: u32 = clients.iter().sum();
@@ -93,18 +120,11 @@ fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, clients: &[u32]) {
     let (mut granted, mut granted_alone) = (0, 0);
     let rounds: Vec<(f64, f64)> = (0..size(15, 1))
         .map(|_| {
-            let started = Instant::now();
-            for (node, clients) in nodes.iter_mut().zip(clients) {
-                node.send(&format!("spend {clients}"));
-            }
-            let busy = nodes.iter_mut().zip(clients);
-            let spent: u64 = busy.map(|(node, _)| node.response().parse::<u64>().unwrap()).sum();
-            let three = spent as f64 / started.elapsed().as_secs_f64();
-            let started = Instant::now();
-            let alone: u64 = lone.request(&format!("spend {total}")).parse().unwrap();
+            let (spent, three) = spend_at(nodes, clients);
+            let (alone, one) = spend_at(slice::from_mut(lone), &[total]);
             granted += spent;
             granted_alone += alone;
-            (three, alone as f64 / started.elapsed().as_secs_f64())
+            (three, one)
         })
         .collect();
     print_rates(name, &rounds);

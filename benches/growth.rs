@@ -2,8 +2,9 @@
 //!
 //! To compare, it first prints the slowest sync beside a file that grows, without a ledger. Then it
 //! prints the slowest spend of each million, snapshots included, and the memory of the process. In
-//! the end it starts three times, and prints the time until the first grant. Another number of links
-//! is an argument: `cargo bench --bench growth -- 1000000`.
+//! the end it starts three times, and prints the time until the first grant; and again without the
+//! verdicts of the last half minute. Another number of links is an argument:
+//! `cargo bench --bench growth -- 1000000`.
 
 #![allow(
     clippy::unwrap_used,
@@ -26,7 +27,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use jeton::clock::{Clock as _, SystemClock};
-use jeton::ledger::raft::{Options, RaftLedger};
+use jeton::ledger::raft::{Identity, LedgerCopy, Options, RaftLedger, create_from};
 use jeton::ledger::{self, Entry, Ledger as _, State, StateVersion, snapshot};
 
 use self::support::{LEDGER, is_filtered, lone_ledger, report, resident_bytes, size, spend};
@@ -40,6 +41,9 @@ const PAGES: usize = 4_096;
 
 /// The argument of the second process.
 const RESTART: &str = "restart";
+
+/// The copy with all counters and no verdicts, which a ledger forgets within 40 seconds.
+const AT_REST: &str = "at-rest";
 
 #[tokio::main]
 async fn main() {
@@ -61,9 +65,18 @@ async fn main() {
     ledger.close_shared().await;
     let dir = directory.path().join(LEDGER);
     print_lengths();
-    // The disk is still busy with the links during the first start.
+    restart_thrice(&dir);
+    let at_rest = directory.path().join(AT_REST);
+    let (copy, identity) = (LedgerCopy::read(&dir).unwrap(), Identity::read(&dir).unwrap());
+    create_from(&at_rest, identity, Arc::new(SystemClock), &copy).await.unwrap();
+    drop(copy);
+    restart_thrice(&at_rest);
+}
+
+/// The disk is still busy with the links during the first start.
+fn restart_thrice(dir: &Path) {
     for _ in 0..3 {
-        let restarted = Command::new(env::current_exe().unwrap()).arg(RESTART).arg(&dir).status();
+        let restarted = Command::new(env::current_exe().unwrap()).arg(RESTART).arg(dir).status();
         assert!(restarted.unwrap().success());
     }
 }
@@ -161,7 +174,8 @@ async fn restart(dir: &Path) {
     let ledger = RaftLedger::open(dir, Arc::new(SystemClock), Options::default()).await.unwrap();
     let _grant = ledger.spend(spend()).await.unwrap().unwrap();
     let (time, memory) = (started.elapsed(), resident_bytes() - empty);
-    println!("start to the first grant: {time:.1?}, then {} MB", memory / MILLION);
-    report("start", [time.as_secs_f64()]);
-    report("memory after a start", [memory as f64]);
+    let when = if dir.ends_with(AT_REST) { "at rest" } else { "after a burst" };
+    println!("start {when}, to the first grant: {time:.1?}, then {} MB", memory / MILLION);
+    report(&format!("start {when}"), [time.as_secs_f64()]);
+    report(&format!("memory {when}"), [memory as f64]);
 }

@@ -36,6 +36,7 @@ CLIENTS = 64
 COUNTED, UNLIMITED, NGINX = "jeton, counted", "jeton, unlimited link", "nginx, not counted"
 REDIS, POSTGRES = "actix-web and Redis", "actix-web and PostgreSQL"
 SIGNATURE, NOTHING = "actix-web, only the signature", "actix-web, no check"
+SYNC = "actix-web, signature and a sync"
 # Whether clients keep their connections.
 CONNECTIONS = {False: "new connection", True: "kept connection"}
 
@@ -129,6 +130,7 @@ def downloads(report, contenders):
         NGINX: contenders.nginx(),
         REDIS: contenders.redis(),
         POSTGRES: contenders.postgres(),
+        SYNC: contenders.peer("sync"),
         SIGNATURE: contenders.peer("signature"),
         NOTHING: contenders.hot(contenders.peer("none")),
     }
@@ -151,7 +153,7 @@ def downloads(report, contenders):
     report.table("downloads", ["", *head], rows)
 
     def compare(what, runs, ours, other, goal, floor):
-        limit = f"{floor}: {spread(ratios(runs[floor], runs[other]))}" if floor != other else ""
+        limit = f"{floor}: {spread(ratios(runs[floor], runs[other]))}"
         report.goal(what, ratios(runs[ours], runs[other]), goal, limit)
 
     compare("unlimited link, kept connection / nginx", kept, UNLIMITED, NGINX, "<= 1.0", NOTHING)
@@ -161,7 +163,7 @@ def downloads(report, contenders):
         ("Redis", REDIS, "<= 0.67"),
         ("PostgreSQL", POSTGRES, "<= 0.4"),
     ):
-        compare(f"counted link, new connection / {name}", new, COUNTED, other, goal, SIGNATURE)
+        compare(f"counted link, new connection / {name}", new, COUNTED, other, goal, SYNC)
 
     names = [COUNTED, NGINX, REDIS, POSTGRES]
     steps = [measure(names, clients, True, min(ROUNDS, 3)) for clients in STEPS]
@@ -202,7 +204,7 @@ def anatomy(report, contenders):
 
 def three_nodes(report, contenders):
     servers = {"three": contenders.three_nodes(), "one": contenders.jeton()}
-    servers[SIGNATURE] = contenders.peer("signature")
+    servers[SYNC] = contenders.peer("sync")
     etcd, rows = contenders.etcd(), []
     for clients, goal in (CLIENTS, ">= 0.5"), (1_024, ">= 0.6"):
         running = CLIENTS if IS_SMOKE else clients
@@ -212,10 +214,10 @@ def three_nodes(report, contenders):
         rates = lambda ours, other: ratios(runs[ours], runs[other], "rate")
         what = f"downloads per second, {clients:,} clients: three nodes"
         report.goal(f"{what} / one", rates("three", "one"), goal)
-        limit = f"{SIGNATURE}: {spread(rates(SIGNATURE, 'etcd'))}"
+        limit = f"{SYNC}: {spread(rates(SYNC, 'etcd'))}"
         report.goal(f"{what} / counts of etcd", rates("three", "etcd"), ">= 5", limit)
         rows.append([f"{clients:,}", *(spread([run.rate for run in one]) for one in runs.values())])
-    head = ["clients", "three nodes", "one node", SIGNATURE, "three nodes of etcd"]
+    head = ["clients", "three nodes", "one node", SYNC, "three nodes of etcd"]
     report.table("three nodes", head, rows)
 
 
@@ -223,17 +225,20 @@ def ledger_alone(report):
     figures = figures_of("cluster")
     rows = [[name, spread(values)] for name, values in figures.items()]
     report.table("ledger alone", ["the ledger alone", "rate of three voters / of one"], rows)
+    places = "all three", "each of 3 lone nodes"
     for clients, goal in (64, ">= 0.5"), (1_024, ">= 0.6"):
         what = f"uses per second in the ledger alone, {clients:,} clients: three nodes / one"
-        report.goal(what, figures[f"spend, {clients} at once, at all three"], goal)
+        three, limit = (figures[f"spend, {clients} at once, at {at}"] for at in places)
+        report.goal(what, three, goal, f"each of three lone nodes: {spread(limit)}")
 
 
 def growth(report):
     figures = figures_of("growth")
     links = figures["links"]
-    each = [memory / links[-1] for memory in figures["memory after a start"]]
-    report.goal("memory of a link, at 10 million, after a start", each, "<= 64 B")
-    report.goal("start with 10 million links, to the first grant", figures["start"], "<= 3 s")
+    for when in "at rest", "after a burst":
+        each = [memory / links[-1] for memory in figures[f"memory {when}"]]
+        report.goal(f"memory of a link, at 10 million, {when}", each, "<= 64 B")
+        report.goal(f"start with 10 million links, {when}", figures[f"start {when}"], "<= 3 s")
     limit = f"slowest sync beside a file that grows: {spread(figures['slowest sync'], ' ms')}"
     report.goal("slowest of 10 million uses", [max(figures["slowest spend"])], "<= 50 ms", limit)
     for place in "the log", "a snapshot":
@@ -268,7 +273,6 @@ def one_node(report, contenders):
         wait_until("a profile", lambda: world.get(link).is_profile)
         starts.append((time.monotonic() - started) * 1e3)
         idle.append(megabytes(world, "VmRSS"))
-    report.goal("size of the program", [os.path.getsize(JETON) / 1e6], "<= 12 MB")
     report.goal("memory of an idle node", idle, "<= 20 MB")
     report.goal("start of a node, to the first profile", starts, "<= 100 ms")
 

@@ -1,8 +1,9 @@
 //! What people would write without jeton's ledger, and the load for both: for `make bench`.
 //!
 //! ```text
-//! jeton-peers serve redis|postgres|signature|none PORT DIR
-//!     a download node that counts in a database, checks only the signature, or checks nothing
+//! jeton-peers serve redis|postgres|sync|signature|none PORT DIR
+//!     a download node that counts in a database, only syncs a file, checks only the signature, or
+//!     checks nothing
 //! jeton-peers load PORT CERTIFICATE LINKS CLIENTS SECONDS new|kept
 //!     downloads each link of a file once, or its only link again and again, on new connections
 //!     or on kept ones; prints the number of downloads, the seconds, and the median and the 99th
@@ -34,7 +35,8 @@ fn main() -> Result<(), AnyError> {
     match arguments.as_slice() {
         ["serve", check, port, dir] => {
             let serve = async {
-                node::serve(node::Check::open(check).await?, port.parse()?, dir.as_ref()).await
+                let check = node::Check::open(check, dir.as_ref()).await?;
+                node::serve(check, port.parse()?, dir.as_ref()).await
             };
             actix_web::rt::System::new().block_on(serve)
         }

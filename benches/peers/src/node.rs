@@ -1,9 +1,11 @@
 //! A download node that counts in a database.
 
-use std::env;
-use std::fs;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
+use std::sync::mpsc;
 use std::time::{SystemTime, UNIX_EPOCH};
+use std::{env, iter, thread};
 
 use actix_web::web::{Bytes, Data, Query};
 use actix_web::{App, HttpResponse, HttpServer};
@@ -12,6 +14,7 @@ use jeton::keyring::Keyring;
 use jeton::token::{UnixSeconds, verify};
 use redis::AsyncCommands as _;
 use redis::aio::MultiplexedConnection;
+use tokio::sync::oneshot;
 use tokio_postgres::NoTls;
 
 use crate::{AnyError, tls};
@@ -39,6 +42,8 @@ pub(crate) enum Check {
 pub(crate) enum Counter {
     Redis(MultiplexedConnection),
     Postgres(Pool),
+    /// Counts nothing, but waits for a sync: the least that any durable counter does.
+    Disk(mpsc::Sender<oneshot::Sender<()>>),
 }
 
 /// Serves the links of the jeton node in `dir`.
@@ -92,10 +97,11 @@ fn deliver(profile: &Bytes) -> HttpResponse {
 }
 
 impl Check {
-    pub(crate) async fn open(name: &str) -> Result<Self, AnyError> {
+    pub(crate) async fn open(name: &str, dir: &Path) -> Result<Self, AnyError> {
         Ok(match name {
             "none" => Self::Nothing,
             "signature" => Self::Signature,
+            "sync" => Self::Count(Counter::disk(&dir.join("synced"))?),
             store => Self::Count(Counter::open(store).await?),
         })
     }
@@ -115,12 +121,32 @@ impl Counter {
         Ok(Self::Postgres(pool))
     }
 
+    /// Starts a thread that syncs once for all requests that wait.
+    fn disk(path: &Path) -> Result<Self, AnyError> {
+        let (file, (requests, waiting)) = (File::create(path)?, mpsc::channel());
+        thread::spawn(move || {
+            for first in &waiting {
+                let all: Vec<oneshot::Sender<()>> =
+                    iter::once(first).chain(waiting.try_iter()).collect();
+                if file.write_all_at(b"used", 0).and_then(|()| file.sync_data()).is_ok() {
+                    all.into_iter().for_each(|request| _ = request.send(()));
+                }
+            }
+        });
+        Ok(Self::Disk(requests))
+    }
+
     /// Counts one use. Returns `false` if there were `max` before.
     async fn count(&self, nonce: &[u8], max: u32) -> Result<bool, AnyError> {
         match self {
             Self::Redis(connection) => {
                 let used: u32 = connection.clone().incr(nonce, 1).await?;
                 Ok(used <= max)
+            }
+            Self::Disk(requests) => {
+                let (request, synced) = oneshot::channel();
+                requests.send(request)?;
+                Ok(synced.await.is_ok())
             }
             Self::Postgres(pool) => {
                 let client = pool.get().await?;
