@@ -20,11 +20,11 @@ use std::fmt::Display;
 use std::io::ErrorKind::PermissionDenied;
 use std::path::Path;
 use std::time::Duration;
-use std::{fs, iter};
+use std::{fs, iter, thread};
 
 use clap::ValueHint;
-use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
 use ureq::http::Response;
 use ureq::typestate::WithBody;
 use ureq::{Agent, Body, RequestBuilder};
@@ -152,7 +152,7 @@ impl AdminClient {
         filter: &TokenFilter,
     ) -> impl Iterator<Item = Result<TokenList, ClientError>> {
         let path = format!("tokens?limit={PAGE_LEN}{}", filter.to_text());
-        self.pages(path, |page: &TokenList| page.next, Cursor::gt)
+        self.pages(path, Cursor::gt)
     }
 
     /// Requests all downloads that match `filter`, in the same way.
@@ -161,30 +161,38 @@ impl AdminClient {
         filter: &DownloadFilter,
     ) -> impl Iterator<Item = Result<DownloadList, ClientError>> {
         let path = format!("downloads?limit={PAGE_LEN}{}", filter.to_text());
-        self.pages(path, |page: &DownloadList| page.next, DownloadCursor::lt)
+        self.pages(path, DownloadCursor::lt)
     }
 
-    /// Requests a list page by page. `next` returns where the page after this one starts, and
-    /// `is_after` whether a cursor is after another one.
-    fn pages<T: DeserializeOwned, C: Copy + Display>(
+    /// Requests a list page by page, and parses each while the node makes the next. `is_after`
+    /// returns whether a cursor is after another one.
+    fn pages<T: DeserializeOwned, C: Copy + DeserializeOwned + Display>(
         &self,
         path: String,
-        next: fn(&T) -> Option<C>,
         is_after: fn(&C, &C) -> bool,
     ) -> impl Iterator<Item = Result<T, ClientError>> {
-        let mut request = Some(path.clone());
-        let mut after: Option<C> = None;
+        #[derive(Deserialize)]
+        struct PageEnd<C> {
+            next: Option<C>,
+        }
+        let (mut waiting, mut after) = (Some(self.get_bytes(&path)), None);
         iter::from_fn(move || {
-            let page = self.get::<T>(&request.take()?);
-            let Some(cursor) = page.as_ref().ok().and_then(next) else { return Some(page) };
-            // A cursor that does not advance would be requested forever.
-            if after.is_some_and(|after| !is_after(&cursor, &after)) {
-                let at = self.endpoint.clone();
-                return Some(Err(ClientError::NotAnAdminApi { at, status: 200 }));
-            }
-            after = Some(cursor);
-            request = Some(format!("{path}&after={cursor}"));
-            Some(page)
+            let page = waiting.take()?.and_then(|body| {
+                let PageEnd { next: Some(cursor) } = self.parse(&body)? else {
+                    return self.parse(&body);
+                };
+                // A cursor that does not advance would be requested forever.
+                if after.replace(cursor).is_some_and(|after| !is_after(&cursor, &after)) {
+                    let at = self.endpoint.clone();
+                    return Err(ClientError::NotAnAdminApi { at, status: 200 });
+                }
+                let next = format!("{path}&after={cursor}");
+                thread::scope(|scope| {
+                    scope.spawn(|| waiting = Some(self.get_bytes(&next)));
+                    self.parse(&body)
+                })
+            });
+            Some(page.inspect_err(|_| waiting = None))
         })
     }
 
@@ -264,8 +272,12 @@ impl AdminClient {
     }
 
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
+        self.parse(&self.get_bytes(path)?)
+    }
+
+    fn get_bytes(&self, path: &str) -> Result<Vec<u8>, ClientError> {
         let request = self.agent.get(self.url(path));
-        self.read(request.header("Authorization", &*self.bearer(AdminRole::Viewer)?).call())
+        self.read_bytes(request.header("Authorization", &*self.bearer(AdminRole::Viewer)?).call())
     }
 
     fn send<T: DeserializeOwned>(
@@ -274,7 +286,8 @@ impl AdminClient {
         request: RequestBuilder<WithBody>,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.read(request.header("Authorization", &*self.bearer(role)?).send_json(body))
+        let response = request.header("Authorization", &*self.bearer(role)?).send_json(body);
+        self.parse(&self.read_bytes(response)?)
     }
 
     fn url(&self, path: &str) -> String {
@@ -297,13 +310,9 @@ impl AdminClient {
     }
 
     /// Reads a response in JSON, or the error in it.
-    fn read<T: DeserializeOwned>(
-        &self,
-        response: Result<Response<Body>, ureq::Error>,
-    ) -> Result<T, ClientError> {
-        let body = self.read_bytes(response)?;
+    fn parse<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, ClientError> {
         let at = self.endpoint.clone();
-        serde_json::from_slice(&body).map_err(|_| ClientError::NotAnAdminApi { at, status: 200 })
+        serde_json::from_slice(body).map_err(|_| ClientError::NotAnAdminApi { at, status: 200 })
     }
 
     fn read_bytes(

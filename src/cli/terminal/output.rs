@@ -22,7 +22,9 @@ pub(crate) fn show(result: &str) -> Result<(), Failure> {
 /// Writes a part of a result to stdout, and returns `Break` if the pipe is closed, so that the rest
 /// need not be made.
 pub(crate) fn show_part(part: &str) -> Result<ControlFlow<()>, Failure> {
-    let mut stdout = anstream::stdout().lock();
+    // Removing colors from a long list that has none would take a tenth of its time.
+    let mut stdout: Box<dyn Write> =
+        if part.contains('\x1b') { Box::new(anstream::stdout()) } else { Box::new(io::stdout()) };
     match stdout.write_all(part.as_bytes()).and_then(|()| stdout.flush()) {
         Ok(()) => Ok(ControlFlow::Continue(())),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(ControlFlow::Break(())),
