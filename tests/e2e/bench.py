@@ -278,7 +278,12 @@ def one_node(report, contenders):
 
     assert contenders.download(contenders.jeton(), CLIENTS, True, MILLION, 3_600).count == MILLION
     what = "most memory of a node during a million downloads"
-    report.goal(what, [megabytes(world, "VmHWM")], "<= 100 MB")
+    most = megabytes(world, "VmHWM")
+    world.node.terminate()
+    world.node.wait_for_exit()
+    world.serve(*QUIET)
+    limit = f"the same state after a restart, idle: {number(megabytes(world, 'VmRSS'))} MB"
+    report.goal(what, [most], "<= 100 MB", limit)
     seconds, memory = timed(world, "list", "--state", "all")
     report.goal("`jeton list` of a million links", seconds, "<= 5 s")
     report.goal("its memory", memory, "<= 50 MB")
