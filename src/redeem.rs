@@ -348,8 +348,8 @@ impl Redeemer {
         Ok(Delivery { token: Arc::clone(token), kind, profile, name, uses_left: spent.uses_left })
     }
 
-    /// Returns the date for the TLS key of a download: when this node last knew all revocations. One
-    /// of the user that it has missed is later, and so ends this download, too.
+    /// Returns the date for the TLS key of a download: when this node last knew all revocations. If
+    /// it has missed a revocation of the user, that one is later and ends this download, too.
     fn date_of_keys(
         &self,
         token: &VerifiedToken,

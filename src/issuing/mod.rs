@@ -226,8 +226,8 @@ impl Issuing {
             .map_err(|error: CaError| IssuingError::Peer(error.to_string()))
     }
 
-    /// Returns `true` if `token` allows `download`, and that is recent. Any member can write any
-    /// download into the ledger, also one that was stolen; only the claims are signed.
+    /// Returns `true` if `token` allows `download`, and the download is recent. A stolen node can
+    /// write any download into the ledger; only the claims are signed.
     fn allows(&self, token: &VerifiedToken, download: &DownloadRecord) -> bool {
         let (claims, time) = (token.claims(), self.ledger.time());
         let recent = time.earliest.minus(SIGNED_WITHIN)..=time.latest.plus(2 * CLOCK_OFFSET_MAX);
