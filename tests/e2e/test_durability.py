@@ -89,7 +89,7 @@ class Durability(Case):
             "ledger backup": [at / "backup"],
             "ledger hash": [],
             "ledger moved": ["--is-newest"],
-            "ledger new": [],
+            "ledger new": ["--forget-downloads"],
             "ledger restore": [at / "copy"],
             "ledger trust-clock": [],
             "list": [],

@@ -117,7 +117,7 @@ class Sessions(Case):
         # On a slow machine, retry with a token that lasts longer.
         for seconds in (3, 10, 30, 90):
             expiry = int(time.time()) + seconds
-            token = admin_token(self.world, issued_at=expiry - 1_000, lifetime=1_000)
+            token = admin_token(self.world, issued_at=expiry - seconds, lifetime=seconds)
             operator = Operator(self.world, token=token)
             reply = operator.sign_in()
             session = operator.with_cookie_of(reply) if reply.status == 303 else None
