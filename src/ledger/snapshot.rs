@@ -155,30 +155,35 @@ fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
 }
 
 /// Passes a section to `sink` without holding it in memory: under load, the verdicts have many
-/// megabytes. It is encoded twice, because its length and checksum come first.
+/// megabytes. If it is longer than a page, it is encoded twice, because its length and checksum come
+/// first.
 fn write_long_section(tag: u8, value: &impl Serialize, sink: &mut dyn FnMut(&[u8])) {
     let encode = |sink: &mut dyn FnMut(&[u8])| {
         let pages = Pages { page: Vec::new(), sink };
         #[expect(clippy::expect_used, reason = "the sink cannot fail")]
-        postcard::serialize_with_flavor(value, pages).expect("states always encode");
+        postcard::serialize_with_flavor(value, pages).expect("states always encode")
     };
     let (mut length, mut body) = (0, crc32fast::Hasher::new());
-    encode(&mut |page| {
+    let last = encode(&mut |page| {
         length += page.len();
         body.update(page);
     });
-    sink(&head(tag, length, |checksum| checksum.combine(&body)));
-    encode(sink);
+    body.update(&last);
+    sink(&head(tag, length + last.len(), |checksum| checksum.combine(&body)));
+    if length > 0 {
+        encode(sink);
+    }
+    sink(&last);
 }
 
-/// Passes what postcard writes to `sink`, in pages.
+/// Passes what postcard writes to `sink` in pages, except for the last page, which it returns.
 struct Pages<'a> {
     page: Vec<u8>,
     sink: &'a mut dyn FnMut(&[u8]),
 }
 
 impl Flavor for Pages<'_> {
-    type Output = ();
+    type Output = Vec<u8>;
 
     fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
         self.page.push(byte);
@@ -195,9 +200,8 @@ impl Flavor for Pages<'_> {
         Ok(())
     }
 
-    fn finalize(self) -> postcard::Result<()> {
-        (self.sink)(&self.page);
-        Ok(())
+    fn finalize(self) -> postcard::Result<Vec<u8>> {
+        Ok(self.page)
     }
 }
 
