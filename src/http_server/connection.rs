@@ -91,7 +91,9 @@ impl Progress {
     pub(super) fn request_began(&self, head: &RequestHead) {
         self.slot.request_began(len_of(head));
         self.body_left.set(body_len_of(head));
-        self.wake();
+        if self.body_left.get() > 0 {
+            self.wake();
+        }
     }
 
     /// Records that the handshake is complete, or that the response to a request is known.

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use actix_web::body::{BodySize, MessageBody};
-use actix_web::http::header::{self, HeaderName};
+use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::web::Bytes;
 use actix_web::{HttpResponse, HttpResponseBuilder};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -15,7 +15,7 @@ use crate::redeem::Delivery;
 use crate::token::UserName;
 
 /// OpenVPN GUI compares the whole value with this, so it has no parameters.
-const PROFILE_TYPE: &str = "application/x-openvpn-profile";
+const PROFILE_TYPE: HeaderValue = HeaderValue::from_static("application/x-openvpn-profile");
 
 /// Every ASCII character except those of `attr-char`. Source: RFC 8187, section 3.2.1.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
@@ -60,7 +60,7 @@ fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {
     head.insert_header((header::CONTENT_TYPE, PROFILE_TYPE))
         .insert_header((header::CONTENT_DISPOSITION, disposition))
         // Each request is a use, so parts cannot be requested one by one.
-        .insert_header((header::ACCEPT_RANGES, "none"));
+        .insert_header((header::ACCEPT_RANGES, HeaderValue::from_static("none")));
     head
 }
 

@@ -1,10 +1,12 @@
 //! What all routes of the public door share.
 
 use std::net::IpAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actix_web::HttpRequest;
+use futures_util::FutureExt as _;
 use zeroize::Zeroizing;
 
 use super::limits::PublicLimits;
@@ -120,9 +122,9 @@ impl PublicDoor {
 
     /// Redeems a token and logs the decision.
     ///
-    /// This runs in a task of its own. actix drops a handler when its client disconnects, and a use
-    /// that was spent would then be missing from the log. If the client has gone, the profile is
-    /// dropped. That can burn a use; it cannot add one.
+    /// actix drops a handler when its client disconnects. The redemption goes on, or a use that was
+    /// spent would be missing from the log. Its profile is dropped then. That can burn a use; it
+    /// cannot add one.
     pub(super) async fn redeem(
         &self,
         token: &str,
@@ -133,14 +135,14 @@ impl PublicDoor {
         let redeemer = Arc::clone(&self.redeemer);
         let log = self.log.clone();
         let token = Zeroizing::new(token.to_owned());
-        let task = tokio::spawn(async move {
+        let task = run_to_end(async move {
             let (intent, public_key) = (context.intent, public_key.as_ref());
             let attempt = Attempt { token: &token, client, intent, public_key };
             let decision = redeemer.redeem(attempt).await.map_err(Denial::Redemption);
             log.decided(&decision, context, redeemer.now());
             decision
         });
-        task.await.unwrap_or_else(|_| {
+        task.await.unwrap_or_else(|| {
             // The message of a panic is not logged: it may contain secrets.
             let refusal =
                 Refusal::OutcomeUnknown(LedgerError::OutcomeUnknown(OutcomeUnknown::Aborted));
@@ -148,5 +150,50 @@ impl PublicDoor {
             self.log.decided(&decision, context, self.now());
             decision
         })
+    }
+}
+
+/// Runs `work` to its end, even if the caller stops waiting. Returns `None` if it panics.
+///
+/// Only work that has to wait gets a task. Unlimited links and most refusals do not.
+fn run_to_end<T: Send + 'static>(
+    work: impl Future<Output = T> + Send + 'static,
+) -> impl Future<Output = Option<T>> {
+    let mut work = Box::pin(work);
+    async move {
+        match catch_unwind(AssertUnwindSafe(|| work.as_mut().now_or_never())).ok()? {
+            Some(result) => Some(result),
+            None => tokio::spawn(work).await.ok(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+    use tokio::task::yield_now;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn work_goes_on_after_its_caller_has_gone() {
+        let ((grant, granted), (log, logged)) = (oneshot::channel(), oneshot::channel());
+        let waiting = run_to_end(async { log.send(granted.await.unwrap()) });
+        assert!(waiting.now_or_never().is_none());
+        grant.send(7).unwrap();
+        assert_eq!(logged.await, Ok(7));
+    }
+
+    #[tokio::test]
+    async fn a_panic_is_caught_before_and_after_a_wait() {
+        for waits in [false, true] {
+            let work = async move {
+                if waits {
+                    yield_now().await;
+                }
+                panic!("planted");
+            };
+            assert_eq!(run_to_end::<()>(work).await, None);
+        }
     }
 }
