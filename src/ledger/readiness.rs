@@ -69,8 +69,7 @@ impl Staleness {
     /// Returns the age in seconds, rounded up; [`u64::MAX`] if it is unknown.
     #[must_use]
     pub fn seconds(&self) -> u64 {
-        let seconds = |age: Duration| age.as_nanos().div_ceil(1_000_000_000).try_into().ok();
-        self.age.and_then(seconds).unwrap_or(u64::MAX)
+        self.age.map_or(u64::MAX, seconds)
     }
 
     /// Returns `true` if the age is greater than [`Staleness::max`] or unknown.
@@ -82,14 +81,17 @@ impl Staleness {
 
 impl fmt::Display for Staleness {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Rounded up, so that an age over the limit never looks equal to it.
-        let seconds = |time: Duration| time.as_millis().div_ceil(1_000);
         match self.age {
             Some(age) => write!(f, "not heard from a majority for {} s", seconds(age))?,
             None => f.write_str("not heard from a majority since its start")?,
         }
         write!(f, " (at most {} s)", seconds(self.max))
     }
+}
+
+/// Rounds up, so that an age over the limit never looks equal to it.
+fn seconds(time: Duration) -> u64 {
+    time.as_secs().saturating_add((time.subsec_nanos() > 0).into())
 }
 
 #[cfg(test)]
