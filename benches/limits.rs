@@ -18,6 +18,7 @@ use std::hint::black_box;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use ed25519_dalek::Signer as _;
@@ -33,7 +34,7 @@ use jeton::token::{
 };
 use sha2::{Digest as _, Sha256};
 
-use self::support::{is_filtered, lone_ledger, print_rates, size, spend_for};
+use self::support::{is_filtered, lone_ledger, print_rates, report, size, spend_for};
 
 fn main() {
     if is_filtered() {
@@ -60,6 +61,8 @@ fn main() {
         || per_second(2_000, || drop(black_box(sign(black_box(&claims), &key)))),
         || per_second(2_000, || _ = black_box(raw_key.sign(black_box(&message)))),
     );
+    report_shared("sign", &|| _ = black_box(raw_key.sign(black_box(&message))));
+    report_shared("verify", &|| drop(black_box(public.verify_strict(&message, &signature))));
     pair(
         "verify it again, cached | SHA-256 of its text",
         || per_second(20_000, || drop(black_box(redeemer.verify(black_box(token.as_str()))))),
@@ -87,6 +90,17 @@ fn main() {
 fn pair(name: &str, mut ours: impl FnMut() -> f64, mut bound: impl FnMut() -> f64) {
     let rounds: Vec<_> = (0..size(15, 1)).map(|_| (ours(), bound())).collect();
     print_rates(name, &rounds);
+}
+
+/// Reports the seconds that an operation takes if all processors share the work.
+fn report_shared(name: &str, operation: &(dyn Fn() + Sync)) {
+    let (processors, times) = (thread::available_parallelism().unwrap().get(), size(5_000, 1));
+    let round = |_| {
+        let (started, work) = (Instant::now(), || (0..times).for_each(|_| operation()));
+        thread::scope(|scope| (0..processors).for_each(|_| _ = scope.spawn(work)));
+        started.elapsed().as_secs_f64() / (processors * times) as f64
+    };
+    report(name, (0..5).map(round));
 }
 
 fn per_second(times: u32, mut operation: impl FnMut()) -> f64 {

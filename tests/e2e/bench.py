@@ -115,12 +115,15 @@ def figures_of(bench):
 
 
 def operations(report):
+    """Returns the seconds that all processors take to sign, and to verify."""
     figures = figures_of("limits")
+    seconds = [median(figures.pop(name)) for name in ("sign", "verify")]
     rows = [[*name.split(" | "), spread(values)] for name, values in figures.items()]
     report.table("limits", ["jeton", "its limit", "ratio of the rates"], rows)
     verify = [1 / ratio for ratio in figures["verify a token | dalek's verify_strict"]]
     report.goal("time to verify a token / `verify_strict`", verify, "<= 1.03")
     report.goal("rate of minting / of signing", figures["mint a token | dalek's sign"], ">= 0.95")
+    return seconds
 
 
 def downloads(report, contenders):
@@ -264,7 +267,7 @@ def timed(world, *arguments, **options):
     return [float(run[-2]) for run in runs], [int(run[-1]) * 1024 / 1e6 for run in runs]
 
 
-def one_node(report, contenders):
+def one_node(sign, verify, report, contenders):
     """Measures a node from its start to a million downloads, and the commands with it."""
     world, starts, idle = contenders.world, [], []
     for link in minted(world, ROUNDS):
@@ -287,10 +290,14 @@ def one_node(report, contenders):
     seconds, memory = timed(world, "list", "--state", "all")
     report.goal("`jeton list` of a million links", seconds, "<= 5 s")
     report.goal("its memory", memory, "<= 50 MB")
-    mints = ("--unchecked", MILLION // 10, "<= 2 s"), ("--record", MILLION // 100, "<= 1 s")
-    for option, count, goal in mints:
-        seconds, _ = timed(world, "mint", "--csv", "-", option, input="user\n" + "alice\n" * count)
-        report.goal(f"`jeton mint --csv {option}` of {count:,} links", seconds, goal)
+    for option, count, goal, each in (
+        ("--unchecked", MILLION // 10, "<= 2 s", sign),
+        ("--record", MILLION // 100, "<= 1 s", sign + verify),
+    ):
+        users = "user\n" + "alice\n" * count
+        seconds, memory = timed(world, "mint", "--csv", "-", option, input=users)
+        what = f"`jeton mint --csv {option}` of {count:,} links, in {number(max(memory))} MB"
+        report.goal(what, seconds, goal, f"only the signatures: {number(count * each)} s")
 
 
 def main():
@@ -298,8 +305,7 @@ def main():
     build = ["cargo", "build", "--locked", *([] if IS_SMOKE else ["--release"])]
     subprocess.run(build, cwd=peers, check=True)
     report = Report()
-    operations(report)
-    for part in downloads, anatomy, three_nodes, one_node:
+    for part in downloads, anatomy, three_nodes, partial(one_node, *operations(report)):
         with ExitStack() as stack:
             part(report, Contenders(stack, peers / "target" / profile / "jeton-peers"))
     ledger_alone(report)
