@@ -9,7 +9,8 @@ from test_guides import Guide
 # A system call that the unit does not allow ends the node, instead of failing.
 STRICT = """
 mkdir -p /etc/systemd/system/jeton.service.d
-printf '[Service]\\nSystemCallErrorNumber=kill\\n' > /etc/systemd/system/jeton.service.d/strict.conf
+printf '[Service]\\nSystemCallErrorNumber=kill\\nRestart=no\\n' \
+    > /etc/systemd/system/jeton.service.d/strict.conf
 systemctl daemon-reload
 """
 # A node without a VPN server.
@@ -57,7 +58,8 @@ class Package(Case):
         )
         ready = f"curl --fail --silent --show-error --insecure https://{NAME}/readyz"
         # The first connection starts the node.
-        self.must(f"! systemctl is-active jeton; {ready}; systemctl is-active jeton")
+        self.must("! systemctl is-active jeton")
+        self.must(f"{ready}; systemctl is-active jeton")
         self.must(f"systemctl restart jeton & for _ in {{1..20}}; do {ready}; done; wait")
 
     def test_the_units_are_hardened_and_every_page_is_there(self):
@@ -83,7 +85,8 @@ class BesideAServer(Guide):
         self.machine.file("/root/alice.ovpn").write_text(self.profile_of("alice"))
         self.must(vpn.SOURCE + vpn.connects("alice.ovpn"))
         self.must("jeton revoke --downloads --user alice; systemctl reload jeton; jeton list")
-        self.must("systemctl is-active jeton")
+        self.must("jeton ledger backup /root/backup; systemctl is-active jeton")
+        self.must("systemctl stop jeton; ! systemctl is-failed jeton")
 
     def test_it_reads_keys_of_users_and_not_that_of_the_authority(self):
         init = f"jeton init --openvpn /etc/openvpn/server --public-url https://{NAME}"
