@@ -213,6 +213,22 @@ class Devices(Beside):
         self.assert_failed(done, "did not sign")
         self.assertFalse(new.exists())
 
+    def test_a_server_without_a_node_follows_only_the_authority_that_it_names(self):
+        world, new = self.world, self.dir / "new.pem"
+        world.serve()
+        config = tomllib.loads(world.config.read_text())
+        follow = [JETON, "crl", "follow", "--url", config["public_url"], "--to", new]
+        tls = world.dir / "tls/cert.pem"
+        options = {"cwd": "/", "env": {"SSL_CERT_FILE": tls}}
+        self.assertIn("--ca-cert", run(follow, **options).stderr)
+        self.assert_failed(run([*follow, "--ca-cert", tls], **options), "did not sign")
+        self.assertFalse(new.exists())
+        ca_cert = world.dir / config["profiles"]["ca_cert"]
+        follower = self.enterContext(subprocess.Popen([*follow, "--ca-cert", ca_cert], **options))
+        self.addCleanup(follower.kill)
+        wait_until("the list", new.exists)
+        must(["openssl", "crl", "-in", new])
+
     def test_a_bad_certificate_request_spends_nothing(self):
         self.world.serve()
         token = self.world.mint()

@@ -118,7 +118,9 @@ impl FollowCrlArgs {
             return Ok(path.clone());
         }
         let hint = "copy the file `profiles.ca_cert` from a node, and name it with --ca-cert";
-        let config = global.load().map_err(|failure| Failure::say(failure.reason(), hint))?;
+        let config = global.load().map_err(|failure| {
+            Failure::say(failure.reason(), format!("{}; or {hint}", failure.hint()))
+        })?;
         match config.profiles {
             Some(ProfilesConfig::Issue { ca_cert, .. }) => Ok(ca_cert),
             _ => Err(Failure::say("it is not known which authority signs the list", hint)),
