@@ -8,6 +8,8 @@ umask 022
 mkdir -p "$root/usr/bin" "$root/etc" "$root/var/lib/jeton" "$root/var/cache/jeton"
 install -m 755 "$jeton" "$root/usr/bin/jeton"
 ln -s jeton "$root/usr/bin/sacli"
+# Commands that reach a node by its URL check its certificate.
+install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/ca-certificates.crt"
 echo 'jeton:x:65532:65532::/var/lib/jeton:/usr/sbin/nologin' >"$root/etc/passwd"
 echo 'jeton:x:65532:' >"$root/etc/group"
 # A new volume gets the owner and mode of the directory that it covers.
