@@ -13,8 +13,9 @@ pub(crate) fn share<T: Sync, R: Send>(
     min: usize,
     work: impl Fn(&[T]) -> R + Sync,
 ) -> Vec<R> {
-    let processors = thread::available_parallelism().map_or(1, NonZero::get);
-    let len = items.len().div_ceil(processors).max(min);
+    // Counting the processors reads files of the kernel, which takes longer than a little work.
+    let processors = || thread::available_parallelism().map_or(1, NonZero::get);
+    let len = if items.len() <= min { min } else { items.len().div_ceil(processors()).max(min) };
     if items.len() <= len {
         return vec![work(items)];
     }
