@@ -2,7 +2,7 @@
 #
 #   docker build -f packaging/container/Dockerfile -t jeton .
 #
-# docs/containers.md shows how to run it.
+# docs/containers.md shows how to run it. It uses nothing that Docker 20.10 (Debian 12) lacks.
 FROM rust:1.95-slim-trixie AS build
 # hadolint ignore=DL3008
 RUN apt-get update && \
@@ -21,7 +21,7 @@ RUN apt-get update && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /image/usr/bin/jeton /usr/bin/jeton
 COPY packaging/container/openvpn.sh /usr/bin/openvpn.sh
-HEALTHCHECK --start-period=1m --start-interval=1s CMD ["test", "-e", "/etc/openvpn/server/created"]
+HEALTHCHECK --start-period=1m --interval=5s CMD ["test", "-e", "/etc/openvpn/server/created"]
 CMD ["openvpn.sh"]
 
 FROM scratch
@@ -32,6 +32,6 @@ VOLUME /var/lib/jeton
 # This user cannot open port 443 everywhere.
 ENV JETON_PUBLIC_LISTEN=0.0.0.0:8443
 EXPOSE 8443
-HEALTHCHECK --start-period=5m --start-interval=2s CMD ["jeton", "healthcheck"]
+HEALTHCHECK --start-period=5m --interval=10s CMD ["jeton", "healthcheck"]
 ENTRYPOINT ["jeton"]
 CMD ["serve", "--wait"]
