@@ -6,8 +6,10 @@ set -euo pipefail
 repository=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+# Both at once: the repository may get another commit during a build.
+git clone -q "$repository" "$work/one"
+git clone -q "$work/one" "$work/another/directory"
 for directory in one another/directory; do
-    git clone -q "$repository" "$work/$directory"
     "$work/$directory/packaging/dist.sh" "$@"
 done
 cmp "$work"/{one,another/directory}/target/dist/SHA256SUMS || {
