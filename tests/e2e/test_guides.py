@@ -157,10 +157,11 @@ class Install(Guide):
         self.file("/root/alice.ovpn").write_text(profile)
         self.must(vpn.SOURCE + vpn.connects("alice.ovpn"))
         crl = self.file("/etc/openvpn/server/crl.pem")
-        before = crl.read_bytes()
         self.follow("install.md", "Send a link")
         self.assertEqual(self.download(unused), 410)
-        wait_until("the new CRL", lambda: crl.read_bytes() != before)
+        # The file also changes when the node's first list arrives, which is empty.
+        lists = ["openssl", "storeutl", "-crls", "-text", "-noout", crl]
+        wait_until("a revoked certificate", lambda: "Revocation Date" in must(lists))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
 
 
