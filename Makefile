@@ -7,7 +7,7 @@ BUILD_TESTED = $(CARGO) build --locked --bin jeton --test cli
 PYTHON = tests/e2e/.venv/bin/python -B
 
 .DEFAULT_GOAL := help
-.PHONY: help run build dist reproduce deb rpm test test-core simulate model planted proof crashes \
+.PHONY: help run build dist reproduce test-dist deb rpm test test-core simulate model planted proof crashes \
         mutants coverage e2e chaos floods lint house floor fmt fmt-check doc book vectors fuzz fuzz-smoke snapshots client-options \
         ordeal races scaling instructions bench bench-smoke deny check clean
 
@@ -25,6 +25,10 @@ dist: ## build the static program, its bill of materials and checksums (needs ca
 
 reproduce: ## build a release in two directories, and check that the files are the same
 	packaging/reproduce.sh $(TARGET)
+
+test-dist: dist ## run the end-to-end tests with the static program
+	tests/e2e/install.sh
+	JETON=target/dist/jeton tests/e2e/run.sh
 
 deb: build ## build the Debian package: target/dist/jeton_*.deb
 	packaging/deb.sh target/release/jeton target/dist

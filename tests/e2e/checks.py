@@ -5,7 +5,7 @@ import os
 import subprocess
 
 from cluster import wait_for_same_index
-from jeton import HERE
+from jeton import HERE, require_dynamic
 from linearizability import violation
 
 
@@ -33,6 +33,7 @@ def check_same_state(worlds):
 def check_steps(logs):
     """Checks what each node did by the rules that the simulation has, too. The directory has a
     `NODE_ID.log` for each node. Returns how many steps of how many nodes these were."""
+    require_dynamic()
     optimized = "--locked --offline --profile simulation --no-default-features --features raft"
     test = "the_steps_of_real_nodes_keep_the_rules"
     done = subprocess.run(

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from jeton import require_dynamic
+
 LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 
 
@@ -10,6 +12,7 @@ class Clock:
     at once when it is set. Their monotonic clocks stay right."""
 
     def __init__(self, world):
+        require_dynamic()
         self.file = world.dir / "clock"
         self.set("+0")
         self.environment = {

@@ -68,6 +68,11 @@ def require(is_available, reason):
     raise unittest.SkipTest(reason)
 
 
+def require_dynamic():
+    """The static program loads no library, such as libfaketime, and does not log its steps."""
+    require("libc.so" in run(["ldd", JETON]).stdout, "needs a program that is not static")
+
+
 # Ports below the ephemeral range, so no outgoing connection takes them. Each is
 # handed out once, because a node that is down does not hold its port.
 PORTS = iter(random.sample(range(20_000, 32_000), 12_000))

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import installers
 import vpn
-from jeton import JETON, Case, World, jeton, must, run
+from jeton import JETON, Case, World, jeton, must, require_dynamic, run
 
 PASSPHRASE = "correct horse"
 KEYS = [{"KEY_SIZE": 2048}, {"ALGO": "ec", "CURVE": "secp384r1"}, {"ALGO": "ed", "CURVE": "ed25519"}]
@@ -180,6 +180,7 @@ class Refused(Directory):
             with self.subTest(words):
                 done = self.ca("new", "--parent", parent, "--dir", "new", *options)
                 self.assert_failed(done, *words)
+        require_dynamic()
         later = ["faketime", "-f", "+4000d", JETON, "ca", "new", "--parent", old, "--dir", "new"]
         self.assert_failed(run(list(map(str, later)), cwd=self.dir), "ca.crt expired at")
         self.assertFalse((self.dir / "new").exists())

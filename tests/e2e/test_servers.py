@@ -8,7 +8,7 @@ from pathlib import Path
 
 import installers
 import vpn
-from jeton import JETON, Case, World, run, vpn_directory
+from jeton import JETON, Case, World, require_dynamic, run, vpn_directory
 
 
 class Beside(Case):
@@ -109,6 +109,7 @@ class Layouts(Beside):
         with World() as world:
             check = [JETON, "config", "check", "--config", world.config]
             self.assertNotIn("gen-crl", run(check).stderr)
+            require_dynamic()
             later = run(["faketime", "-f", "+200d", *check])
             self.assertIn("crl.pem expired at", later.stderr)
             self.assertEqual(later.returncode, 0, later)
