@@ -53,6 +53,13 @@ const APPLIED_CHECK: Duration = Duration::from_millis(5);
 /// After what time a list of revoked certificates is made anew although no download was ended.
 const CRL_RENEWED: Duration = Duration::from_secs(60);
 
+/// How long to wait before signing such a list, so that its date is later than that of each list
+/// without its revocations. Dates are whole seconds.
+///
+/// OpenVPN 2.6 keeps an old list when it reloads a file with two (`backend_tls_ctx_reload_crl`), and
+/// OpenSSL prefers the new one only if it is later (`get_crl_sk`).
+const CRL_DELAY: Duration = Duration::from_secs(1);
+
 /// When to ask for such a list again that lacks a download that is ended.
 const CRL_ASKED_AGAIN: Duration = Duration::from_millis(100);
 
@@ -263,16 +270,25 @@ impl Issuing {
             return Err(IssuingError::Stale);
         }
         let rules = self.ledger.download_rules();
+        let reusable = |crl: &Option<CurrentCrl>| {
+            let crl = crl.as_ref().filter(|crl| crl.made.elapsed() < CRL_RENEWED)?;
+            Arc::ptr_eq(&crl.rules, &rules).then(|| Arc::clone(&crl.pem))
+        };
+        if let Some(pem) = reusable(&*self.crl.lock().await) {
+            return Ok(pem);
+        }
+        if !rules.is_empty() && self.issuer.load().is_some() {
+            sleep(CRL_DELAY).await;
+        }
         let mut current = self.crl.lock().await;
-        let is_current =
-            |crl: &&CurrentCrl| Arc::ptr_eq(&crl.rules, &rules) && crl.made.elapsed() < CRL_RENEWED;
-        if let Some(crl) = current.as_ref().filter(is_current) {
-            return Ok(Arc::clone(&crl.pem));
+        if let Some(pem) = reusable(&current) {
+            return Ok(pem);
         }
         let made = Instant::now();
         let pem: Arc<str> = match self.issuer.load_full() {
             Some(issuer) => {
-                let (state, now) = (self.ledger.copy().state, self.ledger.time());
+                // The time first, so that a list is not dated after a revocation that it lacks.
+                let (now, state) = (self.ledger.time(), self.ledger.copy().state);
                 // A million certificates take a while.
                 let signing = tokio::task::spawn_blocking(move || {
                     issuer.authority.crl(state.downloads().iter(), now)

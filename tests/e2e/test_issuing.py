@@ -100,6 +100,17 @@ class Devices(Beside):
         # The list of the PKI is still there: its own certificates can be revoked, too.
         self.assertIn("cn_h8G7f6E5d4C3b2A1", shown(self.crl))
 
+    def test_a_list_with_another_revocation_has_a_later_date(self):
+        """OpenVPN may ignore one with the same date, and the device would still connect."""
+        self.world.serve()
+        token, dates = self.world.mint(uses=4), []
+        for number in range(1, 5):
+            self.press(token)
+            self.world.must("revoke", "--downloads", f"{token.id}/{number}")
+            crl = self.world.get("/crl.pem").body.decode()
+            dates.append(must("openssl crl -noout -lastupdate -dateopt iso_8601".split(), input=crl))
+        self.assertEqual(dates, sorted(set(dates)))
+
     def test_lists_say_when_a_download_last_connected(self):
         vpn.require_tunnel()
         self.world.change("[gate]\n", f'[gate]\nstatus = "{self.dir}/status"\n')
