@@ -230,6 +230,9 @@ class FailingDisk(Case):
 
     def test_repeats_a_write_that_lacked_space(self):
         node = self.world.serve()
+        # The node writes it soon after its start. If the fault hit that write, it would refuse uses.
+        reserve = self.world.dir / "ledger/log/reserve"
+        wait_until("the reserve", lambda: reserve.exists() and reserve.stat().st_size)
         for when in ("1", "2", "5", "1+"):
             with self.subTest(when=when):
                 token = self.world.mint(uses=self.USES)
