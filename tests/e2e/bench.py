@@ -305,7 +305,8 @@ def main():
     build = ["cargo", "build", "--locked", *([] if IS_SMOKE else ["--release"])]
     subprocess.run(build, cwd=peers, check=True)
     report = Report()
-    for part in downloads, anatomy, three_nodes, partial(one_node, *operations(report)):
+    sign, verify = operations(report)
+    for part in downloads, anatomy, three_nodes, partial(one_node, sign, verify):
         with ExitStack() as stack:
             part(report, Contenders(stack, peers / "target" / profile / "jeton-peers"))
     ledger_alone(report)

@@ -160,8 +160,7 @@ class Install(Guide):
         self.follow("install.md", "Send a link")
         self.assertEqual(self.download(unused), 410)
         # The file also changes when the node's first list arrives, which is empty.
-        lists = ["openssl", "storeutl", "-crls", "-text", "-noout", crl]
-        wait_until("a revoked certificate", lambda: "Revocation Date" in must(lists))
+        wait_until("a revoked certificate", lambda: "Revocation Date" in vpn.crl_text(crl))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
 
 

@@ -89,7 +89,7 @@ class Devices(Beside):
 
         world.must("revoke", "--downloads", f"{token.id}/2")
         serial = f"{self.issued()[f'{token.id}/2']['serial']}"
-        wait_until("the revoked certificate", lambda: serial in shown(self.crl))
+        wait_until("the revoked certificate", lambda: serial in vpn.crl_text(self.crl))
         clients[1].terminate()
         clients[1].wait()
         _, log = self.openvpn(profiles[1], "--connect-retry-max", "1", "--hand-window", "5")
@@ -98,7 +98,7 @@ class Devices(Beside):
         wait_until("the other two", lambda: self.connected() == names)
         self.assertIn("certificate revoked", " ".join(server_logs(self.dir)))
         # The list of the PKI is still there: its own certificates can be revoked, too.
-        self.assertIn("cn_h8G7f6E5d4C3b2A1", shown(self.crl))
+        self.assertIn("cn_h8G7f6E5d4C3b2A1", vpn.crl_text(self.crl))
 
     def test_a_list_with_another_revocation_has_a_later_date(self):
         """OpenVPN may ignore one with the same date, and the device would still connect."""
@@ -230,7 +230,7 @@ class Devices(Beside):
         config = tomllib.loads(world.config.read_text())
         follow = [JETON, "crl", "follow", "--url", config["public_url"], "--to", new]
         tls = world.dir / "tls/cert.pem"
-        options = {"cwd": "/", "env": {"SSL_CERT_FILE": tls}}
+        options = {"cwd": "/", **self.trust}
         self.assertIn("--ca-cert", run(follow, **options).stderr)
         self.assert_failed(run([*follow, "--ca-cert", tls], **options), "did not sign")
         self.assertFalse(new.exists())
@@ -371,12 +371,6 @@ def serial(profile):
 
 def certificate(profile):
     return re.search("(?s)<cert>\n(.*?)</cert>", profile)[1]
-
-
-def shown(crl):
-    """Returns the text of all lists in a file."""
-    lists = re.findall("(?s)-----BEGIN.*?-----END X509 CRL-----\n", crl.read_text())
-    return "\n".join(must(["openssl", "crl", "-noout", "-text"], input=one) for one in lists)
 
 
 def server_logs(directory):

@@ -2,7 +2,7 @@
 
 import shlex
 
-from jeton import HERE, TIMEOUT_S, require, run
+from jeton import HERE, TIMEOUT_S, must, require, run
 
 SOURCE = f". {shlex.quote(str(HERE / 'openvpn.sh'))}; "
 
@@ -38,3 +38,8 @@ def fails(profile, pattern, *options):
     """Returns the shell command that asserts that the real client fails and logs a
     line that matches `pattern`."""
     return shlex.join(["client_fails", str(profile), pattern, *map(str, options)])
+
+
+def crl_text(file):
+    """Returns the text of all lists of revoked certificates in a file."""
+    return must(["openssl", "storeutl", "-crls", "-text", "-noout", file])
