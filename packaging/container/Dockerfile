@@ -2,7 +2,7 @@
 #
 #   docker build -f packaging/container/Dockerfile -t jeton .
 #
-# docs/containers.md shows how to run it. It uses nothing that Docker 20.10 (Debian 12) lacks.
+# docs/containers.md shows how to run it. It must build with Docker 20.10 (Debian 12).
 FROM rust:1.95-slim-trixie AS build
 # hadolint ignore=DL3008
 RUN apt-get update && \

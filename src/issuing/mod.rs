@@ -53,8 +53,8 @@ const APPLIED_CHECK: Duration = Duration::from_millis(5);
 /// After what time a list of revoked certificates is made anew although no download was ended.
 const CRL_RENEWED: Duration = Duration::from_secs(60);
 
-/// How long to wait before signing such a list, so that its date is later than that of each list
-/// without its revocations. Dates are whole seconds.
+/// How long to wait before signing such a list. Dates are whole seconds, and a list with a new
+/// revocation needs a later date than the last one.
 ///
 /// OpenVPN 2.6 keeps an old list when it reloads a file with two (`backend_tls_ctx_reload_crl`), and
 /// OpenSSL prefers the new one only if it is later (`get_crl_sk`).

@@ -159,6 +159,7 @@ impl PublicDoor {
 fn run_to_end<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> impl Future<Output = Option<T>> {
+    // Boxed here, so that the future of each request does not have the size of `work`.
     let mut work = Box::pin(work);
     async move {
         match catch_unwind(AssertUnwindSafe(|| work.as_mut().now_or_never())).ok()? {
