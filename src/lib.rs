@@ -105,6 +105,7 @@ mod durable;
 pub mod failure;
 #[cfg(feature = "raft")]
 pub mod file_access;
+mod file_version;
 #[cfg(feature = "server")]
 mod http_server;
 #[cfg(feature = "server")]

@@ -26,6 +26,7 @@ use x509_cert::der::Decode as _;
 use zeroize::Zeroizing;
 
 use crate::clock::Clock;
+use crate::file_version::FileVersion;
 use crate::keyring;
 use crate::token::UnixSeconds;
 
@@ -88,14 +89,6 @@ struct Watched {
     /// The pair in these files was rejected. It may have been read while only half of it was
     /// written, so it is tried again.
     rejected: bool,
-}
-
-/// Changes when a file is replaced or rewritten.
-#[derive(Clone, Copy, Eq, PartialEq)]
-struct FileVersion {
-    inode: u64,
-    len: u64,
-    changed: (i64, i64),
 }
 
 /// Why a certificate or its key is rejected. Contains no part of the key.
@@ -381,16 +374,6 @@ impl CertificateFault {
     /// Returns `true` if clients refuse the certificate already.
     pub(crate) const fn is_refused(self) -> bool {
         !matches!(self, Self::ExpiresSoon(_))
-    }
-}
-
-impl FileVersion {
-    /// Returns the version of a file, or `None` if it cannot be read.
-    fn of(path: &Path) -> Option<Self> {
-        let file = fs::metadata(path).ok()?;
-        // ctime, because mtime can be set back.
-        let changed = (file.ctime(), file.ctime_nsec());
-        Some(Self { inode: file.ino(), len: file.len(), changed })
     }
 }
 

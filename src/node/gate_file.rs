@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use crate::file_version::FileVersion;
 use crate::ledger::{DownloadRules, Ledger};
 
-/// Calls `write`, which writes the file at `path`, when the rules change, and also after each
-/// `refresh`. Looks for new rules after each `check`, and then also tries again what failed. Never
-/// returns.
+/// Calls `write`, which writes the file at `path`, when the rules change, when another program has
+/// changed the file, and after each `refresh`. Looks for changes after each `check`, and then also
+/// tries again what failed. Never returns.
 pub(super) async fn keep(
     path: &Path,
     ledger: &dyn Ledger,
@@ -21,8 +22,9 @@ pub(super) async fn keep(
     let mut is_failing = false;
     loop {
         let rules = ledger.download_rules();
-        let is_current =
-            |(last, at): &(_, Instant)| Arc::ptr_eq(last, &rules) && at.elapsed() < refresh;
+        let is_current = |(last, at, file): &(_, Instant, _)| {
+            Arc::ptr_eq(last, &rules) && at.elapsed() < refresh && *file == FileVersion::of(path)
+        };
         if !written.as_ref().is_some_and(is_current) && !ledger.status().staleness.is_stale() {
             let result = write(&rules).await;
             if let Err(error) = result.as_ref()
@@ -32,7 +34,7 @@ pub(super) async fn keep(
                 tracing::error!(%path, error, "cannot write which downloads are ended");
             }
             is_failing = result.is_err();
-            written = result.is_ok().then(|| (rules, Instant::now()));
+            written = result.is_ok().then(|| (rules, Instant::now(), FileVersion::of(path)));
         }
         sleep(check).await;
     }
@@ -41,6 +43,7 @@ pub(super) async fn keep(
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
+    use std::fs;
 
     use tokio::time::timeout;
 
@@ -48,6 +51,26 @@ mod tests {
     use crate::clock::ManualClock;
     use crate::ledger::volatile::VolatileLedger;
     use crate::token::UnixSeconds;
+
+    /// Installers of OpenVPN copy their own list over the server's when they revoke a user.
+    #[tokio::test(start_paused = true)]
+    async fn a_file_that_another_program_overwrites_is_written_again() {
+        let clock = Arc::new(ManualClock::at(UnixSeconds::new(1_790_000_000)));
+        let ledger = VolatileLedger::new(UnixSeconds::new(0), clock);
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("crl.pem");
+        let writes = Cell::new(0);
+        let write = async |_: &DownloadRules| {
+            writes.set(writes.get() + 1);
+            fs::write(&path, "ours").map_err(|error| error.to_string())
+        };
+        let second = Duration::from_secs(1);
+        let mut keeping = Box::pin(keep(&path, &ledger, (second, 60 * second), write));
+        assert!(timeout(5 * second, &mut keeping).await.is_err());
+        fs::write(&path, "theirs").unwrap();
+        assert!(timeout(5 * second, &mut keeping).await.is_err());
+        assert_eq!((writes.get(), fs::read_to_string(&path).unwrap().as_str()), (2, "ours"));
+    }
 
     /// Its age then says that rules may be missing.
     #[actix_web::test]

@@ -2,12 +2,12 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
 use super::ProfileError;
+use crate::file_version::FileVersion;
 use crate::token::UserName;
 
 /// The most bytes that a profile may have before its download adds a name and a key: the OpenVPN 3
@@ -57,32 +57,11 @@ pub(super) fn normalize(bytes: &[u8]) -> Option<Zeroizing<String>> {
 /// change time of each. If two fingerprints are equal, no file was replaced, edited, added or
 /// removed in between.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Fingerprint(Vec<Option<FileStamp>>);
-
-/// The metadata of one file in a [`Fingerprint`].
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct FileStamp {
-    inode: u64,
-    len: u64,
-    changed_s: i64,
-    changed_ns: i64,
-}
+pub struct Fingerprint(Vec<Option<FileVersion>>);
 
 /// Returns the fingerprint of the files at `paths`, in their order.
 pub(super) fn fingerprint(paths: &[PathBuf]) -> Fingerprint {
-    Fingerprint(paths.iter().map(|path| stamp(path)).collect())
-}
-
-/// Returns the metadata of a file. Each write, rename and change of permissions updates the change
-/// time, which unlike the modification time cannot be set.
-fn stamp(path: &Path) -> Option<FileStamp> {
-    let meta = fs::metadata(path).ok()?;
-    Some(FileStamp {
-        inode: meta.ino(),
-        len: meta.len(),
-        changed_s: meta.ctime(),
-        changed_ns: meta.ctime_nsec(),
-    })
+    Fingerprint(paths.iter().map(|path| FileVersion::of(path)).collect())
 }
 
 /// Returns the user names that, with `suffix`, are names in `directory`. Names that no token can
