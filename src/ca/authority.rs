@@ -123,7 +123,8 @@ impl CertificateAuthority {
     }
 
     /// Returns the list of revoked certificates (CRL, RFC 5280), in PEM: those of `downloads` that
-    /// are ended and that have not expired. It is right and valid at each time of `now`.
+    /// are ended and that have not expired. It is right and valid at each time of `now`, and
+    /// its date is the earliest of them.
     ///
     /// # Errors
     ///
@@ -154,14 +155,14 @@ impl CertificateAuthority {
             ..AuthorityKeyIdentifier::default()
         };
         // It rises with each list (RFC 5280, section 5.2.3).
-        let number = CrlNumber(Uint::new(&now.latest.get().to_be_bytes())?);
+        let number = CrlNumber(Uint::new(&now.earliest.get().to_be_bytes())?);
         let extensions =
             vec![(&authority).to_extension(issuer, &[])?, (&number).to_extension(issuer, &[])?];
         let list: TbsCertList = TbsCertList {
             version: x509_cert::Version::V2,
             signature: self.signer.algorithm(),
             issuer: issuer.clone(),
-            this_update: builder::time(now.earliest.minus(BACKDATED))?,
+            this_update: builder::time(now.earliest)?,
             next_update: Some(builder::time(now.latest.plus(CRL_LIFETIME))?),
             // It must be absent if there are none.
             revoked_certificates: (!revoked.is_empty()).then_some(revoked),

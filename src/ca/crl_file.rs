@@ -1,6 +1,7 @@
 //! The file of revoked certificates that an OpenVPN server reads (`crl-verify`). It may have lists
 //! of several authorities, such as that of the PKI above this one.
 
+use std::collections::HashSet;
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -12,17 +13,19 @@ use x509_cert::crl::CertificateList;
 use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode as _, Encode as _, EncodePem as _};
 
+use super::authority::seconds;
 use super::{CaError, CertificateChain};
 use crate::durable;
+use crate::token::UnixSeconds;
 
 /// Puts the list `new` into the file at `path`, in place of an older one of the same authority.
 /// Those of others stay. Returns `false` if the file had it already.
 ///
 /// # Errors
 ///
-/// [`CaError::NoCrl`] if `new` is no list; the file then stays as it is. [`CaError::Io`] if the
-/// file cannot be written.
-pub fn put_crl(path: &Path, new: &str) -> Result<bool, CaError> {
+/// [`CaError::NoCrl`] if `new` is not a list, and [`CaError::OutdatedCrl`] if it would undo a
+/// revocation; the file then stays as it is. [`CaError::Io`] if the file cannot be written.
+pub fn put_crl(path: &Path, new: &str, now: UnixSeconds) -> Result<bool, CaError> {
     let new = lists(new.as_bytes()).into_iter().next().ok_or(CaError::NoCrl)?;
     let failed = |source| CaError::Io { path: path.to_owned(), source };
     let old = match fs::read(path) {
@@ -33,7 +36,12 @@ pub fn put_crl(path: &Path, new: &str) -> Result<bool, CaError> {
     if all.contains(&new) {
         return Ok(false);
     }
-    all.retain(|list| list.tbs_cert_list.issuer != new.tbs_cert_list.issuer);
+    let is_replaced =
+        |list: &CertificateList| list.tbs_cert_list.issuer == new.tbs_cert_list.issuer;
+    if all.iter().any(|old| is_replaced(old) && undoes(&new, old, now)) {
+        return Err(CaError::OutdatedCrl(path.to_owned()));
+    }
+    all.retain(|list| !is_replaced(list));
     all.push(new);
     let text = all.iter().map(|list| list.to_pem(LineEnding::LF)).collect::<Result<String, _>>()?;
     // The server reads it after it has given up its privileges.
@@ -63,6 +71,18 @@ pub fn check_crl(text: &str, authority: &CertificateChain) -> Result<(), CaError
 pub fn count_revoked(text: &str) -> usize {
     let lists = lists(text.as_bytes()).into_iter();
     lists.filter_map(|list| Some(list.tbs_cert_list.revoked_certificates?.len())).sum()
+}
+
+/// Returns `true` if `new` lacks a certificate of `old` and is not later: a node that lags or is
+/// stolen serves such lists. A list from the future does not count, because it locks out all clients.
+fn undoes(new: &CertificateList, old: &CertificateList, now: UnixSeconds) -> bool {
+    let date = |list: &CertificateList| seconds(&list.tbs_cert_list.this_update);
+    (date(new)..=now).contains(&date(old)) && !serials(old).is_subset(&serials(new))
+}
+
+fn serials(list: &CertificateList) -> HashSet<&[u8]> {
+    let revoked = list.tbs_cert_list.revoked_certificates.iter().flatten();
+    revoked.map(|certificate| certificate.serial_number.as_bytes()).collect()
 }
 
 fn lists(text: &[u8]) -> Vec<CertificateList> {

@@ -85,6 +85,9 @@ pub enum CaError {
     /// A list of revoked certificates is not that of the authority with this name.
     #[error("{0} did not sign this list of revoked certificates")]
     ForeignCrl(String),
+    /// A list of revoked certificates would undo a revocation that is in the file with this path.
+    #[error("this list is not newer than the one in {}, and lacks a revocation", .0.display())]
+    OutdatedCrl(PathBuf),
     /// A certificate request is not valid.
     #[error("the certificate request is not valid")]
     Request(#[from] super::RequestError),

@@ -17,7 +17,7 @@ mod peers;
 mod tests;
 
 use std::num::NonZeroU32;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
@@ -28,8 +28,9 @@ use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, count
 use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::ledger::{
     CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,
+    TimeRange,
 };
-use crate::token::{Purpose, TokenId, VerifiedToken};
+use crate::token::{Purpose, TokenId, UnixSeconds, VerifiedToken};
 
 pub use error::IssuingError;
 pub use key::IssuedKey;
@@ -53,8 +54,11 @@ const APPLIED_CHECK: Duration = Duration::from_millis(5);
 /// After what time a list of revoked certificates is made anew although no download was ended.
 const CRL_RENEWED: Duration = Duration::from_secs(60);
 
-/// How long to wait before signing such a list. Dates are whole seconds, and a list with a new
-/// revocation needs a later date than the last one.
+/// How long before its signature such a list is dated, in seconds, for servers whose clock is behind.
+const CRL_BACKDATED: u64 = 60;
+
+/// How long to wait before signing a list with a new revocation. Dates are whole seconds, and it
+/// needs a later one than the last list of each issuer.
 ///
 /// OpenVPN 2.6 keeps an old list when it reloads a file with two (`backend_tls_ctx_reload_crl`), and
 /// OpenSSL prefers the new one only if it is later (`get_crl_sk`).
@@ -92,6 +96,10 @@ pub struct Issuing {
 struct CurrentCrl {
     /// In force when it was made. It is another `Arc` after each change.
     rules: Arc<DownloadRules>,
+    /// The issuer of this node at that time.
+    issuer: Weak<Issuer>,
+    /// Its date, if this node signed it.
+    date: Option<UnixSeconds>,
     made: Instant,
     pem: Arc<str>,
 }
@@ -269,36 +277,36 @@ impl Issuing {
         if self.ledger.status().staleness.is_stale() {
             return Err(IssuingError::Stale);
         }
-        let rules = self.ledger.download_rules();
-        let reusable = |crl: &Option<CurrentCrl>| {
-            let crl = crl.as_ref().filter(|crl| crl.made.elapsed() < CRL_RENEWED)?;
-            Arc::ptr_eq(&crl.rules, &rules).then(|| Arc::clone(&crl.pem))
-        };
-        if let Some(pem) = reusable(&*self.crl.lock().await) {
-            return Ok(pem);
-        }
-        if !rules.is_empty() && self.issuer.load().is_some() {
+        let (rules, own) = (self.ledger.download_rules(), self.issuer.load_full());
+        let issuer = own.as_ref().map(Arc::downgrade).unwrap_or_default();
+        let has_rules = |crl: &CurrentCrl| Arc::ptr_eq(&crl.rules, &rules);
+        if own.is_some() && !rules.is_empty() && !self.crl.lock().await.iter().any(has_rules) {
             sleep(CRL_DELAY).await;
         }
         let mut current = self.crl.lock().await;
-        if let Some(pem) = reusable(&current) {
-            return Ok(pem);
+        if let Some(crl) = &*current
+            && has_rules(crl)
+            && crl.issuer.ptr_eq(&issuer)
+            && crl.made.elapsed() < CRL_RENEWED
+        {
+            return Ok(Arc::clone(&crl.pem));
         }
         let made = Instant::now();
-        let pem: Arc<str> = match self.issuer.load_full() {
-            Some(issuer) => {
+        let (pem, date) = match own {
+            Some(own) => {
                 // The time first, so that a list is not dated after a revocation that it lacks.
                 let (now, state) = (self.ledger.time(), self.ledger.copy().state);
+                let date = crl_date(now.earliest, current.as_ref().and_then(|crl| crl.date));
                 // A million certificates take a while.
                 let signing = tokio::task::spawn_blocking(move || {
-                    issuer.authority.crl(state.downloads().iter(), now)
+                    own.authority.crl(state.downloads().iter(), TimeRange { earliest: date, ..now })
                 });
-                signing.await.map_err(|error| IssuingError::Peer(error.to_string()))??.into()
+                (signing.await.map_err(|error| IssuingError::Peer(error.to_string()))??, Some(date))
             }
-            None => self.crl_of_peer().await?.into(),
+            None => (self.crl_of_peer().await?, None),
         };
-        *current = Some(CurrentCrl { rules, made, pem: Arc::clone(&pem) });
-        Ok(pem)
+        let crl = current.insert(CurrentCrl { rules, issuer, date, made, pem: pem.into() });
+        Ok(Arc::clone(&crl.pem))
     }
 
     /// Gets the list from a node that has an authority's key, once that one has applied what this
@@ -360,6 +368,13 @@ impl Issuing {
         };
         answer.unwrap_or_else(IssuingAnswer::from)
     }
+}
+
+/// Returns the date of a new list of revoked certificates. It is later than the `last` one, even if
+/// the time stands still or is set back, unless it would then be in the future.
+fn crl_date(now: UnixSeconds, last: Option<UnixSeconds>) -> UnixSeconds {
+    let next = last.map(|last| last.plus(1)).filter(|next| *next <= now);
+    next.into_iter().fold(now.minus(CRL_BACKDATED), UnixSeconds::max)
 }
 
 /// Returns the name in the certificate of a download.

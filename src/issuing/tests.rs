@@ -4,16 +4,18 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZeroU32;
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 
 use futures_util::future::join_all;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
-use x509_cert::der::Decode as _;
+use x509_cert::crl::CertificateList;
+use x509_cert::der::{Decode as _, DecodePem as _};
 use zeroize::Zeroizing;
 
 use super::*;
-use crate::ca::{NewAuthority, certificate_request};
+use crate::ca::{CertificateChain, NewAuthority, certificate_request, check_crl, put_crl};
 use crate::cache::CacheSizes;
 use crate::clock::ManualClock;
 use crate::keyring::{Keyring, encode_any_private};
@@ -47,16 +49,22 @@ impl IssuingPeers for Other {
     }
 }
 
+/// Creates an authority in `dir`.
+fn new_issuer(dir: &Path) -> Issuer {
+    let (certificate, key) = (dir.join("ca.crt"), dir.join("ca.key"));
+    let new = NewAuthority::root("a root", NOW, NOW.plus(100 * DAY)).unwrap();
+    fs::write(&certificate, &new.certificates).unwrap();
+    fs::write(&key, &*encode_any_private(&new.key, None).unwrap()).unwrap();
+    fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).unwrap();
+    let authority = CertificateAuthority::read(&certificate, &key, None, NOW).unwrap();
+    Issuer { authority, duplicate_cn: false, days_max: NonZeroU32::new(30).unwrap() }
+}
+
 fn world() -> World {
     let dir = tempfile::tempdir().unwrap();
     let path = |name: &str| dir.path().join(name);
-    let new = NewAuthority::root("a root", NOW, NOW.plus(100 * DAY)).unwrap();
-    fs::write(path("ca.crt"), &new.certificates).unwrap();
-    fs::write(path("ca.key"), &*encode_any_private(&new.key, None).unwrap()).unwrap();
-    fs::set_permissions(path("ca.key"), fs::Permissions::from_mode(0o600)).unwrap();
+    let authority = new_issuer(dir.path());
     fs::write(path("template"), "client\nremote h 1\ndev tun\nremote-cert-tls server\n").unwrap();
-    let authority =
-        CertificateAuthority::read(&path("ca.crt"), &path("ca.key"), None, NOW).unwrap();
     let clock = Arc::new(ManualClock::at(NOW));
     let ledger = Arc::new(VolatileLedger::new(NOW.minus(100), clock.clone()));
     let node = || {
@@ -69,11 +77,7 @@ fn world() -> World {
         Redeemer::new(keys, Box::new(profiles), ledger.clone(), sizes)
     };
     let issuer = Arc::new(node());
-    issuer.issuing().replace_issuer(Some(Issuer {
-        authority,
-        duplicate_cn: false,
-        days_max: NonZeroU32::new(30).unwrap(),
-    }));
+    issuer.issuing().replace_issuer(Some(authority));
     let second = Arc::new(node().with_peers(Arc::new(Other(Arc::clone(&issuer)))));
     World { dir, ledger, clock, nodes: vec![issuer, second] }
 }
@@ -263,15 +267,63 @@ async fn the_list_of_revoked_certificates_has_what_is_ended() {
     let after = world.nodes[1].issuing().crl().await.unwrap();
     assert!(after.len() > before.len());
     let file = world.dir.path().join("crl.pem");
-    assert!(crate::ca::put_crl(&file, &before).unwrap());
-    assert!(crate::ca::put_crl(&file, &after).unwrap());
-    assert!(!crate::ca::put_crl(&file, &after).unwrap());
+    assert!(put_crl(&file, &before, NOW).unwrap());
+    assert!(put_crl(&file, &after, NOW).unwrap());
+    assert!(!put_crl(&file, &after, NOW).unwrap());
     assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
-    assert!(crate::ca::put_crl(&file, "<html>").is_err());
+    assert!(put_crl(&file, "<html>", NOW).is_err());
     // What cannot be read may have the lists of others.
     let unreadable = world.dir.path().join("loop");
     std::os::unix::fs::symlink(&unreadable, &unreadable).unwrap();
-    assert!(crate::ca::put_crl(&unreadable, &after).is_err());
+    assert!(put_crl(&unreadable, &after, NOW).is_err());
+}
+
+/// Returns the lists of revoked certificates before and after a download is ended. The clock stands
+/// still meanwhile.
+async fn lists_around_a_revocation(world: &World) -> [Arc<str>; 2] {
+    let node = &world.nodes[0];
+    assert!(redeem(node, &token(1, 2), request(1)).await.is_ok());
+    let before = node.issuing().crl().await.unwrap();
+    world.ledger.end_downloads(DownloadRule::Token(Nonce([1; 16]))).await.unwrap();
+    [before, node.issuing().crl().await.unwrap()]
+}
+
+#[actix_web::test]
+async fn a_new_list_has_a_later_date_although_the_time_stands_still() {
+    let [before, after] = lists_around_a_revocation(&world()).await.map(|pem| {
+        let list: CertificateList = CertificateList::from_pem(&*pem).unwrap();
+        list.tbs_cert_list.this_update.to_unix_duration()
+    });
+    assert!(before < after);
+}
+
+#[test]
+fn a_list_is_never_dated_in_the_future() {
+    assert_eq!(crl_date(NOW, Some(NOW.minus(1))), NOW);
+    for last in [None, Some(NOW.minus(DAY)), Some(NOW), Some(NOW.plus(DAY))] {
+        assert_eq!(crl_date(NOW, last), NOW.minus(CRL_BACKDATED));
+    }
+}
+
+#[actix_web::test]
+async fn an_older_list_undoes_no_revocation() {
+    let world = world();
+    let [before, after] = lists_around_a_revocation(&world).await;
+    let file = world.dir.path().join("crl.pem");
+    assert!(put_crl(&file, &after, NOW).unwrap());
+    assert!(matches!(put_crl(&file, &before, NOW), Err(CaError::OutdatedCrl(_))));
+    assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
+    assert!(put_crl(&file, &before, NOW.minus(DAY)).unwrap(), "a list from the future gives way");
+}
+
+#[actix_web::test]
+async fn a_new_authority_signs_the_next_list() {
+    let world = world();
+    let issuing = world.nodes[0].issuing();
+    issuing.crl().await.unwrap();
+    issuing.replace_issuer(Some(new_issuer(world.dir.path())));
+    let authority = CertificateChain::read(&world.dir.path().join("ca.crt")).unwrap();
+    check_crl(&issuing.crl().await.unwrap(), &authority).unwrap();
 }
 
 /// Answers a question with an old list first.

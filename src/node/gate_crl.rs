@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::gate_file;
 use crate::ca::{CaError, put_crl};
+use crate::clock::{Clock as _, SystemClock};
 use crate::issuing::{Issuing, IssuingError};
 use crate::ledger::Ledger;
 use crate::plain_text::error_chain;
@@ -23,7 +24,7 @@ pub(super) async fn keep(path: &Path, ledger: &dyn Ledger, issuing: &Issuing) {
 async fn write(path: &Path, issuing: &Issuing) -> Result<(), String> {
     let crl = issuing.crl().await.map_err(|error: IssuingError| error_chain(&error))?;
     let path = path.to_owned();
-    let writing = tokio::task::spawn_blocking(move || put_crl(&path, &crl));
+    let writing = tokio::task::spawn_blocking(move || put_crl(&path, &crl, SystemClock.now()));
     let written: Result<bool, CaError> = writing.await.map_err(|error| error.to_string())?;
     written.map(|_| ()).map_err(|error| error_chain(&error))
 }

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
 
-use crate::ca::{CertificateChain, check_crl, put_crl};
+use crate::ca::{CaError, CertificateChain, check_crl, put_crl};
 use crate::cli::client::public::PublicClient;
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
+use crate::clock::{Clock as _, SystemClock};
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::token::url::PublicUrl;
@@ -107,8 +108,9 @@ impl FollowCrlArgs {
                 ca_cert = path;
             }
             check_crl(&list, &CertificateChain::read(&ca_cert)?)?;
-            put_crl(&self.to, &list).map(drop).map_err(|error| {
-                Failure::new(&error, "name the file that `crl-verify` names, with --to")
+            put_crl(&self.to, &list, SystemClock.now()).map(drop).map_err(|error| match error {
+                CaError::OutdatedCrl(_) => error.into(),
+                _ => Failure::new(&error, "name the file that `crl-verify` names, with --to"),
             })
         })
     }

@@ -65,6 +65,7 @@ pub(crate) fn run(CaArgs { command, passphrase }: CaArgs, global: &Global) -> Re
 impl From<CaError> for Failure {
     fn from(error: CaError) -> Self {
         let hint = match &error {
+            CaError::OutdatedCrl(_) => "if this lasts, check the nodes: `jeton cluster status`",
             CaError::Key(error) => return Self::new(error, key_hint(error)),
             CaError::Io { .. } => "check the path and its permissions",
             CaError::NoCertificate(_) => "expected `-----BEGIN CERTIFICATE-----` and what follows",
