@@ -11,6 +11,7 @@ from contextlib import ExitStack
 from cluster import Member, enable_cluster_listener, leader, own_id, promote
 from jeton import REST, Case, Response, World, free_port, request, wait_until
 from load_balancer import LoadBalancer
+from operators import Operator
 
 
 class BehindOneName(Case):
@@ -114,6 +115,17 @@ class PassedOn(Case):
 
 
 class FromOtherMachines(Case):
+    def test_only_a_trusted_proxy_names_the_operators_address_in_the_audit_log(self):
+        # The client wrote the first address, and the proxy added the second.
+        headers = {"X-Forwarded-For": "198.51.100.1, 192.0.2.7"}
+        for proxy, client in ("127.0.0.1", "192.0.2.7"), ("127.0.0.2", "127.0.0.1"):
+            with self.subTest(proxy), World().behind_a_proxy() as world:
+                world.change('["127.0.0.1"]', f'["{proxy}"]')
+                world.serve()
+                Operator(world).must("POST", "revocations", {"user": "bob"}, headers=headers)
+                (event,) = wait_until("the audit log", lambda: world.audit)
+                self.assertEqual((event["operator"], event["client"]), ("root", client))
+
     def test_operators_have_tls_and_monitoring_systems_a_door_of_their_own(self):
         with World() as world:
             world.change(f'"127.0.0.1:{world.admin_port}"', f'"0.0.0.0:{world.admin_port}"')
