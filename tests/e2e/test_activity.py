@@ -2,12 +2,13 @@
 
 import json
 import re
+import shutil
 import time
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import forge
-from jeton import HERE, REST, Case, World, wait_until
+from jeton import HERE, REST, Case, World, easy_rsa_source, must, vpn_directory, wait_until
 from operators import Operator
 
 REPOSITORY = HERE.parents[1]
@@ -209,6 +210,16 @@ class Metrics(Case):
         self.assertEqual(samples["jeton_trusted_keys", ("purpose", "admin")], 1)
         self.assertGreater(samples["jeton_certificate_expiry_timestamp_seconds",], time.time())
         self.assertEqual(samples["jeton_audit_lines_lost_total",], 0)
+
+    def test_counts_users_whose_certificate_has_expired_or_expires_within_21_days(self):
+        self.world = self.enterContext(World(easy_rsa_source("vpn")))
+        vpn = shutil.copytree(vpn_directory(), self.world.dir / "vpn")
+        easy_rsa = ["/usr/share/easy-rsa/easyrsa", "--batch", "--use-algo=ec", "--days=30"]
+        for user, age in ("expired", "-31d"), ("soon", "-10d"), ("later", "-8d"):
+            must(["faketime", "-f", age, *easy_rsa, "build-client-full", user, "nopass"], cwd=vpn)
+        self.world.serve()
+        name = "jeton_user_certificates_expiring"
+        self.assertEqual(wait_until("the first count", lambda: self.scraped()[1][name,]), 2)
 
     def test_metrics_name_no_user_token_or_address(self):
         minted = self.operator.mint("bob", note="a secret note")
