@@ -69,6 +69,13 @@ class Pod(Case):
         self.ledger.chmod(0o2770)
         self.assert_refused_at_start(self.ledger)
 
+    def test_refuses_a_key_that_a_foreign_group_can_read(self):
+        key = self.world.dir / "tls" / "key.pem"
+        os.chown(key, USER, OTHER_GROUP)
+        self.assert_refused_at_start(key)
+        key.chmod(0o400)
+        self.world.serve(under=AS_POD)
+
 
 class Running(Case):
     def setUp(self):
