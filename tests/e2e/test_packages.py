@@ -77,6 +77,21 @@ class Package(Case):
         own = {path for path in of_deb if "jeton" in path or "sacli" in path}
         self.assertEqual(set(of_rpm.split()), own)
 
+    def test_rpm_upgrade_and_erase_keep_the_ledger_and_the_configuration(self):
+        install = "rpm --install --nodeps jeton-*.rpm"
+        self.must(f"dpkg --purge jeton; {install}")
+        self.must(f"{INIT} systemctl enable --now jeton; jeton user allow-autologin alice")
+        state = "jeton ledger hash | grep hash; find /etc/jeton -type f | sort | xargs sha256sum"
+        pid = "systemctl show --property MainPID jeton"
+        before, old_pid = self.must(state), self.must(pid)
+        # This runs the scripts of the new package and of the old one, as an upgrade does.
+        self.must("rpm --reinstall --nodeps jeton-*.rpm; systemctl is-enabled jeton")
+        self.assertEqual(self.must(state), before)
+        self.assertNotEqual(self.must(pid), old_pid, "the upgrade did not restart the node")
+        self.must("rpm --erase jeton; test ! -e /usr/bin/jeton; ! pgrep -x jeton")
+        self.must(f"{install}; systemctl start jeton")
+        self.assertEqual(self.must(state), before)
+
 
 class BesideAServer(Guide):
     def test_the_service_runs_within_its_restrictions(self):
