@@ -5,7 +5,8 @@ import time
 from datetime import UTC, datetime
 
 import forge
-from jeton import REST, Case, World, must, wait_until
+from clocks import Clock
+from jeton import ENVIRONMENT, REST, Case, World, must, wait_until
 
 NOT_FOUND = "AUTH ERROR: token not found"
 
@@ -50,6 +51,18 @@ class Refusals(Case):
     def test_tolerates_a_minters_clock_that_is_a_minute_ahead(self):
         token = self.forge(issued_at=int(time.time()) + 55)
         self.assert_profile(self.world.download(token))
+
+    def test_a_link_for_seven_days_works_on_its_last_day(self):
+        with World() as world:
+            week, shorter = world.mint(expires="7d"), world.mint(expires="6d")
+            clock = Clock(world)
+            world.serve(environment=clock.environment)
+            clock.set("+167h")
+            wait_until("the node to doubt its clock", lambda: not world.is_ready())
+            world.must("ledger", "trust-clock", env=ENVIRONMENT | clock.environment)
+            world.node.wait_until_ready()
+            self.assert_profile(world.download(week.token))
+            self.assert_refused(world.download(shorter.token), 410, "expired")
 
     def test_refuses_a_token_issued_before_the_ledger(self):
         born = int((self.world.dir / "ledger").stat().st_ctime)
