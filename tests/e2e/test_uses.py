@@ -11,6 +11,7 @@ from collections import Counter
 from cluster import ClusterCase, leader
 from faults import Faults, require_strace, strace_command, was_injected
 from jeton import REST, TIMEOUT_S, Case, Response, World, wait_until
+from operators import Operator
 from redeemers import mint
 
 USED_UP = "used up"
@@ -36,6 +37,7 @@ class Uses(Case):
             complete += status == 200 and body.rstrip().endswith(b"</tls-crypt>")
         self.assertEqual(statuses, {200: 3, 410: 61})
         self.assertEqual(complete, 3)
+        self.assertEqual(Operator(self.world).listed(state="all")[token.id]["used"], 3)
 
     def start_curl(self, number, url):
         command = self.world.curl_command(self.world.dir / f"{number}.out")
