@@ -75,6 +75,17 @@ class Revocation(Case):
         self.assert_profile(self.world.download(new.token), "alice")
         self.assert_profile(self.world.download(other.token), "bob")
 
+    def test_changes_to_a_user_named_like_a_token_leave_its_count_alone(self):
+        minted = self.world.mint(uses=2)
+        self.assert_profile(self.world.download(minted.token))
+        for name in minted.id, minted.batch, minted.key_id:
+            self.world.must("user", "allow-autologin", name)
+            self.world.must("user", "deny-autologin", name)
+            self.world.must("revoke", "--user", name)
+        self.restart()
+        self.assert_profile(self.world.download(minted.token))
+        self.assert_refused(self.world.download(minted.token), 410, "used up")
+
     def test_revokes_all_tokens_of_a_key(self):
         old = self.mint_used()
         self.world.must("revoke", "--key", old.key_id)
