@@ -4,6 +4,7 @@ files in packaging/container."""
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -24,6 +25,28 @@ USER, OTHER_GROUP = 65_532, 65_531
 AS_POD = ("setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups")
 PROFILE = {"ca": "ca.crt", "cert": "issued/alice.crt", "key": "private/alice.key"}
 TLS_SECRET = {"tls_crt": "cert.pem", "tls_key": "key.pem"}
+
+
+def documented(start):
+    """Returns the words after `start` of each command in docs/containers.md that begins with it."""
+    page = (PACKAGING.parents[1] / "docs" / "containers.md").read_text().replace("\\\n", " ")
+    found = re.findall(rf"(?m)^\$ {re.escape(start)} (.*)$", page)
+    assert found, f"no command begins with {start}"
+    return [shlex.split(command) for command in found]
+
+
+def pairs(words, option, separator):
+    """Returns the values of an option, such as `--env NAME=VALUE`, by name."""
+    values = [value for word, value in zip(words, words[1:]) if word == option]
+    return dict(value.split(separator)[:2] for value in values)
+
+
+def profile_of_alice():
+    profile = "client\nremote vpn.example.com\n"
+    for name, file in PROFILE.items():
+        pem = (vpn_directory() / "pki" / file).read_text().partition("-----BEGIN")
+        profile += f"<{name}>\n{pem[1]}{pem[2]}</{name}>\n"
+    return profile
 
 
 class Pod(Case):
@@ -130,6 +153,25 @@ class Containers(Running):
         container.environment["JETON_PUBLIC_LISTN"] = "0.0.0.0:1"
         self.assert_failed(container.execute("jeton", "serve"), "JETON_PUBLIC_LISTN: no setting")
 
+    def test_the_documented_commands_give_a_profile(self):
+        require_namespaces()
+        (words,) = documented("docker run")
+        mounts, port = pairs(words, "--volume", ":"), pairs(words, "--publish", ":")["443"]
+        self.assertEqual(mounts["jeton"], self.image.workdir)
+        profiles = new_volume(self, USER, USER)
+        profiles.chmod(0o700)
+        (profiles / "alice.ovpn").write_text(profile_of_alice())
+        network = self.enterContext(Network(1, 1))
+        settings, volumes = pairs(words, "--env", "="), [(profiles, mounts["/srv/profiles"])]
+        container = Container(self, self.image, settings, volumes, network.command_prefix(0))
+        for command in documented("docker exec jeton"):
+            done = container.execute(*command)
+            self.assertEqual(done.returncode, 0, done)
+            self.wait_for(container, "the node", *self.image.healthcheck)
+        target = re.search(r"/rest/\S+", done.stdout)[0]
+        url = f"https://{network.addresses[0]}:{port}{target}"
+        self.assertIn("remote vpn.example.com", must(["curl", "-sk", url]))
+
     def test_a_lost_ledger_is_not_replaced(self):
         settings = {"JETON_PUBLIC_URL": "https://localhost:1"}
         container = Container(self, self.image, settings)
@@ -169,6 +211,18 @@ class Chart(Running):
             (volume / name).symlink_to(f"..data/{name}")
         return volume
 
+    def test_the_documented_values_and_secrets_reach_the_pods(self):
+        (words,) = documented("helm install vpn packaging/container/chart")
+        settings, values = pairs(words, "--set", "="), {}
+        for name, value in settings.items():
+            table, _, key = name.rpartition(".")
+            (values.setdefault(table, {}) if table else values)[key] = value
+        spec = self.rendered(**values)["StatefulSet", "vpn"]["spec"]["template"]["spec"]
+        for value in settings.values():
+            self.assertIn(value, json.dumps(spec))
+        mounted = {one["secret"]["secretName"] for one in spec["volumes"] if "secret" in one}
+        self.assertEqual(mounted, {name for _, name, *_ in documented("kubectl create secret")})
+
     def test_three_pods_become_voters(self):
         require_namespaces()
         self.rendered()
@@ -179,11 +233,7 @@ class Chart(Running):
         (pod,), (permissions,) = spec["containers"], spec["initContainers"]
         tls = self.enterContext(World()).dir / "tls"
         tls = {name: (tls / file).read_text() for name, file in TLS_SECRET.items()}
-        pki = vpn_directory() / "pki"
-        profile = "client\nremote vpn.example.com\n"
-        for name, file in PROFILE.items():
-            pem = (pki / file).read_text().partition("-----BEGIN")
-            profile += f"<{name}>\n{pem[1]}{pem[2]}</{name}>\n"
+        profile = profile_of_alice()
         volumes = [(self.secret(**tls), "/tls"), (self.secret(alice_ovpn=profile), "/profiles")]
         network = self.enterContext(Network(3, 1))
         names = [f"vpn-{number}" for number in range(3)]
