@@ -4,7 +4,7 @@ import json
 from contextlib import ExitStack
 
 from clocks import Clock
-from cluster import Member, enable_cluster_listener, own_id, promote
+from cluster import Member, enable_cluster_listener, own_id, promote, start_first
 from jeton import JETON, Case, World, must, wait_until
 
 STEPS = ("+2h", "+2d", "+400d", "-2d", "@2100-01-01 00:00:00")
@@ -140,6 +140,22 @@ class ClockTest(Case):
                     for clock in clocks:
                         clock.set("+0")
                     self.check_after(worlds, link, revoked)
+
+    def test_a_node_that_started_with_its_clock_ahead_rejoins_soon_after_the_correction(self):
+        with ExitStack() as stack:
+            first = start_first(stack)
+            member = stack.enter_context(Member(first))
+            clock = Clock(member)
+            member.serve()
+            self.stop(member)
+            # A node's certificate is valid from 7 days before its issue.
+            clock.set("+30d")
+            member.start(environment=clock.environment)
+            wait_until("the door to open", lambda: self.answers(member))
+            token = first.mint().token
+            self.assertEqual(member.download(token).status, 503)
+            clock.set("+0")
+            wait_until("a profile", lambda: member.download(token).is_profile, timeout_s=20)
 
     def three(self, stack):
         """Starts three voters, each with a clock of its own."""
