@@ -15,6 +15,7 @@ const ROOMS: &[(&str, u8, &[&str])] = &[
     ("disk_fault", 0, &[]),
     ("durable", 0, &[]),
     ("file_access", 0, &[]),
+    ("file_version", 0, &[]),
     ("local_socket", 0, &[]),
     ("connection_limit", 0, &["rate_limit"]),
     ("percent", 0, &[]),
