@@ -38,7 +38,8 @@ use jeton::ledger::raft::{
 use jeton::ledger::{Membership as _, NodeId};
 use jeton::token::UnixSeconds;
 
-use self::support::{is_filtered, print_rates, size, spend_for};
+use self::support::figures::{is_filtered, print_rates, size};
+use self::support::spend_for;
 
 const ROUND: Duration = Duration::from_millis(400);
 const LEDGER: [u8; 16] = [1; 16];

@@ -30,7 +30,8 @@ use jeton::clock::{Clock as _, SystemClock};
 use jeton::ledger::raft::{Identity, LedgerCopy, Options, RaftLedger, create_from};
 use jeton::ledger::{self, Entry, Ledger as _, State, StateVersion, snapshot};
 
-use self::support::{LEDGER, is_filtered, lone_ledger, report, resident_bytes, size, spend};
+use self::support::figures::{is_filtered, report, size};
+use self::support::{LEDGER, lone_ledger, resident_bytes, spend};
 
 const CLIENTS: u64 = 1_024;
 const MILLION: u64 = 1_000_000;

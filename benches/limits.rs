@@ -34,7 +34,8 @@ use jeton::token::{
 };
 use sha2::{Digest as _, Sha256};
 
-use self::support::{is_filtered, lone_ledger, print_rates, report, size, spend_for};
+use self::support::figures::{is_filtered, print_rates, report, size};
+use self::support::{lone_ledger, spend_for};
 
 fn main() {
     if is_filtered() {

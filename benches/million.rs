@@ -26,7 +26,8 @@ use jeton::ledger::{
 use jeton::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use sha2::{Digest as _, Sha256};
 
-use self::support::{is_filtered, resident_bytes, size};
+use self::support::figures::{is_filtered, size};
+use self::support::resident_bytes;
 
 const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
 const DAY: u64 = 86_400;

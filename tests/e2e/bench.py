@@ -27,6 +27,7 @@ from pages import DOCS, filled, here_and_now, table
 from peers import QUIET, Contenders, minted, thread_seconds
 
 ROOT = DOCS.parent
+PEERS = ROOT / "benches/peers"
 IS_SMOKE = sys.argv[1:] == ["--smoke"]
 ROUNDS = 1 if IS_SMOKE else 5
 # The links of one round, the links of a large ledger, and the numbers of clients in the plot.
@@ -103,12 +104,12 @@ def draw(file, across, steps, panels, scale):
     figure.savefig(io.StringIO() if IS_SMOKE else DOCS / file, format="svg", metadata={"Date": None})
 
 
-def figures_of(bench):
+def figures_of(bench, crate=ROOT):
     """Runs a benchmark of benches/, and returns the rounds of each figure that it reports."""
     figures = collections.defaultdict(list)
     with tempfile.NamedTemporaryFile("r") as file:
         command = ["cargo", "test" if IS_SMOKE else "bench", "-q", "--locked", "--bench", bench]
-        subprocess.run(command, cwd=ROOT, env=os.environ | {"JETON_FIGURES": file.name}, check=True)
+        subprocess.run(command, cwd=crate, env=os.environ | {"JETON_FIGURES": file.name}, check=True)
         for name, value in (line.split("\t") for line in file):
             figures[name].append(float(value))
     return dict(figures)
@@ -116,10 +117,10 @@ def figures_of(bench):
 
 def operations(report):
     """Returns the seconds that all processors take to sign, and to verify."""
-    figures = figures_of("limits")
+    figures = figures_of("limits") | figures_of("tokens", PEERS)
     seconds = [median(figures.pop(name)) for name in ("sign", "verify")]
     rows = [[*name.split(" | "), spread(values)] for name, values in figures.items()]
-    report.table("limits", ["jeton", "its limit", "ratio of the rates"], rows)
+    report.table("limits", ["jeton", "its limit, or a peer", "ratio of the rates"], rows)
     verify = [1 / ratio for ratio in figures["verify a token | dalek's verify_strict"]]
     report.goal("time to verify a token / `verify_strict`", verify, "<= 1.03")
     report.goal("rate of minting / of signing", figures["mint a token | dalek's sign"], ">= 0.95")
@@ -301,14 +302,14 @@ def one_node(sign, verify, report, contenders):
 
 
 def main():
-    peers, profile = ROOT / "benches/peers", "debug" if IS_SMOKE else "release"
-    build = ["cargo", "build", "--locked", *([] if IS_SMOKE else ["--release"])]
-    subprocess.run(build, cwd=peers, check=True)
+    profile = "debug" if IS_SMOKE else "release"
+    build = ["cargo", "build", "--locked", "--bins", "--bench=tokens", *([] if IS_SMOKE else ["--release"])]
+    subprocess.run(build, cwd=PEERS, check=True)
     report = Report()
     sign, verify = operations(report)
     for part in downloads, anatomy, three_nodes, partial(one_node, sign, verify):
         with ExitStack() as stack:
-            part(report, Contenders(stack, peers / "target" / profile / "jeton-peers"))
+            part(report, Contenders(stack, PEERS / "target" / profile / "jeton-peers"))
     ledger_alone(report)
     growth(report)
     report.table("goals", ["", "measured", "goal", "met", "limit"], report.goals)

@@ -1,15 +1,16 @@
-//! jeton's tokens next to those of PASETO and JWT, with the same claims and kind of signature:
-//! `cargo bench --manifest-path benches/peers/Cargo.toml`.
+//! jeton's tokens next to those of PASETO and JWT, with the same claims and kind of signature.
 
 #![allow(clippy::unwrap_used, reason = "a benchmark panics on errors")]
 
+#[path = "../../support/figures.rs"]
+mod figures;
 #[allow(dead_code, reason = "operations of the ledger, too")]
 #[path = "../../support/operations.rs"]
 mod operations;
 
 use std::hint::black_box;
+use std::time::Instant;
 
-use criterion::{Criterion, criterion_group, criterion_main};
 use jeton::keyring::Keyring;
 use jeton::token::{KeyPurpose, TrustedKey, verify};
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
@@ -19,10 +20,44 @@ use pasetors::token::UntrustedToken;
 use pasetors::version4::{PublicToken, V4};
 use serde_json::{Value, json};
 
+use figures::{print_rates, size};
 use operations::{key, mint};
 
-criterion_group!(benches, mints, verifies);
-criterion_main!(benches);
+fn main() {
+    let trusted = TrustedKey { purpose: KeyPurpose::Profile, key: *key().verifying_key() };
+    let (key, keys) = (key(), Keyring::new([("a key".into(), trusted)]).unwrap());
+    let ((paseto_key, paseto_public), (jwt_key, jwt_public)) = other_keys();
+    let mint_ours = || mint(black_box(1), &key);
+    let ours = mint_ours();
+    let verify_ours = || verify(black_box(&ours), &keys).unwrap();
+
+    let token = paseto(&paseto_key);
+    compare("mint a token | mint a PASETO (pasetors)", mint_ours, || paseto(&paseto_key));
+    compare("verify a token | verify a PASETO", verify_ours, || {
+        let token = UntrustedToken::<Public, V4>::try_from(black_box(&token)).unwrap();
+        let trusted = PublicToken::verify(&paseto_public, &token, None, None).unwrap();
+        serde_json::from_str::<Value>(trusted.payload()).unwrap()
+    });
+
+    let (token, rules) = (jwt(&jwt_key), Validation::new(Algorithm::EdDSA));
+    compare("mint a token | mint a JWT (jsonwebtoken)", mint_ours, || jwt(&jwt_key));
+    compare("verify a token | verify a JWT", verify_ours, || {
+        jsonwebtoken::decode::<Value>(black_box(&token), &jwt_public, &rules).unwrap()
+    });
+}
+
+/// Alternates between two operations, and prints their rates.
+fn compare<T, U>(name: &str, ours: impl Fn() -> T, other: impl Fn() -> U) {
+    let rounds: Vec<_> =
+        (0..size(15, 1)).map(|_| (per_second(&ours), per_second(&other))).collect();
+    print_rates(name, &rounds);
+}
+
+fn per_second<T>(operation: impl Fn() -> T) -> f64 {
+    let (started, times) = (Instant::now(), size(1_000, 1));
+    (0..times).for_each(|_| drop(black_box(operation())));
+    f64::from(times) / started.elapsed().as_secs_f64()
+}
 
 /// The same claims as those of [`mint`], for the others' tokens.
 fn claims() -> Value {
@@ -52,37 +87,4 @@ fn paseto(key: &AsymmetricSecretKey<V4>) -> String {
 
 fn jwt(key: &EncodingKey) -> String {
     jsonwebtoken::encode(&Header::new(Algorithm::EdDSA), &claims(), key).unwrap()
-}
-
-fn mints(criterion: &mut Criterion) {
-    let (ours, ((paseto_key, _), (jwt_key, _))) = (key(), other_keys());
-    let mut group = criterion.benchmark_group("mint");
-    group.bench_function("jeton", |bencher| bencher.iter(|| mint(black_box(1), &ours)));
-    group.bench_function("PASETO", |bencher| bencher.iter(|| paseto(&paseto_key)));
-    group.bench_function("JWT", |bencher| bencher.iter(|| jwt(&jwt_key)));
-}
-
-fn verifies(criterion: &mut Criterion) {
-    let trusted = TrustedKey { purpose: KeyPurpose::Profile, key: *key().verifying_key() };
-    let keys = Keyring::new([("a key".into(), trusted)]).unwrap();
-    let ((paseto_key, paseto_public), (jwt_key, jwt_public)) = other_keys();
-    let mut group = criterion.benchmark_group("verify");
-    let token = mint(0, &key());
-    group.bench_function("jeton", |bencher| {
-        bencher.iter(|| verify(black_box(&token), &keys).unwrap());
-    });
-    let token = paseto(&paseto_key);
-    group.bench_function("PASETO", |bencher| {
-        bencher.iter(|| {
-            let token = UntrustedToken::<Public, V4>::try_from(black_box(&token)).unwrap();
-            let trusted = PublicToken::verify(&paseto_public, &token, None, None).unwrap();
-            serde_json::from_str::<Value>(trusted.payload()).unwrap()
-        });
-    });
-    let (token, rules) = (jwt(&jwt_key), Validation::new(Algorithm::EdDSA));
-    group.bench_function("JWT", |bencher| {
-        bencher.iter(|| {
-            jsonwebtoken::decode::<Value>(black_box(&token), &jwt_public, &rules).unwrap()
-        });
-    });
 }
