@@ -63,6 +63,9 @@ pub(super) enum FaultKind {
     DiskFailure,
     /// A node starts from an old copy of its disks.
     OldDisk,
+    /// A disk reports syncs that it does not do, and a power failure shows it: the log loses what
+    /// the node has acknowledged. Its other files may be newer.
+    LyingDisk,
     /// A bit of one of its files changes while a node is down.
     FlippedBit,
     /// A machine is suspended, or the process of its node is stopped.
@@ -89,7 +92,7 @@ pub(super) enum FaultKind {
 }
 
 impl FaultKind {
-    pub(super) const ALL: [Self; 19] = [
+    pub(super) const ALL: [Self; 20] = [
         Self::Isolation,
         Self::Cut,
         Self::Partition,
@@ -98,6 +101,7 @@ impl FaultKind {
         Self::Crash,
         Self::DiskFailure,
         Self::OldDisk,
+        Self::LyingDisk,
         Self::FlippedBit,
         Self::Suspension,
         Self::CommonSuspension,
@@ -133,6 +137,8 @@ impl FaultKind {
             | Self::Snapshot => true,
             // The others know only of members what a disk lacks, and replace only these.
             Self::OldDisk | Self::Replacement => !matches!(role, Role::NonMember),
+            // Only the leader knows what a learner has acknowledged, and no commit relies on it.
+            Self::LyingDisk => matches!(role, Role::Leader | Role::Follower),
             Self::Partition
             | Self::LossyNetwork
             | Self::LateMessages
@@ -206,7 +212,9 @@ impl FaultInjector {
                 let failure = if world.chance(50) { DiskFailure::PowerFailure } else { full };
                 self.crash_and_restart(node, Some(failure)).await;
             }
-            FaultKind::OldDisk => has_effect = self.start_old_disk(node).await,
+            FaultKind::OldDisk | FaultKind::LyingDisk => {
+                has_effect = self.start_old_disk(node, kind).await
+            }
             FaultKind::FlippedBit => has_effect = self.start_damaged(node).await,
             FaultKind::Suspension => self.suspend(node),
             FaultKind::CommonSuspension => world.suspend_all(10 + world.roll(1_200) as u64),
@@ -406,14 +414,17 @@ impl FaultInjector {
 
     /// Runs a node on an older copy of its disks for a while. The other nodes must refuse it. Does
     /// nothing if they cannot know that the copy is old.
-    async fn start_old_disk(&self, node: u64) -> bool {
+    async fn start_old_disk(&self, node: u64, kind: FaultKind) -> bool {
         let world = &self.world;
         if world.chance(50) {
             // Random faults rarely let all nodes know.
             self.end_faults().await;
             world.leader().await;
         }
-        let Some(backup) = self.back_up(node).await else { return false };
+        let lies = kind == FaultKind::LyingDisk;
+        let Some(mut backup) = self.back_up(node, lies || world.chance(50)).await else {
+            return false;
+        };
         sleep(Duration::from_millis(world.roll(6_000) as u64)).await;
         let is_known = world.members().contains(&node)
             && world.known_to_voters(node).is_some_and(|peer| {
@@ -429,10 +440,17 @@ impl FaultInjector {
         }
         world.crash(node).await;
         let current = world.copy_disks(node);
+        for (old, new) in backup.disks.iter_mut().zip(&current).skip(1) {
+            if lies && world.chance(50) {
+                *old = SimDisk::with_files(&new.files());
+            }
+        }
         world.replace_disks(node, backup.disks);
-        let ledger = world.start(node).await;
-        let is_refused = self.watch_old_disk(&ledger).await;
-        drop(ledger);
+        let is_refused = match world.try_start(node).await {
+            // The files contradict each other.
+            Err(_) if lies => true,
+            started => self.watch_old_disk(&started.unwrap()).await,
+        };
         world.crash(node).await;
         world.replace_disks(node, current);
         for node in non_members.into_iter().chain([node]) {
@@ -482,7 +500,7 @@ impl FaultInjector {
     }
 
     /// Copies the disks of a node, either while it runs or while it is stopped.
-    async fn back_up(&self, node: u64) -> Option<Backup> {
+    async fn back_up(&self, node: u64, keeps_running: bool) -> Option<Backup> {
         // No other node can detect that a lone voter has lost data.
         let (has_other_voters, run, acknowledged) = self.world.read(node, |ledger| {
             let has_other_voters = ledger.view.metrics(|metrics| {
@@ -492,7 +510,6 @@ impl FaultInjector {
             let run = ledger.peers.incarnations.current().unwrap();
             (has_other_voters, run, ledger.peers.acknowledged())
         })?;
-        let keeps_running = self.world.chance(50);
         if !keeps_running {
             self.world.stop(node).await;
         }
