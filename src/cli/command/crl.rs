@@ -108,10 +108,13 @@ impl FollowCrlArgs {
                 ca_cert = path;
             }
             check_crl(&list, &CertificateChain::read(&ca_cert)?)?;
-            put_crl(&self.to, &list, SystemClock.now()).map(drop).map_err(|error| match error {
-                CaError::OutdatedCrl(_) => error.into(),
-                _ => Failure::new(&error, "name the file that `crl-verify` names, with --to"),
-            })
+            match put_crl(&self.to, &list, SystemClock.now()) {
+                Ok(_) => Ok(()),
+                Err(error @ CaError::OutdatedCrl(_)) => Err(error.into()),
+                Err(error) => {
+                    Err(Failure::new(&error, "name the file that `crl-verify` names, with --to"))
+                }
+            }
         })
     }
 

@@ -213,7 +213,7 @@ impl FaultInjector {
                 self.crash_and_restart(node, Some(failure)).await;
             }
             FaultKind::OldDisk | FaultKind::LyingDisk => {
-                has_effect = self.start_old_disk(node, kind).await
+                has_effect = self.start_old_disk(node, kind).await;
             }
             FaultKind::FlippedBit => has_effect = self.start_damaged(node).await,
             FaultKind::Suspension => self.suspend(node),
