@@ -45,7 +45,10 @@ class Package(Case):
         self.must("logrotate --force /etc/logrotate.d/jeton; jeton user deny-autologin alice")
         self.must("until grep -q alice /var/log/jeton/audit.jsonl; do sleep 0.1; done")
         self.must("dpkg --remove jeton; test -d /var/lib/jeton/ledger; ! pgrep -x jeton")
-        self.must("dpkg --purge jeton; ! getent passwd jeton")
+        # No later user inherits what the service could read.
+        number = self.must("id -u jeton")
+        self.must("dpkg --purge jeton; useradd --system later")
+        self.assertNotEqual(self.must("id -u later"), number)
         left = "find /etc /var /usr /run -xdev -name '*jeton*' -not -path '/var/lib/dpkg/*'"
         self.assertEqual(self.must(left), "")
 
