@@ -212,8 +212,8 @@ class Proxies(Guide):
         self.file("/etc/haproxy/haproxy.cfg").write_text(before)
         self.must("cat /etc/jeton/tls/*.pem > /etc/haproxy/vpn.example.com.pem")
         self.follow("proxies.md", "Behind nginx, Caddy or HAProxy")
+        self.must("journalctl --rotate --vacuum-time=1s")
         self.follow("proxies.md", "HAProxy with the certificate")
-        self.must("journalctl --rotate --vacuum-time=1s; systemctl restart haproxy")
         self.assert_passes_on("journalctl --unit haproxy")
 
 
