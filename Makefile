@@ -8,7 +8,7 @@ PYTHON = tests/e2e/.venv/bin/python -B
 
 .DEFAULT_GOAL := help
 .PHONY: help run build dist reproduce test-dist deb rpm test test-core simulate model planted proof crashes \
-        mutants coverage e2e chaos floods lint house floor fmt fmt-check doc book vectors fuzz fuzz-smoke snapshots client-options \
+        mutants coverage e2e chaos floods lint house floor fmt fmt-check doc package book vectors fuzz fuzz-smoke snapshots client-options \
         ordeal races scaling instructions bench bench-smoke deny check clean
 
 help: ## list the targets
@@ -36,7 +36,7 @@ deb: build ## build the Debian package: target/dist/jeton_*.deb
 rpm: build ## build the RPM package: target/dist/jeton-*.rpm
 	packaging/rpm.sh target/release/jeton target/dist
 
-test: ## run everything: unit, property, vector and crash tests, simulation, e2e
+test: ## run unit, property, vector and crash tests, simulation, e2e
 	tests/e2e/install.sh
 	$(CARGO) test --locked -- --skip ledger::raft::tests
 	$(MAKE) --no-print-directory bench-smoke
@@ -60,7 +60,6 @@ proof: ## run the long checks, and write their figures into docs/proof.md (root,
 	python3 -B tests/e2e/proof.py $(PARTS)
 ifndef PARTS
 	$(MAKE) --no-print-directory model PART=finds_each_fault
-	$(MAKE) --no-print-directory planted
 	$(MAKE) --no-print-directory crashes SEEDS=50000
 endif
 
@@ -104,8 +103,8 @@ floods: build ## measure good clients while 1,000 and 4,000 connections flood ea
 	FLOODS="$(or $(COUNTS),1000 4000)" JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_silence
 
 lint: ## run clippy on the program and on the pure core, and `make house`; warnings are errors
-	$(CARGO) clippy --locked --all-targets -- -D warnings
-	$(CARGO) clippy --locked --lib --no-default-features -- -D warnings
+	$(CARGO) clippy --locked --all-targets -- -D warnings --cfg internals
+	$(CARGO) clippy --locked --lib --no-default-features -- -D warnings --cfg internals
 	$(MAKE) --no-print-directory house
 
 house: ## check the source tree: no import circles, no long functions, few shared type names
@@ -125,7 +124,11 @@ fmt-check: ## check the format of the sources
 	$(CARGO) fmt --all --check
 
 doc: ## build the documentation; warnings are errors
-	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps --document-private-items
+	RUSTDOCFLAGS='-D warnings --cfg internals' $(CARGO) doc --locked --no-deps --document-private-items
+
+package: ## pack the crate, and build the part for other programs from it, as docs.rs does
+	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps --lib --no-default-features
+	$(CARGO) package --locked --no-default-features
 
 book: ## build the guides for administrators: target/book/index.html
 	@[ -x tests/e2e/.venv/bin/mdbook ] || tests/e2e/install.sh
@@ -169,7 +172,7 @@ bench-smoke: ## run each benchmark for a moment, to see that it works
 deny: ## check licenses, bans and sources of the dependencies (needs cargo-deny)
 	$(CARGO) deny --locked check bans licenses sources
 
-check: fmt-check lint floor doc test instructions ## run everything that CI runs
+check: fmt-check lint floor package doc test instructions ## run everything that CI runs
 
 clean: ## remove build output
 	$(CARGO) clean

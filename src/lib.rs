@@ -39,6 +39,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! `examples/inspect.rs` verifies the links of a real node.
 //! [`profile::lint`](profile::lint()) finds the lines of a profile that OpenVPN clients reject:
 //!
 //! ```
@@ -76,73 +77,94 @@
 #[cfg(test)]
 extern crate self as jeton;
 
+// The interface for other programs.
+pub mod keyring;
+pub mod profile;
+pub mod token;
+
+// Public only for jeton's own program, tests and benchmarks. `make doc` shows them.
 #[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod activity;
 #[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod admin;
 #[cfg(feature = "server")]
-mod api;
-#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod ca;
 #[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod cache;
 #[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod cli;
-#[cfg_attr(docsrs, doc(hidden))]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod clock;
 #[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod cluster;
 #[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod config;
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod disk_fault;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod failure;
+#[cfg(feature = "raft")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod file_access;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod issuing;
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod ledger;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod metrics;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod mint;
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod plain_text;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod public;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod qr;
+#[cfg(feature = "raft")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod random;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod redeem;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod tls;
+
+#[cfg(feature = "server")]
+mod api;
 #[cfg(feature = "server")]
 mod connection_limit;
 #[cfg(feature = "server")]
 mod digest_cache;
-#[cfg_attr(docsrs, doc(hidden))]
-pub mod disk_fault;
 mod durable;
-#[cfg(feature = "server")]
-pub mod failure;
-#[cfg(feature = "raft")]
-pub mod file_access;
 mod file_version;
 #[cfg(feature = "server")]
 mod http_server;
 #[cfg(feature = "server")]
 mod humanize;
 #[cfg(feature = "server")]
-pub mod issuing;
-pub mod keyring;
-#[cfg_attr(docsrs, doc(hidden))]
-pub mod ledger;
-#[cfg(feature = "server")]
 mod local_socket;
-#[cfg(feature = "server")]
-pub mod metrics;
-#[cfg(feature = "server")]
-pub mod mint;
 #[cfg(feature = "server")]
 mod node;
 #[cfg(feature = "server")]
 mod percent;
-#[cfg_attr(docsrs, doc(hidden))]
-pub mod plain_text;
 mod processors;
-pub mod profile;
-#[cfg(feature = "server")]
-pub mod public;
-#[cfg(feature = "server")]
-pub mod qr;
-#[cfg(feature = "raft")]
-pub mod random;
 #[cfg(feature = "server")]
 mod rate_limit;
 #[cfg(feature = "server")]
-pub mod redeem;
-#[cfg(feature = "server")]
 mod signing;
-#[cfg(feature = "server")]
-pub mod tls;
-pub mod token;
 #[cfg(feature = "server")]
 mod web_security;
