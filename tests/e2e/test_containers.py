@@ -223,7 +223,7 @@ class Chart(Running):
         mounted = {one["secret"]["secretName"] for one in spec["volumes"] if "secret" in one}
         self.assertEqual(mounted, {name for _, name, *_ in documented("kubectl create secret")})
 
-    def test_three_pods_become_voters(self):
+    def test_three_pods_become_voters_and_a_fourth_serves_as_a_learner(self):
         require_namespaces()
         self.rendered()
         options = {"storage": {"permissionsImage": "busybox"}, "metricsFrom": [{"podSelector": {}}]}
@@ -235,8 +235,8 @@ class Chart(Running):
         tls = {name: (tls / file).read_text() for name, file in TLS_SECRET.items()}
         profile = profile_of_alice()
         volumes = [(self.secret(**tls), "/tls"), (self.secret(alice_ovpn=profile), "/profiles")]
-        network = self.enterContext(Network(3, 1))
-        names = [f"vpn-{number}" for number in range(3)]
+        network = self.enterContext(Network(4, 1))
+        names = [f"vpn-{number}" for number in range(4)]
         hosts = [f"{ip} {n}.vpn-nodes.ns.svc\n" for ip, n in zip(network.addresses, names)]
         (self.image.root / "etc" / "hosts").write_text("".join(hosts))
         pods = []
@@ -249,15 +249,19 @@ class Chart(Running):
             must([word.replace(self.image.workdir, str(state)) for word in permissions["command"]])
             pods.append(Container(self, self.image, values, volumes, prefix, state))
         first, *others = pods
-        self.assertEqual(first.execute("jeton", "init").returncode, 0)
+        init, invite, _, status, promote = documented("kubectl exec vpn-0 --")
+        invite, join = invite[: invite.index("|")], invite[invite.index("--") + 1 :]
+        self.assertEqual(first.execute(*init).returncode, 0)
         for other in others:
-            line = self.wait_for(first, "an invitation", "jeton", "cluster", "invite")
-            joined = other.execute("jeton", "cluster", "join", "-", input=line)
+            joined = other.execute(*join, input=self.wait_for(first, "an invitation", *invite))
             self.assertEqual(joined.returncode, 0, joined)
             self.wait_for(other, "the new node", *self.image.healthcheck)
-        status = json.loads(first.execute("jeton", "cluster", "status", "--format=json").stdout)
-        learners = [one["node_id"] for one in status["members"] if one["role"] == "learner"]
-        self.wait_for(first, "three voters", "jeton", "cluster", "promote", *learners)
+        members = lambda: json.loads(first.execute(*status, "--format=json").stdout)["members"]
+        ids = {one["address"].partition(".")[0]: one["node_id"] for one in members()}
+        chosen = iter([ids["vpn-1"], ids["vpn-2"]])
+        self.wait_for(first, "three voters", *(next(chosen) if w == "ID" else w for w in promote))
+        learners = [one["node_id"] for one in members() if one["role"] == "learner"]
+        self.assertEqual(learners, [ids["vpn-3"]])
         link = self.wait_for(first, "a link", "jeton", "mint", "--user", "alice")
         token = re.search("token=(\\S+)", link)[1]
         urls = [f"https://{ip}:8443/rest/GetProfileViaToken?token={token}" for ip in network.addresses]
@@ -295,7 +299,8 @@ class Compose(Running):
         prefix = network.command_prefix(0)
         node = Container(self, self.image, {}, others, prefix, volumes["jeton"])
         self.wait_for(node, "the node", *self.image.healthcheck)
-        link = self.wait_for(node, "a link", "jeton", "mint", "--user", "alice")
+        (mint,) = documented("docker compose -f packaging/container/compose.yaml exec jeton")
+        link = self.wait_for(node, "a link", *mint)
         token = re.search("token=(\\S+)", link)[1]
         profile = new_volume(self) / "alice.ovpn"
         url = f"https://{here}:8443/rest/GetProfileViaToken?token={token}"
