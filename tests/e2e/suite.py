@@ -1,6 +1,6 @@
 """Runs the end-to-end tests: all of them, or those named.
 
-    suite.py [test_file[.Class[.test]]]...
+    suite.py [test_file[.Class[.test]] | test]...
 
 All of them run on all processors, one file on each, if this user may create network namespaces.
 The last line is `N passed, N failed`. Skipped tests are listed before it.
@@ -71,10 +71,20 @@ def run_all():
     return 1 if failed or not passed else 0
 
 
+def named(name):
+    """Returns the tests of a file or a class, or the test that has this name in any file."""
+    loader = unittest.TestLoader()
+    if "." in name or (HERE / f"{name}.py").exists():
+        return loader.loadTestsFromName(name)
+    loader.testNamePatterns = [f"*.{name}"]
+    tests = loader.discover(str(HERE), pattern="test_*.py")
+    return tests if tests.countTestCases() else sys.exit(f"error: no file or test is named {name}")
+
+
 def main(names):
     loader = unittest.TestLoader()
     if names:
-        tests = loader.loadTestsFromNames(names)
+        tests = loader.suiteClass(map(named, names))
     elif subprocess.run([*IN_ITS_OWN_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0:
         return run_all()
     else:
