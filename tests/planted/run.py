@@ -13,6 +13,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 import tomllib
 from pathlib import Path
 
@@ -132,14 +133,19 @@ def main():
         return
     binary = build()
     missed = 0
+    print("| fault | found by | runs | seconds |")
     for number, fault in enumerate(faults):
-        if part in fault["name"]:
-            seeds, why = search(binary, number, fault, seeds_max) or ("-", "NOT FOUND")
-            if seeds == "-" and "survives" in fault:
-                why = f"survives: {fault['survives']}"
-            else:
-                missed += seeds == "-"
-            print(f"| {fault['name']} | {seeds or fault['test']} | {why[:90]} |", flush=True)
+        if part not in fault["name"]:
+            continue
+        began = time.monotonic()
+        seeds, why = search(binary, number, fault, seeds_max) or (0, None)
+        if why:
+            by = f"`{fault['test']}`" if "test" in fault else "simulation"
+        else:
+            by = f"**not found**: {fault.get('survives', 'no reason is known')}"
+            missed += "survives" not in fault
+        print(f"| {fault['name']} | {by} | {seeds or ''} | {time.monotonic() - began:.0f} |")
+        print(f"    {(why or '')[:100]}", flush=True)
     sys.exit(f"error: {missed} faults were not found" if missed else 0)
 
 

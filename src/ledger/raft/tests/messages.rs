@@ -1,7 +1,9 @@
 //! What a node believes of the messages that reach it, and when it takes part.
 
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use tokio::time::sleep;
 
 use super::super::peers::{
@@ -131,6 +133,23 @@ fn a_node_whose_removal_was_never_committed_is_ready_again() {
         removal.await.unwrap().unwrap_err();
         assert_eq!(world.converged().await.version(), StateVersion::NEWEST);
         assert_eq!(world.node(4).status().ready, Ok(()));
+    });
+}
+
+#[test]
+fn a_commit_that_a_leader_notices_late_does_not_make_it_fresh() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        let leader = world.leader().await;
+        let ledger = world.node(leader);
+        let within = Duration::from_secs(60);
+        let mut writing = pin!(ledger.forwarder.write_if_quiet(Duration::ZERO, within));
+        assert!(writing.as_mut().now_or_never().is_none());
+        wait_secs(1).await;
+        world.isolate(leader);
+        wait_secs(30).await;
+        writing.await;
+        assert!(ledger.status().staleness.is_stale());
     });
 }
 

@@ -1,5 +1,5 @@
 //! Checks each step of the nodes of a simulation, or of real nodes, by the rules of the
-//! [model](super::model): what a node did must be a step that the model could make, too.
+//! [model](super::model): they are written out here, because these runs exceed its bounds.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,6 +61,8 @@ struct Trace {
     entries: BTreeMap<LogId, (EntrySummary, Option<LogId>)>,
     /// The nodes that have held each entry on their disks.
     holders: BTreeMap<LogId, BTreeSet<NodeId>>,
+    /// The nodes that got an entry only after they had voted for a later leader than its own.
+    late_holders: BTreeSet<(LogId, NodeId)>,
     /// The nodes that have voted for each candidate in a term.
     votes: BTreeMap<(u64, NodeId), BTreeSet<NodeId>>,
     /// The entries that any node has applied, by their indexes.
@@ -190,10 +192,13 @@ impl Trace {
     }
 
     fn append(&mut self, node: u64, entries: Vec<EntrySummary>) {
-        let disk = self.disk(node);
+        let disk = self.disks.entry(node).or_default();
         let last = disk.entries.last_key_value().map(|(_, id)| *id).or(disk.purged);
         for entry in &entries {
             disk.entries.insert(entry.id.index, entry.id);
+            if disk.vote.is_some_and(|vote| vote.leader_id.to_committed() > entry.id.leader_id) {
+                self.late_holders.insert((entry.id, NodeId(node)));
+            }
         }
         self.add_entries(last, entries);
     }
@@ -218,7 +223,9 @@ impl Trace {
         }
     }
 
-    /// All nodes apply the same entries with the same outcomes, and only what a majority holds.
+    /// All nodes apply the same entries with the same outcomes, and only what a majority holds. A
+    /// majority must also have got that entry, or a later one, from the leader that wrote it (the
+    /// Raft paper, figure 8).
     fn apply(&mut self, node: u64, id: LogId, outcomes: Vec<Outcome>) {
         if let Some(known) = self.committed.get(&id.index) {
             assert_eq!(
@@ -235,9 +242,14 @@ impl Trace {
         let leader = vote.and_then(|vote| self.disks.get(&vote.leader_id.node_id.0));
         let later = leader.into_iter().flat_map(|disk| disk.entries.range(id.index + 1..));
         let later = later.filter_map(|(_, id)| self.entries[id].0.voters.clone());
-        let mut voters = later.chain([self.voters_at(&self.disks[&node], id.index)]);
-        let is_held = voters.any(|voters| is_quorum(&voters, &holders));
-        assert!(is_held, "{id} was applied, and only {holders:?} have it");
+        let voters: Vec<_> = later.chain([self.voters_at(&self.disks[&node], id.index)]).collect();
+        let is_majority = |nodes: &BTreeSet<_>| voters.iter().any(|one| is_quorum(one, nodes));
+        assert!(is_majority(&holders), "{id} was applied, and only {holders:?} have it");
+        let is_committed = self.holders.range(id..).any(|(entry, holders)| {
+            let is_in_time = |node: &NodeId| !self.late_holders.contains(&(*entry, *node));
+            is_majority(&holders.iter().copied().filter(is_in_time).collect())
+        });
+        assert!(is_committed, "{id} was applied, and another leader could still replace it");
     }
 
     /// Returns the voters by the log on a disk, up to an index.

@@ -313,7 +313,7 @@ fn every_scope_keeps_all_promises() {
         assert_eq!(broken, None);
         all += states;
     }
-    println!("\n{all} states in all\n");
+    println!("| all | {all} |  |  |  |");
 }
 
 #[test]
