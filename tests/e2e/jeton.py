@@ -286,6 +286,8 @@ class World:
         plain = socket.socket()
         try:
             plain.settimeout(TIMEOUT_S)
+            # As browsers and curl do. A request would wait 40 ms for the handshake's acknowledgment.
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if receive_buffer:
                 plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
             plain.connect((self.host.address, self.port))
