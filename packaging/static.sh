@@ -25,3 +25,5 @@ RUSTFLAGS+=" -C target-feature=+crt-static -C link-arg=-zpack-relative-relocs"
 RUSTFLAGS+=" -C force-unwind-tables=no"
 "${CARGO:-cargo}" build --release --locked --target "$target" --target-dir target --features small
 install -D -m 755 "target/$target/release/jeton" target/dist/jeton
+# With a musl before 1.2.4, which lacks packed relocations, the program would crash at its start.
+[[ $target != "$(uname -m)"-* ]] || target/dist/jeton --version
