@@ -343,6 +343,15 @@ def directory_source(directory):
     return f'[profiles]\nsource = "directory"\nroot = "{directory}"\n'
 
 
+def profile_of(directory, files):
+    """Returns a profile whose inline blocks, by their names, are these files of a directory."""
+    profile = "client\nremote vpn.example.com\n"
+    for name, file in files.items():
+        pem = (directory / file).read_text().partition("-----BEGIN")
+        profile += f"<{name}>\n{pem[1]}{pem[2]}</{name}>\n"
+    return profile
+
+
 def request(target, method="GET", headers=()):
     """Returns the bytes of a request that closes its connection."""
     lines = [f"{method} {target} HTTP/1.1", "Host: localhost", "Connection: close", *headers]

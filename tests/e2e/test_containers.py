@@ -18,7 +18,7 @@ import vpn
 from containers import PACKAGING, START_SERVER, UNSHARED, Container, Image, new_volume
 from containers import require_containers
 from jeton import JETON, Case, World, directory_source, free_port, must, require, run
-from jeton import vpn_directory, wait_until
+from jeton import profile_of, vpn_directory, wait_until
 from namespaces import Network, require_namespaces
 
 USER, OTHER_GROUP = 65_532, 65_531
@@ -39,14 +39,6 @@ def pairs(words, option, separator):
     """Returns the values of an option, such as `--env NAME=VALUE`, by name."""
     values = [value for word, value in zip(words, words[1:]) if word == option]
     return dict(value.split(separator)[:2] for value in values)
-
-
-def profile_of_alice():
-    profile = "client\nremote vpn.example.com\n"
-    for name, file in PROFILE.items():
-        pem = (vpn_directory() / "pki" / file).read_text().partition("-----BEGIN")
-        profile += f"<{name}>\n{pem[1]}{pem[2]}</{name}>\n"
-    return profile
 
 
 class Pod(Case):
@@ -160,7 +152,7 @@ class Containers(Running):
         self.assertEqual(mounts["jeton"], self.image.workdir)
         profiles = new_volume(self, USER, USER)
         profiles.chmod(0o700)
-        (profiles / "alice.ovpn").write_text(profile_of_alice())
+        (profiles / "alice.ovpn").write_text(profile_of(vpn_directory() / "pki", PROFILE))
         network = self.enterContext(Network(1, 1))
         settings, volumes = pairs(words, "--env", "="), [(profiles, mounts["/srv/profiles"])]
         container = Container(self, self.image, settings, volumes, network.command_prefix(0))
@@ -233,7 +225,7 @@ class Chart(Running):
         (pod,), (permissions,) = spec["containers"], spec["initContainers"]
         tls = self.enterContext(World()).dir / "tls"
         tls = {name: (tls / file).read_text() for name, file in TLS_SECRET.items()}
-        profile = profile_of_alice()
+        profile = profile_of(vpn_directory() / "pki", PROFILE)
         volumes = [(self.secret(**tls), "/tls"), (self.secret(alice_ovpn=profile), "/profiles")]
         network = self.enterContext(Network(4, 1))
         names = [f"vpn-{number}" for number in range(4)]

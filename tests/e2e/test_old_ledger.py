@@ -13,7 +13,11 @@ import sys
 import time
 
 from clocks import Clock
-from jeton import HERE, Case, World, must
+from jeton import HERE, Case, World, directory_source, must, profile_of
+
+DATA = HERE.parent / "data"
+# A new certificate would not be valid yet at the time of an archive.
+PROFILE = {"ca": "pki/ca.crt", "cert": "pki/issued/alice.crt", "key": "unsafe-test-alice.key"}
 
 
 def use_links(world):
@@ -29,7 +33,7 @@ def write(archive):
     with World() as world:
         world.serve()
         left = use_links(world)
-        while not any((world.dir / "ledger/snapshot").iterdir()):
+        while not any(world.dir.glob("ledger/snapshot/*.snapshot")):
             options = "--csv", "-", "--record", "--note", "filler" * 30
             world.must("mint", *options, input="user\n" + "alice\n" * 200)
         # These are only in the log.
@@ -41,10 +45,13 @@ def write(archive):
 
 class OldLedger(Case):
     def test_each_link_has_the_uses_that_an_earlier_version_left_it(self):
-        archives = list(HERE.parent.glob("data/ledger-*.tar.xz"))
+        archives = list(DATA.glob("ledger-*.tar.xz"))
         self.assertTrue(archives)
         for archive in archives:
-            with self.subTest(archive.name), World() as world:
+            with self.subTest(archive.name), World(directory_source("profiles")) as world:
+                (world.dir / "profiles").mkdir(0o700)
+                (world.dir / "profiles/alice.ovpn").write_text(profile_of(DATA, PROFILE))
+                (world.dir / "profiles/alice.ovpn").chmod(0o600)
                 shutil.rmtree(world.dir / "ledger")
                 must(["tar", "-xf", archive, "-C", world.dir])
                 links, clock = json.loads((world.dir / "links.json").read_text()), Clock(world)
