@@ -38,6 +38,12 @@ pub(crate) fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> 
 /// whole new one.
 #[cfg(feature = "server")]
 pub(crate) fn replace(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
+    rename(&write_beside(path, mode, bytes)?, path)
+}
+
+/// Writes the file that is to replace the one at `path` by a [`rename`]. Returns its path.
+#[cfg(feature = "server")]
+pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<std::path::PathBuf> {
     use std::os::unix::fs::PermissionsExt as _;
     let mut aside = path.to_owned().into_os_string();
     aside.push(".new");
@@ -50,7 +56,7 @@ pub(crate) fn replace(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     }
     write_new(aside, mode, bytes)?;
     fs::set_permissions(aside, fs::Permissions::from_mode(mode))?;
-    rename(aside, path)
+    Ok(aside.to_owned())
 }
 
 /// Renames a file or directory, and replaces a file named `to`.

@@ -5,6 +5,8 @@ use std::collections::HashSet;
 use std::fs;
 use std::io;
 use std::path::Path;
+use std::thread;
+use std::time::Duration;
 
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateRevocationListDer;
@@ -16,37 +18,61 @@ use x509_cert::der::{Decode as _, Encode as _, EncodePem as _};
 use super::authority::seconds;
 use super::{CaError, CertificateChain};
 use crate::durable;
+use crate::file_version::FileVersion;
 use crate::token::UnixSeconds;
 
+/// How long the file must stay unchanged before it is replaced. Installers of OpenVPN remove it and
+/// copy their list there; what is read meanwhile lacks that list.
+const SETTLED_AFTER: Duration = Duration::from_millis(100);
+
 /// Puts the list `new` into the file at `path`, in place of an older one of the same authority.
-/// Those of others stay. Returns `false` if the file had it already.
+/// Those of others stay. Returns `false` if the file has it already, or a later one with the same
+/// certificates. Blocks until no other program changes the file.
 ///
 /// # Errors
 ///
 /// [`CaError::NoCrl`] if `new` is not a list, and [`CaError::OutdatedCrl`] if it would undo a
 /// revocation; the file then stays as it is. [`CaError::Io`] if the file cannot be written.
 pub fn put_crl(path: &Path, new: &str, now: UnixSeconds) -> Result<bool, CaError> {
+    put_crl_after(path, new, now, || thread::sleep(SETTLED_AFTER))
+}
+
+/// Does what [`put_crl`] does, once the file has not changed during a `pause`.
+pub(crate) fn put_crl_after(
+    path: &Path,
+    new: &str,
+    now: UnixSeconds,
+    mut pause: impl FnMut(),
+) -> Result<bool, CaError> {
     let new = lists(new.as_bytes()).into_iter().next().ok_or(CaError::NoCrl)?;
     let failed = |source| CaError::Io { path: path.to_owned(), source };
-    let old = match fs::read(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-        old => old.map_err(failed)?,
-    };
-    let mut all = lists(&old);
-    if all.contains(&new) {
-        return Ok(false);
+    loop {
+        let version = FileVersion::of(path);
+        let old = match fs::read(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            old => old.map_err(failed)?,
+        };
+        let (own, others): (Vec<_>, Vec<_>) = (lists(&old).into_iter())
+            .partition(|list| list.tbs_cert_list.issuer == new.tbs_cert_list.issuer);
+        // A node that lags or is stolen serves old lists. A list from the future does not count,
+        // because it locks out all clients.
+        let mut later = own.iter().filter(|old| (date(&new)..=now).contains(&date(old)));
+        if later.clone().any(|old| !serials(old).is_subset(&serials(&new))) {
+            return Err(CaError::OutdatedCrl(path.to_owned()));
+        }
+        if own.contains(&new) || later.any(|old| serials(old) == serials(&new)) {
+            return Ok(false);
+        }
+        let texts = others.iter().chain([&new]).map(|list| list.to_pem(LineEnding::LF));
+        let text = texts.collect::<Result<String, _>>()?;
+        // The server reads it after it has given up its privileges.
+        let beside = durable::write_beside(path, 0o644, text.as_bytes()).map_err(failed)?;
+        pause();
+        if FileVersion::of(path) == version {
+            return durable::rename(&beside, path).map(|()| true).map_err(failed);
+        }
+        fs::remove_file(beside).map_err(failed)?;
     }
-    let is_replaced =
-        |list: &CertificateList| list.tbs_cert_list.issuer == new.tbs_cert_list.issuer;
-    if all.iter().any(|old| is_replaced(old) && undoes(&new, old, now)) {
-        return Err(CaError::OutdatedCrl(path.to_owned()));
-    }
-    all.retain(|list| !is_replaced(list));
-    all.push(new);
-    let text = all.iter().map(|list| list.to_pem(LineEnding::LF)).collect::<Result<String, _>>()?;
-    // The server reads it after it has given up its privileges.
-    durable::replace(path, 0o644, text.as_bytes()).map_err(failed)?;
-    Ok(true)
 }
 
 /// Checks that the list which [`put_crl`] takes from `text` has the name and the signature of
@@ -73,11 +99,8 @@ pub fn count_revoked(text: &str) -> usize {
     lists.filter_map(|list| Some(list.tbs_cert_list.revoked_certificates?.len())).sum()
 }
 
-/// Returns `true` if `new` lacks a certificate of `old` and is not later: a node that lags or is
-/// stolen serves such lists. A list from the future does not count, because it locks out all clients.
-fn undoes(new: &CertificateList, old: &CertificateList, now: UnixSeconds) -> bool {
-    let date = |list: &CertificateList| seconds(&list.tbs_cert_list.this_update);
-    (date(new)..=now).contains(&date(old)) && !serials(old).is_subset(&serials(new))
+fn date(list: &CertificateList) -> UnixSeconds {
+    seconds(&list.tbs_cert_list.this_update)
 }
 
 fn serials(list: &CertificateList) -> HashSet<&[u8]> {

@@ -278,14 +278,17 @@ impl Issuing {
             return Err(IssuingError::Stale);
         }
         let (rules, own) = (self.ledger.download_rules(), self.issuer.load_full());
+        let asked = Instant::now();
         let issuer = own.as_ref().map(Arc::downgrade).unwrap_or_default();
         let has_rules = |crl: &CurrentCrl| Arc::ptr_eq(&crl.rules, &rules);
         if own.is_some() && !rules.is_empty() && !self.crl.lock().await.iter().any(has_rules) {
             sleep(CRL_DELAY).await;
         }
         let mut current = self.crl.lock().await;
+        // A list that was made meanwhile has these rules, too. So lists are a second apart, and their
+        // dates do not overtake the clock.
         if let Some(crl) = &*current
-            && has_rules(crl)
+            && (has_rules(crl) || crl.made > asked)
             && crl.issuer.ptr_eq(&issuer)
             && crl.made.elapsed() < CRL_RENEWED
         {

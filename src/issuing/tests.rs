@@ -11,11 +11,14 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
 use x509_cert::crl::CertificateList;
-use x509_cert::der::{Decode as _, DecodePem as _};
+use x509_cert::der::pem::LineEnding;
+use x509_cert::der::{Decode as _, DecodePem as _, EncodePem as _};
 use zeroize::Zeroizing;
 
 use super::*;
-use crate::ca::{CertificateChain, NewAuthority, certificate_request, check_crl, put_crl};
+use crate::ca::{
+    CertificateChain, NewAuthority, certificate_request, check_crl, put_crl, put_crl_after,
+};
 use crate::cache::CacheSizes;
 use crate::clock::ManualClock;
 use crate::keyring::{Keyring, encode_any_private};
@@ -314,6 +317,46 @@ async fn an_older_list_undoes_no_revocation() {
     assert!(matches!(put_crl(&file, &before, NOW), Err(CaError::OutdatedCrl(_))));
     assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
     assert!(put_crl(&file, &before, NOW.minus(DAY)).unwrap(), "a list from the future gives way");
+}
+
+/// From an earlier date, a list without a revocation could be the later one.
+#[actix_web::test]
+async fn an_older_list_with_the_same_certificates_does_not_set_the_date_back() {
+    // No certificate was issued for the token, so the two lists are empty.
+    let world = world();
+    let before = world.nodes[0].issuing().crl().await.unwrap();
+    world.ledger.end_downloads(DownloadRule::Token(Nonce([1; 16]))).await.unwrap();
+    let after = world.nodes[0].issuing().crl().await.unwrap();
+    let file = world.dir.path().join("crl.pem");
+    assert!(put_crl(&file, &after, NOW).unwrap());
+    assert!(!put_crl(&file, &before, NOW).unwrap());
+    assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
+}
+
+#[actix_web::test]
+async fn keeps_the_list_that_an_installer_copies_into_the_file_meanwhile() {
+    let world = world();
+    let own = world.nodes[0].issuing().crl().await.unwrap();
+    let mut other: CertificateList = CertificateList::from_pem(&*own).unwrap();
+    other.tbs_cert_list.issuer = "CN=the PKI".parse().unwrap();
+    let other = other.to_pem(LineEnding::LF).unwrap();
+    let file = world.dir.path().join("crl.pem");
+    // `cp` creates the file, and then writes it.
+    let mut steps = ["", &other].into_iter();
+    let copy = || steps.next().into_iter().for_each(|text| fs::write(&file, text).unwrap());
+    assert!(put_crl_after(&file, &own, NOW, copy).unwrap());
+    assert_eq!(fs::read_to_string(&file).unwrap(), format!("{other}{own}"));
+}
+
+#[actix_web::test]
+async fn revocations_within_a_second_share_a_list() {
+    let world = &world();
+    let lists = join_all([1, 2].map(async |number| {
+        world.ledger.end_downloads(DownloadRule::Token(Nonce([number; 16]))).await.unwrap();
+        world.nodes[0].issuing().crl().await.unwrap()
+    }));
+    let lists = lists.await;
+    assert_eq!(lists[0], lists[1]);
 }
 
 #[actix_web::test]
