@@ -97,7 +97,8 @@ class PassedOn(Case):
                 token = world.mint(uses=1, network=f"{client}/32").token
                 self.assert_refused(self.ask(world, proxy, token, "127.0.0.7"), 403, "network")
                 self.assert_profile(self.ask(world, proxy, token, client))
-                self.assertEqual(world.audit[-1]["client"], client)
+                clients = lambda: [event["client"] for event in world.audit[-1:]]
+                wait_until("its line in the audit log", lambda: clients() == [client])
             world.must("healthcheck")
             # It would otherwise count as the address of all its clients.
             proxy.pass_on(world, "source 127.0.0.9")
