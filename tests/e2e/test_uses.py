@@ -10,7 +10,7 @@ from collections import Counter
 
 from cluster import ClusterCase, leader
 from faults import Faults, require_strace, strace_command, was_injected
-from jeton import REST, TIMEOUT_S, Case, Response, World, wait_until
+from jeton import REST, TIMEOUT_S, Case, Response, World, request, wait_until
 from operators import Operator
 from redeemers import mint
 
@@ -42,6 +42,12 @@ class Uses(Case):
     def start_curl(self, number, url):
         command = self.world.curl_command(self.world.dir / f"{number}.out")
         return subprocess.Popen([*command, url], stdout=subprocess.PIPE, text=True)
+
+    def test_a_client_that_closes_its_side_without_ending_tls_gets_its_profile(self):
+        with self.world.connect() as connection:
+            connection.sendall(request(f"{REST}?token={self.world.mint().token}"))
+            socket.socket.shutdown(connection, socket.SHUT_WR)
+            self.assert_profile(Response.read(connection))
 
     def test_head_returns_the_uses_left_and_spends_nothing(self):
         token = self.world.mint(uses=2)
@@ -88,9 +94,6 @@ class Races(Case):
         world.serve("--log-level", "warn")
         limits = [number % 5 + 1 for number in range(int(os.environ.get("RACES") or 500))]
         clients = [self.enterContext(world.connect()) for _ in range(self.CLIENTS)]
-        for client in clients:
-            # The last byte would wait until the others are acknowledged.
-            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for token in mint(world, limits):
             line = f"GET {REST}?token={token.text} HTTP/1.1\r\n"
             request = f"{line}Host: localhost\r\nX-Forwarded-For: 192.0.2.9\r\n\r\n".encode()
