@@ -142,7 +142,7 @@ pub enum MembershipError {
     /// A node with this id is a member at another address.
     #[error("node {0} is already a member")]
     IsMember(NodeId),
-    /// Another member has this address.
+    /// Another member answers at this address.
     #[error("node {0} already has the address {1}")]
     AddressTaken(NodeId, String),
     /// No voter would be left.

@@ -97,14 +97,14 @@ class Running(Case):
         require_containers()
         self.image = Image(self)
 
-    def wait_for(self, container, what, *command):
+    def wait_for(self, container, what, *command, **options):
         """Waits until a command in a container succeeds, and returns its output."""
 
         def succeeded():
             if container.process.poll() is not None:
                 raise AssertionError(container.log.read_text())
             nonlocal done
-            done = container.execute(*command)
+            done = container.execute(*command, **options)
             return done.returncode == 0
 
         done = None
@@ -215,7 +215,7 @@ class Chart(Running):
         mounted = {one["secret"]["secretName"] for one in spec["volumes"] if "secret" in one}
         self.assertEqual(mounted, {name for _, name, *_ in documented("kubectl create secret")})
 
-    def test_three_pods_become_voters_and_a_fourth_serves_as_a_learner(self):
+    def test_pods_become_voters_and_a_learner_and_one_loses_its_volume(self):
         require_namespaces()
         self.rendered()
         options = {"storage": {"permissionsImage": "busybox"}, "metricsFrom": [{"podSelector": {}}]}
@@ -231,29 +231,38 @@ class Chart(Running):
         names = [f"vpn-{number}" for number in range(4)]
         hosts = [f"{ip} {n}.vpn-nodes.ns.svc\n" for ip, n in zip(network.addresses, names)]
         (self.image.root / "etc" / "hosts").write_text("".join(hosts))
-        pods = []
-        for number, name in enumerate(names):
+
+        def start(number):
+            name = names[number]
             values = {one["name"]: one.get("value", name) for one in pod["env"]}
             values = {key: value.replace("$(POD_NAME)", name) for key, value in values.items()}
             prefix = network.command_prefix(number)
             state = new_volume(self)
             state.chmod(0o777)
             must([word.replace(self.image.workdir, str(state)) for word in permissions["command"]])
-            pods.append(Container(self, self.image, values, volumes, prefix, state))
-        first, *others = pods
+            return Container(self, self.image, values, volumes, prefix, state)
+
+        first, *others = map(start, range(4))
         init, invite, _, status, promote = documented("kubectl exec vpn-0 --")
         invite, join = invite[: invite.index("|")], invite[invite.index("--") + 1 :]
         self.assertEqual(first.execute(*init).returncode, 0)
-        for other in others:
-            joined = other.execute(*join, input=self.wait_for(first, "an invitation", *invite))
-            self.assertEqual(joined.returncode, 0, joined)
-            self.wait_for(other, "the new node", *self.image.healthcheck)
-        members = lambda: json.loads(first.execute(*status, "--format=json").stdout)["members"]
-        ids = {one["address"].partition(".")[0]: one["node_id"] for one in members()}
-        chosen = iter([ids["vpn-1"], ids["vpn-2"]])
-        self.wait_for(first, "three voters", *(next(chosen) if w == "ID" else w for w in promote))
-        learners = [one["node_id"] for one in members() if one["role"] == "learner"]
-        self.assertEqual(learners, [ids["vpn-3"]])
+
+        def joined(pod):
+            """Returns the id of the pod's new node."""
+            line = self.wait_for(first, "an invitation", *invite)
+            node = self.wait_for(pod, "its node", *join, input=line)
+            self.wait_for(pod, "the new node", *self.image.healthcheck)
+            return node.strip()
+
+        lost, voter, learner = map(joined, others)
+        self.wait_for(first, "three voters", *promote[: promote.index("ID")], lost, voter)
+        # Its new node has the address of the lost one.
+        others[0].stop()
+        new = joined(start(1))
+        self.wait_for(first, "its replacement", "jeton", "cluster", "replace", lost, "--by", new)
+        members = json.loads(first.execute(*status, "--format=json").stdout)["members"]
+        roles = {one["node_id"]: one["role"] for one in members if not one["is_this"]}
+        self.assertEqual(roles, {new: "voter", voter: "voter", learner: "learner"})
         link = self.wait_for(first, "a link", "jeton", "mint", "--user", "alice")
         token = re.search("token=(\\S+)", link)[1]
         urls = [f"https://{ip}:8443/rest/GetProfileViaToken?token={token}" for ip in network.addresses]

@@ -27,8 +27,8 @@ impl Members {
                 "give an id from `jeton cluster status`, at least its first 4 digits, or an address",
             )),
             (Some(_), Some(_)) => Err(Failure::say(
-                format!("several nodes have ids that begin with {text}"),
-                "give more digits of an id from `jeton cluster status`",
+                format!("several nodes have the id or address {text}"),
+                "give a whole id from `jeton cluster status`",
             )),
         }
     }

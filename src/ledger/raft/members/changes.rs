@@ -104,7 +104,7 @@ impl Changes {
             }
             None => {}
         }
-        self.check_address(id, &address)?;
+        self.check_address(&address)?;
         self.record_address().await?;
         let added = self.raft.add_learner(id, Member { address }, false).await;
         added.map(|_| ()).map_err(not_changed)
@@ -119,9 +119,11 @@ impl Changes {
         self.propose(ChangeMembers::SetNodes(BTreeMap::from([(id, Member { address })]))).await
     }
 
-    /// Rejects an address that another member has.
-    fn check_address(&self, id: NodeId, address: &str) -> Result<(), MembershipError> {
-        let taken = |(other, member): &(NodeId, Member)| *other != id && member.address == address;
+    /// Rejects an address at which a member answers. A new node may have that of a lost one: each
+    /// connection checks the node's id.
+    fn check_address(&self, address: &str) -> Result<(), MembershipError> {
+        let answers = |id: NodeId| id == self.own() || self.view.answers(id);
+        let taken = |(id, member): &(NodeId, Member)| member.address == address && answers(*id);
         match self.view.members().into_iter().find(taken) {
             Some((other, _)) => Err(MembershipError::AddressTaken(other, address.to_owned())),
             None => Ok(()),

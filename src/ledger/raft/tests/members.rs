@@ -244,12 +244,27 @@ fn an_idle_lone_node_writes_nothing() {
 }
 
 #[test]
+fn a_new_node_gets_the_address_of_a_member_only_if_that_one_is_silent() {
+    simulate(7, |world| async move {
+        world.create_cluster(1).await;
+        world.add_learner(2).await;
+        wait_secs(1).await;
+        let add = async |address: &str| world.node(1).add_learner(NodeId(3), address.into()).await;
+        for (id, address) in [(1, "node-1"), (2, "node-2")] {
+            let taken = MembershipError::AddressTaken(NodeId(id), address.into());
+            assert_eq!(add(address).await, Err(taken));
+        }
+        world.crash(2).await;
+        wait_secs(3).await;
+        assert_eq!(add("node-2").await, Ok(()));
+    });
+}
+
+#[test]
 fn a_lone_voter_serves_without_its_learner() {
     simulate(7, |world| async move {
         world.create_cluster(1).await;
         world.add_learner(2).await;
-        let taken = world.node(1).add_learner(NodeId(3), "node-2".to_owned()).await;
-        assert_eq!(taken, Err(MembershipError::AddressTaken(NodeId(2), "node-2".to_owned())));
         world.crash(2).await;
         wait_secs(60).await;
         assert_eq!(world.node(1).status().ready, Ok(()));
