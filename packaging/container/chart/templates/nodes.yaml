@@ -73,6 +73,10 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: public, scheme: HTTPS}
             periodSeconds: 2
+          {{- if semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version }}
+          # The Service sends clients to a pod for a moment after it has begun to stop.
+          lifecycle: {preStop: {sleep: {seconds: 5}}}
+          {{- end }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
