@@ -35,8 +35,9 @@ def executions(output):
 PARTS = {
     "model": ("make model PART=every_scope", printed_table),
     "simulation": ("make simulate FIRST=1000000 SEEDS=1000", printed_table),
-    "ordeal": ("make ordeal", facts),
-    "races": ("make races ROUNDS=20000", facts),
+    "planted": ("make planted", printed_table),
+    "ordeal": ("make ordeal TOKENS=400000", facts),
+    "races": ("make races", facts),
     "fuzzing": ("make fuzz S=10", executions),
 }
 
