@@ -1,7 +1,7 @@
 //! The ledger: counts of uses, revocations, permissions.
 //!
 //! [`State`] is small, pure and in memory: the result of applying a log of [`Entry`]s. [`log`]
-//! keeps the log on disk. [`raft`] appends to it, on one node or on several.
+//! keeps the log on disk. `raft` appends to it, on one node or on several.
 //!
 //! Other rooms see only the [`Ledger`] trait, and a [`Grant`] that only this room can create.
 
