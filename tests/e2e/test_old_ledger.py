@@ -53,7 +53,8 @@ class OldLedger(Case):
                 (world.dir / "profiles/alice.ovpn").write_text(profile_of(DATA, PROFILE))
                 (world.dir / "profiles/alice.ovpn").chmod(0o600)
                 shutil.rmtree(world.dir / "ledger")
-                must(["tar", "-xf", archive, "-C", world.dir])
+                # On the machine that wrote it, that file would show that the clock is set back.
+                must(["tar", "-xf", archive, "-C", world.dir, "--exclude", "ledger/clock"])
                 links, clock = json.loads((world.dir / "links.json").read_text()), Clock(world)
                 clock.set(f"{links['at'] + 10 - time.time():+.0f}")
                 world.must("ledger", "moved", "--is-newest")
