@@ -13,7 +13,7 @@ use super::link::{Link, user};
 use super::world::World;
 use crate::ledger::{
     DownloadId, DownloadRule, Ledger as _, LedgerError, PublicKeyHash, Revocation, Spend,
-    SpendRefusal, State,
+    SpendRefusal, State, VERDICT_MEMORY,
 };
 use crate::token::TokenId;
 
@@ -109,7 +109,7 @@ impl ClientHistory {
     async fn redeem(&self, world: &World, link: Link, request: u32) {
         let suspensions = world.suspensions();
         self.begin(link, request);
-        let (mut verdict, mut cost_max) = (None, 0);
+        let (mut verdict, mut cost_max, mut since) = (None, 0, None);
         for _ in 0..3 {
             let node = random_node(world);
             self.check_standing(world, node, link);
@@ -117,6 +117,7 @@ impl ClientHistory {
                 continue;
             }
             let log_time = world.read(node, |ledger| ledger.status().log_time.get());
+            since = since.or(log_time);
             // Otherwise an earlier attempt may have been granted in time.
             let is_first = cost_max == 0;
             let is_over = is_first && log_time >= Some(link.expires_at());
@@ -133,7 +134,12 @@ impl ClientHistory {
                     self.check_removed(node, began, decided.is_ok());
                     assert!(!is_over || decided.is_err(), "{link:?} was granted after it expired");
                     // If the ledger has forgotten an earlier attempt, that may have cost a use, too.
-                    let earlier = if world.suspensions() > suspensions { cost_max } else { 0 };
+                    // Its time leaps after a suspension, but only once a leader believes its clock.
+                    let was_behind =
+                        since.is_some_and(|at| at + VERDICT_MEMORY <= world.true_time());
+                    let may_leap =
+                        world.suspensions() > suspensions || suspensions > 0 && was_behind;
+                    let earlier = if may_leap { cost_max } else { 0 };
                     cost_max = earlier + u32::from(decided.is_ok());
                     verdict = Some(decided.map(|grant| grant.used()));
                     break;
