@@ -54,13 +54,16 @@ pub(crate) fn put_crl_after(
         };
         let (own, others): (Vec<_>, Vec<_>) = (lists(&old).into_iter())
             .partition(|list| list.tbs_cert_list.issuer == new.tbs_cert_list.issuer);
+        if own.contains(&new) {
+            return Ok(false);
+        }
         // A node that lags or is stolen serves old lists. A list from the future does not count,
         // because it locks out all clients.
         let mut later = own.iter().filter(|old| (date(&new)..=now).contains(&date(old)));
         if later.clone().any(|old| !serials(old).is_subset(&serials(&new))) {
             return Err(CaError::OutdatedCrl(path.to_owned()));
         }
-        if own.contains(&new) || later.any(|old| serials(old) == serials(&new)) {
+        if later.any(|old| serials(old) == serials(&new)) {
             return Ok(false);
         }
         let texts = others.iter().chain([&new]).map(|list| list.to_pem(LineEnding::LF));
