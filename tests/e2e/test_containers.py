@@ -97,14 +97,14 @@ class Running(Case):
         require_containers()
         self.image = Image(self)
 
-    def wait_for(self, container, what, *command, **options):
+    def wait_for(self, container, what, *command):
         """Waits until a command in a container succeeds, and returns its output."""
 
         def succeeded():
             if container.process.poll() is not None:
                 raise AssertionError(container.log.read_text())
             nonlocal done
-            done = container.execute(*command, **options)
+            done = container.execute(*command)
             return done.returncode == 0
 
         done = None
@@ -250,17 +250,21 @@ class Chart(Running):
         def joined(pod):
             """Returns the id of the pod's new node."""
             line = self.wait_for(first, "an invitation", *invite)
-            node = self.wait_for(pod, "its node", *join, input=line)
+            done = pod.execute(*join, input=line)
+            self.assertEqual(done.returncode, 0, done)
             self.wait_for(pod, "the new node", *self.image.healthcheck)
-            return node.strip()
+            return done.stdout.strip()
 
         lost, voter, learner = map(joined, others)
         self.wait_for(first, "three voters", *promote[: promote.index("ID")], lost, voter)
-        # Its new node has the address of the lost one.
         others[0].stop()
+        cluster = lambda: json.loads(first.execute(*status, "--format=json").stdout)
+        is_silent = lambda alarm: lost in alarm and "has not been heard from" in alarm
+        wait_until("an alarm", lambda: any(map(is_silent, cluster()["alarms"])))
+        # Its new node has the address of the lost one.
         new = joined(start(1))
         self.wait_for(first, "its replacement", "jeton", "cluster", "replace", lost, "--by", new)
-        members = json.loads(first.execute(*status, "--format=json").stdout)["members"]
+        members = cluster()["members"]
         roles = {one["node_id"]: one["role"] for one in members if not one["is_this"]}
         self.assertEqual(roles, {new: "voter", voter: "voter", learner: "learner"})
         link = self.wait_for(first, "a link", "jeton", "mint", "--user", "alice")
