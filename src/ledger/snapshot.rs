@@ -70,40 +70,48 @@ pub enum SnapshotError {
 #[must_use]
 pub fn encode(state: &State) -> Vec<u8> {
     let mut bytes = Vec::new();
-    write(state, |part| bytes.extend_from_slice(part));
+    write(state.clone(), |part| bytes.extend_from_slice(part));
     bytes
 }
 
-/// Passes the bytes of `state` to `sink`, part by part.
-pub(super) fn write(state: &State, mut sink: impl FnMut(&[u8])) {
+/// Passes the bytes of `state` to `sink`, part by part, and drops each part once it is written. As
+/// long as a clone of a state exists, a change of the original must copy what it changes.
+pub(super) fn write(state: State, mut sink: impl FnMut(&[u8])) {
+    let version = state.version();
+    let (parts, tokens, downloads) = state.into_parts();
     sink(MAGIC);
-    if state.version() > StateVersion::FIRST {
-        sink(&section(TAG_VERSION, &state.version()));
+    if version < StateVersion::CERTIFICATES {
+        write_parts(parts, &mut sink);
+        return write_lists(&tokens, sink);
     }
-    write_long_section(TAG_PARTS, state.parts(), &mut sink);
-    if state.version() >= StateVersion::SETTLED_TIME {
-        sink(&section(TAG_SETTLED, &state.parts().settled));
-    }
-    if state.version() >= StateVersion::DOWNLOAD_RULES {
-        sink(&section(TAG_RULES, &**state.download_rules()));
-    }
-    let mut downloads = state.downloads().iter().peekable();
-    let mut download_count = 0_u64;
-    // Earlier versions have none.
-    while downloads.peek().is_some() {
-        let part: Vec<_> = downloads.by_ref().take(DOWNLOADS_MAX).collect();
-        download_count += part.len() as u64;
+    let counts = (tokens.len() as u64, downloads.iter().count() as u64);
+    let records = tokens.into_records();
+    write_parts(parts, &mut sink);
+    let mut rest = downloads.iter().peekable();
+    while rest.peek().is_some() {
+        let part: Vec<_> = rest.by_ref().take(DOWNLOADS_MAX).collect();
         sink(&section(TAG_DOWNLOADS, &part));
     }
-    if state.version() >= StateVersion::CERTIFICATES {
-        state.known_tokens().write(|part| {
-            sink(&head_of(TAG_TABLE, part));
-            sink(part);
-        });
-        sink(&section(TAG_END, &(state.known_tokens().len() as u64, download_count)));
-    } else {
-        write_lists(state.known_tokens(), sink);
+    records.write(|part| {
+        sink(&head_of(TAG_TABLE, part));
+        sink(part);
+    });
+    sink(&section(TAG_END, &counts));
+}
+
+/// Writes the sections before the downloads.
+fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
+    if parts.version > StateVersion::FIRST {
+        sink(&section(TAG_VERSION, &parts.version));
     }
+    write_long_section(TAG_PARTS, &parts, sink);
+    if parts.version >= StateVersion::SETTLED_TIME {
+        sink(&section(TAG_SETTLED, &parts.settled));
+    }
+    if parts.version >= StateVersion::DOWNLOAD_RULES {
+        sink(&section(TAG_RULES, &*parts.download_rules));
+    }
+    drop(parts);
 }
 
 /// Writes the tokens and the end as the first versions did: in lists by the last byte of the nonce,
@@ -143,7 +151,7 @@ pub fn decode(bytes: &[u8]) -> Result<State, SnapshotError> {
 #[must_use]
 pub fn state_hash(state: &State) -> [u8; 32] {
     let mut hasher = Sha256::new();
-    write(state, |part| hasher.update(part));
+    write(state.clone(), |part| hasher.update(part));
     hasher.finalize().into()
 }
 

@@ -47,6 +47,9 @@ struct Chunk {
     records: Arc<Vec<u8>>,
 }
 
+/// The records of a table, without its index.
+pub(super) struct Records(Vec<Chunk>);
+
 /// What one processor reads of a snapshot.
 struct Share {
     chunks: Vec<Chunk>,
@@ -168,27 +171,12 @@ impl TokenTable {
         }
     }
 
-    /// Passes all records to `sink`, in parts that follow from the tokens alone.
-    pub(super) fn write(&self, mut sink: impl FnMut(&[u8])) {
-        let mut part = Vec::with_capacity(CHUNK_LEN_MAX);
-        for records in self.chunks.iter().map(|chunk| &chunk.records) {
-            let mut rest = &***records;
-            while let Some((_, after)) = split(rest) {
-                let record = rest.get(..rest.len() - after.len()).unwrap_or_default();
-                if part.len() + record.len() > CHUNK_LEN_MAX {
-                    sink(&part);
-                    part.clear();
-                }
-                part.extend_from_slice(record);
-                rest = after;
-            }
-        }
-        if !part.is_empty() {
-            sink(&part);
-        }
+    /// Returns all that a snapshot needs of the table.
+    pub(super) fn into_records(self) -> Records {
+        Records(self.chunks)
     }
 
-    /// Returns the table with these parts, or `None` if they are not what [`TokenTable::write`]
+    /// Returns the table with these parts, or `None` if they are not what [`Records::write`]
     /// passes on.
     pub(super) fn read(parts: &[&[u8]]) -> Option<Self> {
         let shares = processors::share(parts, SHARE_MIN, Share::read).into_iter();
@@ -208,6 +196,28 @@ impl TokenTable {
     /// Returns the number of the chunk that has `key`, if any has it.
     fn chunk_of(&self, key: &Key) -> usize {
         self.chunks.partition_point(|chunk| chunk.start.cmp(key).is_le()).saturating_sub(1)
+    }
+}
+
+impl Records {
+    /// Passes all records to `sink`, in parts that follow from the tokens alone.
+    pub(super) fn write(self, mut sink: impl FnMut(&[u8])) {
+        let mut part = Vec::with_capacity(CHUNK_LEN_MAX);
+        for Chunk { records, .. } in self.0 {
+            let mut rest = &**records;
+            while let Some((_, after)) = split(rest) {
+                let record = rest.get(..rest.len() - after.len()).unwrap_or_default();
+                if part.len() + record.len() > CHUNK_LEN_MAX {
+                    sink(&part);
+                    part.clear();
+                }
+                part.extend_from_slice(record);
+                rest = after;
+            }
+        }
+        if !part.is_empty() {
+            sink(&part);
+        }
     }
 }
 
@@ -492,7 +502,7 @@ mod tests {
             // The parts do not depend on the order in which the tokens came.
             let parts = |table: &TokenTable| {
                 let mut parts = Vec::new();
-                table.write(|part| parts.push(part.to_vec()));
+                table.clone().into_records().write(|part| parts.push(part.to_vec()));
                 parts
             };
             let sorted: TokenTable = model.into_values().collect();

@@ -348,9 +348,9 @@ impl State {
         }
     }
 
-    /// Returns everything but the tokens and the downloads.
-    pub(super) const fn parts(&self) -> &Parts {
-        &self.parts
+    /// Returns what [`State::from_parts`] takes.
+    pub(super) fn into_parts(self) -> (Parts, TokenTable, DownloadIndex) {
+        (self.parts, self.tokens, self.downloads)
     }
 
     /// Returns all known tokens.

@@ -29,6 +29,9 @@ use crate::token::UnixSeconds;
 /// How long to wait before another attempt to save a snapshot that the leader sent.
 const INSTALL_AGAIN: Duration = Duration::from_secs(1);
 
+/// The error after a panic while an entry was applied.
+const BROKEN: &str = "the state machine broke";
+
 /// The Raft engine with this state machine.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
@@ -44,7 +47,7 @@ pub(crate) struct Applied {
     newest_version: StateVersion,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Inner {
     state: State,
     last: Option<LogId>,
@@ -124,6 +127,13 @@ impl Applied {
         StateAt { applied: inner.index(), state: inner.state.clone() }
     }
 
+    /// Returns the contents of a snapshot. A clone shares all counts with the state, so this does not
+    /// delay spends. Fails if applying an entry panicked.
+    fn snapshot(&self) -> io::Result<(SnapshotMeta, State)> {
+        let inner = self.inner.read().map_err(|_| io::Error::other(BROKEN))?;
+        Ok((inner.meta(), inner.state.clone()))
+    }
+
     /// Returns the id of the last applied entry.
     pub(crate) fn last(&self) -> Option<LogId> {
         self.inner().last
@@ -199,7 +209,7 @@ impl Applied {
     }
 
     fn writable(&self) -> Result<RwLockWriteGuard<'_, Inner>, io::Error> {
-        self.inner.write().map_err(|_| io::Error::other("the state machine broke"))
+        self.inner.write().map_err(|_| io::Error::other(BROKEN))
     }
 }
 
@@ -284,8 +294,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
-        // A clone shares all counts with the state, so this does not delay spends.
-        Builder { applied: self.applied.inner().clone(), files: self.files.clone() }
+        Builder { applied: self.applied.clone(), files: self.files.clone() }
     }
 
     async fn install_snapshot(
@@ -303,8 +312,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         // nothing that the snapshot holds.
         loop {
             let (files, saved, state) = (self.files.clone(), meta.clone(), state.clone());
-            match off_thread(move || Ok(files.save(&saved, &state))).await? {
-                Ok(()) => break,
+            let copy = move || Ok((saved.clone(), state.clone()));
+            match off_thread(move || Ok(files.save(&copy))).await? {
+                Ok(_) => break,
                 Err(error) if self.files.is_closed() => return Err(io::Error::other(error)),
                 Err(_) => sleep(INSTALL_AGAIN).await,
             }
@@ -322,7 +332,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 /// Builds one snapshot.
 #[derive(Debug)]
 pub(crate) struct Builder {
-    applied: Inner,
+    applied: Applied,
     files: SnapshotFiles,
 }
 
@@ -332,10 +342,9 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         let (applied, files) = (self.applied.clone(), self.files.clone());
         let built = off_thread(move || {
-            let saved = files.save(&applied.meta(), &applied.state);
             // After an error openraft would stop for good. It ignores a snapshot of nothing, which
             // is older than any other.
-            let meta = saved.map_or_else(|_| SnapshotMeta::default(), |()| applied.meta());
+            let meta = files.save(&|| applied.snapshot()).unwrap_or_default();
             Ok(Snapshot { meta, snapshot: SnapshotSource::Newest(files) })
         });
         built.await

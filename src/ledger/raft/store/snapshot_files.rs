@@ -109,9 +109,12 @@ impl SnapshotFiles {
     }
 
     /// Writes a snapshot durably. A failure is logged once, and loses nothing: until a snapshot is
-    /// written, the log is kept.
-    pub(crate) fn save(&self, meta: &SnapshotMeta, state: &State) -> Result<(), Arc<io::Error>> {
-        let saved = self.replace_oldest(meta, state).map_err(Arc::new);
+    /// written, the log is kept. Each attempt consumes a `copy`; returns the metadata of the last.
+    pub(crate) fn save(
+        &self,
+        copy: &dyn Fn() -> io::Result<(SnapshotMeta, State)>,
+    ) -> Result<SnapshotMeta, Arc<io::Error>> {
+        let saved = self.replace_oldest(copy).map_err(Arc::new);
         let mut failure = self.failure();
         if let Err(error) = &saved
             && failure.is_none()
@@ -122,20 +125,25 @@ impl SnapshotFiles {
         saved
     }
 
-    fn replace_oldest(&self, meta: &SnapshotMeta, state: &State) -> io::Result<()> {
+    fn replace_oldest(
+        &self,
+        copy: &dyn Fn() -> io::Result<(SnapshotMeta, State)>,
+    ) -> io::Result<SnapshotMeta> {
         let disk = self.disk();
-        let index = meta.last_log_id.map_or(0, |last| last.index());
         let write = || {
             let file = disk.create(UNFINISHED)?;
-            let len = write(&*file, meta, state)?;
+            let (meta, state) = copy()?;
+            let index = meta.last_log_id.map_or(0, |last| last.index());
+            let len = write(&*file, &meta, state)?;
             disk.publish(&format!("{index:020}{SUFFIX}"), UNFINISHED, &*file)?;
-            Ok(len)
+            Ok((meta, len))
         };
         // What was written of it may take the last space.
         let write = || write().inspect_err(|_: &io::Error| drop(disk.remove(UNFINISHED)));
-        let len = write().or_else(|_| keep(&**disk, 1).and_then(|()| write()))?;
+        let (meta, len) = write().or_else(|_| keep(&**disk, 1).and_then(|()| write()))?;
         self.0.newest_len.store(len, Ordering::Relaxed);
-        keep(&**disk, KEPT)
+        keep(&**disk, KEPT)?;
+        Ok(meta)
     }
 
     /// Returns why the last snapshot could not be written, and when that was tried.
@@ -205,7 +213,7 @@ fn names(disk: &dyn Disk) -> io::Result<Vec<String>> {
 }
 
 /// Writes a snapshot without holding all of it in memory. Returns its length.
-fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: &State) -> io::Result<u64> {
+fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: State) -> io::Result<u64> {
     let meta = postcard::to_stdvec(meta).map_err(io::Error::other)?;
     let length = (meta.len() as u64).to_le_bytes();
     let crc = crc32fast::hash(&meta).to_le_bytes();

@@ -198,12 +198,13 @@ fn a_power_failure_while_a_snapshot_is_written_leaves_an_earlier_one() {
     let fail_at = |operation, is_full: bool| {
         let disk = SimDisk::new();
         let files = SnapshotFiles::new(Box::new(disk.handle()));
-        (1..3).for_each(|index| files.save(&meta(index), &state).unwrap());
+        let save = |index| files.save(&|| Ok((meta(index), state.clone())));
+        (1..3).for_each(|index| drop(save(index).unwrap()));
         if is_full {
             disk.fill(10);
         }
         disk.plan(operation, DiskFailure::PowerFailure);
-        let least = if files.save(&meta(3), &state).is_ok() { 3 } else { 2 };
+        let least = if save(3).is_ok() { 3 } else { 2 };
         for survivors in [Survivors::Nothing, Survivors::Everything, Survivors::Sectors(operation)]
         {
             let left = SnapshotFiles::new(Box::new(disk.reboot(survivors)));
