@@ -52,6 +52,15 @@ impl View {
         self.metrics(|metrics| metrics.state == ServerState::Leader)
     }
 
+    /// Returns `true` if this node leads and has applied no entry of its own yet. Its state may lack
+    /// entries of earlier leaders then.
+    pub(crate) fn is_new_leader(&self) -> bool {
+        self.metrics(|metrics| {
+            let last = metrics.last_applied.map(|last| last.leader_id);
+            metrics.state == ServerState::Leader && last != Some(metrics.vote.leader_id)
+        })
+    }
+
     /// Returns `true` if there is no other member.
     pub(crate) fn is_lone(&self) -> bool {
         self.metrics(|metrics| metrics.membership_config.nodes().count() <= 1)

@@ -182,10 +182,12 @@ async fn carry_out(view: &View, forwarder: &Forwarder, mut batch: Vec<PendingCom
     let mut reason = Unavailable::Busy;
     loop {
         let soon = Instant::now() + RETRY;
+        // A new leader does not know the time of the log, nor which verdicts are forgotten.
+        let must_wait = view.is_new_leader() && batch.iter().any(PendingCommand::may_be_done);
         let (over, left): (Vec<_>, Vec<_>) = batch.into_iter().partition(|one| {
             // The clocks may have leapt while it waited.
             let is_forgotten = || view.is_leader() && forwarder.is_forgotten(one.since);
-            let is_stale = one.may_be_done() && is_forgotten();
+            let is_stale = one.may_be_done() && !must_wait && is_forgotten();
             one.give_up <= soon || one.reply.is_closed() || is_stale
         });
         over.into_iter().for_each(|one| one.give_up(reason.clone()));
@@ -201,6 +203,11 @@ async fn carry_out(view: &View, forwarder: &Forwarder, mut batch: Vec<PendingCom
         }
         if !view.runs() {
             return own.into_iter().for_each(|one| one.give_up(Unavailable::Stopped));
+        }
+        if must_wait {
+            batch = own;
+            sleep(RETRY).await;
+            continue;
         }
         let log_time = forwarder.log_time();
         own.iter_mut().filter(|one| !one.may_be_done()).for_each(|one| one.since = log_time);

@@ -1,7 +1,7 @@
 //! One attempt to have commands decided: by this node if it leads, else by the leader.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use openraft::errors::{ClientWriteError, RaftError};
@@ -30,6 +30,8 @@ pub(crate) struct Forwarder {
     peers: Arc<Peers>,
     log: LogStore,
     clock: LeaderClock,
+    /// The times of the entries that wait for their outcomes. The clock may have gone back since.
+    proposed: Mutex<Vec<Weak<UnixSeconds>>>,
     spends_forwarded: AtomicU64,
 }
 
@@ -47,7 +49,8 @@ pub(crate) enum BatchResult {
 impl Forwarder {
     pub(crate) fn new(raft: Raft, view: View, peers: Arc<Peers>, log: LogStore) -> Self {
         let clock = LeaderClock::new(Arc::clone(&peers));
-        Self { raft, view, peers, log, clock, spends_forwarded: AtomicU64::new(0) }
+        let (proposed, spends_forwarded) = (Mutex::default(), AtomicU64::new(0));
+        Self { raft, view, peers, log, clock, proposed, spends_forwarded }
     }
 
     /// Returns the time of the log, as far as this node has applied it.
@@ -56,9 +59,18 @@ impl Forwarder {
     }
 
     /// Returns `true` if the verdict of a command that was first offered at `since`, by the time of
-    /// the log, may be forgotten by now.
+    /// the log, may be forgotten at this leader's next entry. A [new](View::is_new_leader) leader
+    /// cannot tell.
     pub(crate) fn is_forgotten(&self, since: UnixSeconds) -> bool {
-        may_be_forgotten(since, self.clock.now(self.view.is_lone()).max(self.log_time()))
+        let proposed = self.proposed().iter().filter_map(|time| Some(*time.upgrade()?)).max();
+        let reached = self.log_time().max(proposed.unwrap_or_default());
+        may_be_forgotten(since, self.clock.now(self.view.is_lone()).max(reached))
+    }
+
+    fn proposed(&self) -> MutexGuard<'_, Vec<Weak<UnixSeconds>>> {
+        let mut proposed = self.proposed.lock().unwrap_or_else(PoisonError::into_inner);
+        proposed.retain(|time| time.strong_count() > 0);
+        proposed
     }
 
     /// Makes one attempt to have commands decided, until `give_up` at most. The first attempt with
@@ -85,7 +97,9 @@ impl Forwarder {
             let hung = Unready::Disk(DiskFault::Hung);
             return BatchResult::NotAppended(Unavailable::Unready(hung));
         }
-        let entry = Entry { timestamp: self.clock.now(self.view.is_lone()), commands };
+        let timestamp = Arc::new(self.clock.now(self.view.is_lone()));
+        self.proposed().push(Arc::downgrade(&timestamp));
+        let entry = Entry { timestamp: *timestamp, commands };
         let before = self.peers.before_proposal();
         match timeout_at(give_up, self.raft.client_write(entry)).await {
             Ok(Ok(written)) => {

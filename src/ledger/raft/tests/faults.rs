@@ -118,6 +118,37 @@ fn a_forward_that_waits_while_the_clocks_leap_is_not_counted_again() {
     });
 }
 
+/// The time has leapt in entries that the new leader has not applied yet.
+#[test]
+fn a_forward_that_reaches_a_new_leader_after_the_time_leapt_is_not_counted_again() {
+    for seed in 0..10 {
+        simulate(seed, |world| async move {
+            world.create_cluster(3).await;
+            let since = world.node(1).forwarder.log_time();
+            let request = Request::Forward(since, vec![Command::Spend(spend(1, 3, 1))]);
+            assert!(world.node(1).spend(spend(1, 3, 1)).await.unwrap().is_ok());
+            world.suspend_all(600);
+            sleep(Duration::from_secs(5)).await;
+            assert!(world.node(1).forwarder.log_time() > since.plus(600));
+            for node in 1..=3 {
+                world.crash(node).await;
+            }
+            for node in 1..=3 {
+                world.start(node).await;
+            }
+            let leader = loop {
+                sleep(Duration::from_millis(1)).await;
+                if let Some(leader) = (1..=3).find(|node| world.node(*node).is_leader()) {
+                    break leader;
+                }
+            };
+            let head = world.node(1 + leader % 3).peers.head(NodeId(leader), None).unwrap();
+            deliver(&world, &head, &request).await;
+            assert_eq!(world.converged().await.token(spend(1, 3, 1).token).unwrap().used, 1);
+        });
+    }
+}
+
 #[test]
 fn a_forward_is_new_only_once_whatever_came_between() {
     simulate(1, |world| async move {
