@@ -171,6 +171,31 @@ fn all_voters_know_of_a_start_before_the_node_takes_part() {
     }
 }
 
+/// Of two disks of a node, a peer accepts the first that it hears from.
+#[test]
+fn the_newest_disk_is_refused_after_another_node_has_accepted_an_older_one() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        let leader = world.leader().await;
+        let [follower, unaware] = others(leader);
+        sleep(Duration::from_secs(2)).await;
+        world.isolate(unaware);
+        let old = world.copy_disks(follower);
+        granted(&world, leader, 1).await;
+        world.crash(follower).await;
+        let newest = world.copy_disks(follower);
+        world.heal();
+        assert_refused_on(&world, follower, old).await;
+        world.crash(follower).await;
+        world.replace_disks(follower, newest);
+        let ledger = world.start(follower).await;
+        sleep(Duration::from_secs(2)).await;
+        let why = ledger.status().ready.unwrap_err().to_string();
+        assert!(why.contains("old disk") && why.contains("fresh directory"), "{why}");
+        granted(&world, leader, 2).await;
+    });
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lone_node_whose_engine_has_panicked_is_not_ready_and_grants_nothing() {
     let (_parent, dir) = created().await;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::super::RaftLedger;
-use super::super::store::Acknowledged;
+use super::super::store::{Acknowledged, PeerRecord};
 use super::history::ClientHistory;
 use super::network::NetworkFaults;
 use super::sim_disk::{DiskFailure, SimDisk};
@@ -181,6 +181,13 @@ struct Backup {
     /// What the node had acknowledged before the copy.
     acknowledged: Acknowledged,
     disks: [SimDisk; 3],
+}
+
+impl Backup {
+    /// Returns `true` if it lacks what a peer has recorded of the node's last start.
+    fn lacks(&self, peer: PeerRecord) -> bool {
+        peer.incarnation != self.run || peer.acknowledged > self.acknowledged
+    }
 }
 
 impl FaultInjector {
@@ -427,16 +434,22 @@ impl FaultInjector {
         };
         sleep(Duration::from_millis(world.roll(6_000) as u64)).await;
         let is_known = world.members().contains(&node)
-            && world.known_to_voters(node).is_some_and(|peer| {
-                peer.incarnation != backup.run || peer.acknowledged > backup.acknowledged
-            });
+            && world.known_to_voters(node).is_some_and(|peer| backup.lacks(peer));
         if !is_known {
             return false;
         }
         // Only nodes that know what the backup lacks can refuse it.
-        let non_members = world.non_members();
-        for non_member in &non_members {
-            world.crash(*non_member).await;
+        // Another one would accept it, and refuse the newest disk afterwards.
+        let knows = |other: &u64| {
+            let peer = world.read(*other, |one| one.peers.incarnations.peer(NodeId(node)));
+            let start = world.last_start(node);
+            let peer = peer.flatten().filter(|peer| peer.incarnation == start);
+            world.members().contains(other) && peer.is_some_and(|peer| backup.lacks(peer))
+        };
+        let unaware: Vec<_> =
+            world.ids().into_iter().filter(|id| *id != node && !knows(id)).collect();
+        for other in &unaware {
+            world.crash(*other).await;
         }
         world.crash(node).await;
         let current = world.copy_disks(node);
@@ -451,9 +464,15 @@ impl FaultInjector {
             Err(_) if lies => true,
             started => self.watch_old_disk(&started.unwrap()).await,
         };
+        let start = world.last_start(node);
+        for other in world.ids() {
+            let known = world.read(other, |one| one.peers.incarnations.peer(NodeId(node)));
+            let is_accepted = known.flatten().is_some_and(|known| known.incarnation == start);
+            assert!(!is_accepted, "node {other} has accepted an old disk");
+        }
         world.crash(node).await;
         world.replace_disks(node, current);
-        for node in non_members.into_iter().chain([node]) {
+        for node in unaware.into_iter().chain([node]) {
             world.start(node).await;
         }
         is_refused

@@ -472,6 +472,11 @@ impl World {
         known.collect::<Option<Vec<_>>>()?.into_iter().min_by_key(|known| known.acknowledged)
     }
 
+    /// Returns the incarnation of the last start of `node`.
+    pub(super) fn last_start(&self, node: u64) -> u64 {
+        self.inner().nodes[&node].run
+    }
+
     /// Waits until the running members agree on a leader; returns it.
     pub(super) async fn leader(&self) -> u64 {
         for _ in 0..3_000 {
