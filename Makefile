@@ -43,7 +43,7 @@ test: ## run unit, property, vector and crash tests, simulation, e2e
 	@# Unoptimized, openraft checks itself at each step. Optimized, the tests take a tenth.
 	JETON_SEEDS=10 $(CARGO) test --locked --lib simulated_faults_never
 	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib ledger::raft::tests
-	$(MAKE) --no-print-directory model PART=finds_each_fault
+	$(MAKE) --no-print-directory model PART="finds_each_fault each_rule"
 	$(MAKE) --no-print-directory e2e
 
 test-core: ## run the tests of the pure core: the fast loop
@@ -54,12 +54,12 @@ simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks
 	    $(TEST_OPTIMIZED) --lib simulated_faults_never
 
 model: ## explore all states of small clusters, and plant faults into their rules (some minutes)
-	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 model::$(PART)
+	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 $(or $(PART),model:: protocol::)
 
 proof: ## run the long checks, and write their figures into docs/proof.md (root, hours): make proof PARTS=model
 	python3 -B tests/e2e/proof.py $(PARTS)
 ifndef PARTS
-	$(MAKE) --no-print-directory model PART=finds_each_fault
+	$(MAKE) --no-print-directory model PART="finds_each_fault each_rule"
 	$(MAKE) --no-print-directory crashes SEEDS=50000
 endif
 

@@ -34,6 +34,7 @@ def executions(output):
 # The command of each part, and what the page shows of its output.
 PARTS = {
     "model": ("make model PART=every_scope", printed_table),
+    "protocol": ("make model PART=entries_in_each_scope", printed_table),
     "simulation": ("make simulate SEEDS=1000", printed_table),
     "planted": ("make planted", printed_table),
     "ordeal": ("make ordeal TOKENS=400000", facts),

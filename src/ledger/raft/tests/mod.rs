@@ -14,6 +14,7 @@ mod messages;
 mod model;
 mod network;
 pub(super) mod processor;
+mod protocol;
 mod random_faults;
 pub(super) mod seeded;
 mod seeds;

@@ -1,5 +1,6 @@
-//! Checks each step of the nodes of a simulation, or of real nodes, by the rules of the
-//! [model](super::model): they are written out here, because these runs exceed its bounds.
+//! Replays the steps of the nodes of a simulation, or of real nodes, as a path of the
+//! [protocol](super::protocol). Also checks what the protocol leaves out: that an entry has one
+//! content and one outcome on all nodes, and that a disk keeps what it has synced.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use std::path::Path;
 use openraft::vote::RaftLeaderId as _;
 
 use super::processor;
+use super::protocol::{Action, Ballot, Log, Node, Protocol};
 use crate::ledger::raft::store::{Acknowledged, EntrySummary, Step, Voters};
 use crate::ledger::raft::types::{LogId, Vote};
 use crate::ledger::{NodeId, Outcome};
@@ -39,231 +41,223 @@ pub(crate) fn report(step: impl FnOnce() -> Step) {
     let Some(node) = processor::node() else { return };
     TRACE.with_borrow_mut(|trace| {
         if let Some(trace) = trace {
-            trace.check(node, step());
+            trace.check(NodeId(node), step());
         }
     });
 }
 
 /// Notes that a node starts from another disk: it may lack what it had.
 pub(super) fn disk_replaced(node: u64) {
-    TRACE.with_borrow_mut(|trace| trace.as_mut().unwrap().replaced.insert(node));
+    TRACE.with_borrow_mut(|trace| trace.as_mut().unwrap().replaced.insert(NodeId(node)));
 }
 
 /// What has happened so far.
 #[derive(Default)]
 struct Trace {
-    /// The disk of each node.
-    disks: BTreeMap<u64, Disk>,
+    /// `None` until a node has an entry.
+    protocol: Option<Protocol>,
+    /// What each node has reported as durable.
+    disks: BTreeMap<NodeId, Durable>,
     /// The nodes whose disks were replaced, and those that started without what they had.
-    replaced: BTreeSet<u64>,
-    old: BTreeSet<u64>,
-    /// Each entry, and the one before it.
-    entries: BTreeMap<LogId, (EntrySummary, Option<LogId>)>,
-    /// The nodes that have held each entry on their disks.
-    holders: BTreeMap<LogId, BTreeSet<NodeId>>,
-    /// The nodes that got an entry only after they had voted for a later leader than its own.
-    late_holders: BTreeSet<(LogId, NodeId)>,
-    /// The nodes that have voted for each candidate in a term.
-    votes: BTreeMap<(u64, NodeId), BTreeSet<NodeId>>,
+    replaced: BTreeSet<NodeId>,
+    old: BTreeSet<NodeId>,
+    /// The checksum of each entry.
+    contents: BTreeMap<LogId, u32>,
     /// The entries that any node has applied, by their indexes.
-    committed: BTreeMap<u64, Committed>,
+    applied: BTreeMap<u64, (LogId, Vec<Outcome>)>,
 }
 
-/// What a disk holds.
-#[derive(Default)]
-struct Disk {
+/// The vote on a disk, and how many entries.
+#[derive(Clone, Copy, Default)]
+struct Durable {
     vote: Option<Vote>,
-    /// What a snapshot replaces.
-    purged: Option<LogId>,
-    entries: BTreeMap<u64, LogId>,
-    /// Up to where the entries are durable.
-    synced: u64,
-}
-
-struct Committed {
-    id: LogId,
-    /// The vote of the node that applied it first.
-    vote: Option<Vote>,
-    outcomes: Vec<Outcome>,
-}
-
-impl Disk {
-    /// Returns what others may rely on.
-    fn acknowledged(&self) -> Acknowledged {
-        let last = self.entries.range(..=self.synced).next_back();
-        Acknowledged::new(self.vote, last.map(|(_, id)| *id).or(self.purged))
-    }
-
-    /// Returns `true` if an entry is in the log, or in the snapshot before it.
-    fn holds(&self, id: LogId) -> bool {
-        self.entries.get(&id.index) == Some(&id)
-            || self.purged.is_some_and(|at| at.index >= id.index)
-    }
+    len: u64,
+    /// What others may rely on.
+    acknowledged: Acknowledged,
 }
 
 impl Trace {
-    fn check(&mut self, node: u64, step: Step) {
+    fn check(&mut self, node: NodeId, step: Step) {
         if self.old.contains(&node) && !matches!(step, Step::Start { .. }) {
             return;
         }
         match step {
-            Step::Start { vote, purged, entries } => self.start(node, vote, purged, entries),
+            Step::Start { vote, purged, entries } => self.start(node, vote, purged, &entries),
             Step::Vote(vote) => self.vote(node, vote),
-            Step::Append(entries) => self.append(node, entries),
+            Step::Append(entries) => self.append(node, &entries),
             Step::Sync(last) => self.sync(node, last),
-            Step::TruncateAfter(last) => self.truncate_after(node, last),
-            Step::Purge(upto) => {
-                let disk = self.disk(node);
-                disk.entries = disk.entries.split_off(&(upto.index + 1));
-                disk.purged = Some(upto);
+            Step::TruncateAfter(last) => {
+                let len = last.map_or(0, |last| place(last).1);
+                self.act(node, &Action::Truncate(len));
+                self.disk(node).len = self.disk(node).len.min(len);
             }
-            Step::Apply(id, outcomes) => self.apply(node, id, outcomes),
+            Step::Purge(upto) => {
+                self.assert_committed(upto);
+                self.accept(node, upto);
+                self.sync(node, upto);
+            }
+            Step::Apply(id, outcomes) => {
+                self.assert_committed(id);
+                let first = self.applied.entry(id.index).or_insert_with(|| (id, outcomes.clone()));
+                assert_eq!(*first, (id, outcomes), "node {node} has another state");
+            }
         }
     }
 
-    fn disk(&mut self, node: u64) -> &mut Disk {
+    /// Makes a step of the protocol.
+    fn act(&mut self, node: NodeId, action: &Action) {
+        let step = self.protocol.as_mut().unwrap().step(node, action);
+        step.unwrap_or_else(|rule| panic!("node {node} breaks the rule {rule:?}: {action:?}"));
+    }
+
+    const fn protocol(&self) -> &Protocol {
+        self.protocol.as_ref().expect("a step before the first entry")
+    }
+
+    fn disk(&mut self, node: NodeId) -> &mut Durable {
         self.disks.entry(node).or_default()
+    }
+
+    /// Begins the protocol with the first log of any node.
+    fn found(&mut self, node: NodeId, purged: Option<LogId>, entries: &[EntrySummary]) {
+        let mut log = Log::EMPTY;
+        // The voters in a snapshot are not reported. A trace begins with a lone node.
+        let purged = purged.map(|id| (id, Some(vec![BTreeSet::from([node])])));
+        for (id, voters) in
+            purged.into_iter().chain(entries.iter().map(|e| (e.id, e.voters.clone())))
+        {
+            let (ballot, len) = place(id);
+            log.grow(ballot, len, changed(&log, voters));
+        }
+        self.protocol = log.last().map(|_| Protocol::founded(node, log));
     }
 
     /// A node that starts has all that was durable, unless its disk was replaced. If it then lacks
     /// what others rely on, they must refuse it, so its steps do not count.
     fn start(
         &mut self,
-        node: u64,
+        node: NodeId,
         vote: Option<Vote>,
         purged: Option<LogId>,
-        entries: Vec<EntrySummary>,
+        entries: &[EntrySummary],
     ) {
-        let ids = entries.iter().map(|entry| (entry.id.index, entry.id)).collect();
-        let synced = entries.last().map_or(0, |last| last.id.index);
-        let disk = Disk { vote, purged, entries: ids, synced };
-        if let Some(before) = self.disks.get(&node) {
-            let mut durable = before.entries.range(..=before.synced);
-            let is_whole = disk.vote >= before.vote && durable.all(|(_, id)| disk.holds(*id));
-            assert!(
-                is_whole || self.replaced.contains(&node),
-                "node {node} has lost a part of its log"
-            );
-            if disk.acknowledged() < before.acknowledged() {
-                self.old.insert(node);
-                return;
-            }
+        let last = entries.last().map(|last| last.id).or(purged);
+        let (ballot, len) = last.map(place).unwrap_or_default();
+        let disk = Durable { vote, len, acknowledged: Acknowledged::new(vote, last) };
+        let before = *self.disk(node);
+        let is_whole = disk.vote >= before.vote && disk.len >= before.len;
+        assert!(
+            is_whole || self.replaced.contains(&node),
+            "node {node} has lost a part of its log"
+        );
+        if disk.acknowledged < before.acknowledged {
+            self.old.insert(node);
+            return;
         }
         self.replaced.remove(&node);
         self.old.remove(&node);
         self.disks.insert(node, disk);
-        for entry in &entries {
-            self.holders.entry(entry.id).or_default().insert(NodeId(node));
+        if self.protocol.is_none() {
+            self.found(node, purged, entries);
         }
-        self.add_entries(purged, entries);
+        if self.protocol.is_none() {
+            return;
+        }
+        // It may have stopped between a write and its report.
+        vote.into_iter().for_each(|vote| self.hear(node, vote));
+        purged.into_iter().for_each(|upto| self.accept(node, upto));
+        let sender = self.protocol().sender_of(ballot, len).unwrap_or_default();
+        self.act(node, &Action::Restart(sender, len));
+        self.act(node, &Action::Acknowledge(len));
+        entries.iter().for_each(|entry| self.compare(node, entry));
     }
 
-    /// Votes only grow. A leader has the votes of a majority, and all committed entries.
-    fn vote(&mut self, node: u64, vote: Vote) {
+    fn vote(&mut self, node: NodeId, vote: Vote) {
         let disk = self.disk(node);
         assert!(disk.vote <= Some(vote), "node {node} voted {vote} after {:?}", disk.vote);
-        disk.vote = Some(vote);
-        let leader = vote.leader_id.node_id;
-        let votes = self.votes.entry((vote.leader_id.term, leader)).or_default();
-        votes.insert(NodeId(node));
-        if !vote.committed || leader != NodeId(node) {
+        let is_new = disk.vote.replace(vote) != Some(vote);
+        disk.acknowledged.add_vote(&vote);
+        if self.protocol.is_none() {
             return;
         }
-        let (votes, disk) = (votes.clone(), &self.disks[&node]);
-        let last = disk.entries.last_key_value().map(|(index, _)| *index);
-        let voters = self.voters_at(disk, last.unwrap_or_default());
-        assert!(is_quorum(&voters, &votes), "node {node} leads with {votes:?} of {voters:?}");
-        let earlier = |one: &&Committed| one.vote.is_some_and(|of| of.leader_id < vote.leader_id);
-        if let Some(committed) = self.committed.values().rfind(earlier) {
-            assert!(disk.holds(committed.id), "node {node} leads and lacks {}", committed.id);
+        self.hear(node, vote);
+        if is_new && vote.committed && vote.leader_id.node_id == node {
+            self.act(node, &Action::Lead);
+            let ballot = self.protocol().node(node).ballot;
+            assert!(!self.protocol().loses_entries(ballot), "node {node} leads and lacks entries");
         }
     }
 
-    /// An entry is the same in all logs, and so is the one before it.
-    fn add_entries(&mut self, purged: Option<LogId>, entries: Vec<EntrySummary>) {
-        let mut previous = purged;
+    /// Has a node take up the ballot of a vote, unless it has.
+    fn hear(&mut self, node: NodeId, vote: Vote) {
+        let ballot @ (term, candidate) = (vote.leader_id.term, vote.leader_id.node_id);
+        if ballot != self.protocol().node(node).ballot {
+            let action = if candidate == node { Action::Stand(term) } else { Action::Hear(ballot) };
+            self.act(node, &action);
+        }
+    }
+
+    fn append(&mut self, node: NodeId, entries: &[EntrySummary]) {
+        if self.protocol.is_none() {
+            return self.found(node, None, entries);
+        }
         for entry in entries {
-            let id = entry.id;
-            let known = self.entries.entry(id).or_insert_with(|| (entry.clone(), previous));
-            assert_eq!(known.0, entry, "an entry has two contents");
-            assert_eq!(known.1, previous, "{id} follows two entries");
-            previous = Some(id);
+            let Node { ballot: (_, leader), log, .. } = self.protocol().node(node);
+            assert_eq!(entry.id.index, log.len(), "node {node} appends at another place");
+            let action = if *leader == node {
+                Action::Write(changed(log, entry.voters.clone()))
+            } else {
+                Action::Accept(log.len() + 1)
+            };
+            let before = log.last();
+            self.act(node, &action);
+            let follows = before.is_none_or(|before| self.holds(node, before));
+            assert!(follows, "{} follows another entry at node {node}", entry.id);
+            self.compare(node, entry);
         }
     }
 
-    fn append(&mut self, node: u64, entries: Vec<EntrySummary>) {
-        let disk = self.disks.entry(node).or_default();
-        let last = disk.entries.last_key_value().map(|(_, id)| *id).or(disk.purged);
-        for entry in &entries {
-            disk.entries.insert(entry.id.index, entry.id);
-            if disk.vote.is_some_and(|vote| vote.leader_id.to_committed() > entry.id.leader_id) {
-                self.late_holders.insert((entry.id, NodeId(node)));
-            }
-        }
-        self.add_entries(last, entries);
-    }
-
-    fn sync(&mut self, node: u64, last: LogId) {
-        let disk = self.disks.entry(node).or_default();
-        for (_, id) in disk.entries.range(disk.synced.min(last.index)..=last.index) {
-            self.holders.entry(*id).or_default().insert(NodeId(node));
-        }
-        disk.synced = disk.synced.max(last.index);
-    }
-
-    /// Committed entries stay.
-    fn truncate_after(&mut self, node: u64, last: Option<LogId>) {
-        let first = last.map_or(0, |last| last.index + 1);
-        let disk = self.disks.entry(node).or_default();
-        let dropped = disk.entries.split_off(&first);
-        disk.synced = disk.synced.min(first.saturating_sub(1));
-        for (index, id) in dropped {
-            let committed = self.committed.get(&index).map(|committed| committed.id);
-            assert_ne!(committed, Some(id), "node {node} dropped a committed entry");
+    /// Has a node take the entries up to `last` from its leader, unless it has them.
+    fn accept(&mut self, node: NodeId, last: LogId) {
+        if !self.holds(node, place(last)) {
+            self.act(node, &Action::Accept(place(last).1));
+            assert!(self.holds(node, place(last)), "the leader of node {node} lacks {last}");
         }
     }
 
-    /// All nodes apply the same entries with the same outcomes, and only what a majority holds. A
-    /// majority must also have got that entry, or a later one, from the leader that wrote it (the
-    /// Raft paper, figure 8).
-    fn apply(&mut self, node: u64, id: LogId, outcomes: Vec<Outcome>) {
-        if let Some(known) = self.committed.get(&id.index) {
-            assert_eq!(
-                (known.id, &known.outcomes),
-                (id, &outcomes),
-                "node {node} has another state"
-            );
-            return;
-        }
-        let vote = self.disk(node).vote;
-        self.committed.insert(id.index, Committed { id, vote, outcomes });
-        let holders = self.holders.get(&id).cloned().unwrap_or_default();
-        // The leader counts by the newest voters in its log, which may come after this entry.
-        let leader = vote.and_then(|vote| self.disks.get(&vote.leader_id.node_id.0));
-        let later = leader.into_iter().flat_map(|disk| disk.entries.range(id.index + 1..));
-        let later = later.filter_map(|(_, id)| self.entries[id].0.voters.clone());
-        let voters: Vec<_> = later.chain([self.voters_at(&self.disks[&node], id.index)]).collect();
-        let is_majority = |nodes: &BTreeSet<_>| voters.iter().any(|one| is_quorum(one, nodes));
-        assert!(is_majority(&holders), "{id} was applied, and only {holders:?} have it");
-        let is_committed = self.holders.range(id..).any(|(entry, holders)| {
-            let is_in_time = |node: &NodeId| !self.late_holders.contains(&(*entry, *node));
-            is_majority(&holders.iter().copied().filter(is_in_time).collect())
-        });
-        assert!(is_committed, "{id} was applied, and another leader could still replace it");
+    fn sync(&mut self, node: NodeId, last: LogId) {
+        // A truncation may have been reported meanwhile.
+        let len = place(last).1.min(self.protocol().node(node).log.len());
+        self.act(node, &Action::Acknowledge(len));
+        let disk = self.disk(node);
+        disk.len = disk.len.max(len);
+        disk.acknowledged.add_entry(&last);
     }
 
-    /// Returns the voters by the log on a disk, up to an index.
-    fn voters_at(&self, disk: &Disk, index: u64) -> Voters {
-        let own = disk.entries.range(..=index).rev().map(|(_, id)| id);
-        let committed = self.committed.range(..=index).rev().map(|(_, one)| &one.id);
-        let newest = own.chain(committed).find_map(|id| self.entries[id].0.voters.clone());
-        newest.unwrap_or_default()
+    /// Checks that the protocol gives a node this entry, and that it is the same in all logs.
+    fn compare(&mut self, node: NodeId, EntrySummary { id, crc, .. }: &EntrySummary) {
+        assert!(self.holds(node, place(*id)), "node {node} has {id}, which no leader sent it");
+        assert_eq!(self.contents.entry(*id).or_insert(*crc), crc, "{id} has two contents");
+    }
+
+    fn holds(&self, node: NodeId, (ballot, len): (Ballot, u64)) -> bool {
+        self.protocol().node(node).log.ballot_at(len) == Some(ballot)
+    }
+
+    fn assert_committed(&self, id: LogId) {
+        let (ballot, len) = place(id);
+        assert!(self.protocol().is_committed(ballot, len), "{id} is applied, and not committed");
     }
 }
 
-/// Returns `true` if `nodes` have a majority of each set of voters.
-fn is_quorum(voters: &Voters, nodes: &BTreeSet<NodeId>) -> bool {
-    voters.iter().all(|voters| voters.intersection(nodes).count() * 2 > voters.len())
+/// Returns the ballot of an entry, and the length of a log that ends with it.
+const fn place(id: LogId) -> (Ballot, u64) {
+    ((id.leader_id.term, id.leader_id.node_id), id.index + 1)
+}
+
+/// Returns `voters` if they differ from those of a log. Learners are nothing to the protocol.
+fn changed(log: &Log, voters: Option<Voters>) -> Option<Voters> {
+    voters.filter(|new| log.voters().is_none_or(|(old, _)| old != new))
 }
 
 /// Checks the trace logs in the directory `JETON_TRACE`.
@@ -276,15 +270,16 @@ fn the_steps_of_real_nodes_keep_the_rules() {
 }
 
 #[test]
-#[should_panic(expected = "was applied, and only")]
+#[should_panic(expected = "breaks the rule AMajorityElects")]
 fn a_step_in_a_log_that_breaks_a_rule_is_found() {
     let directory = tempfile::tempdir().unwrap();
-    let id = LogId::new(Vote::new(1, NodeId(1)).leader_id.to_committed(), 1);
+    let id = LogId::new(Vote::new(0, NodeId(1)).leader_id.to_committed(), 0);
     let voters = Some(vec![BTreeSet::from([1, 2].map(NodeId))]);
     let entry = EntrySummary { id, crc: 0, voters };
     let start = Step::Start { vote: None, purged: None, entries: vec![entry] };
-    // Node 2 never gets the entry.
-    for (node, steps) in [(1, vec![start, Step::Apply(id, Vec::new())]), (2, Vec::new())] {
+    let lead = Step::Vote(Vote::new_committed(1, NodeId(1)));
+    // Node 2 never votes.
+    for (node, steps) in [(1, vec![start, lead]), (2, Vec::new())] {
         let line = |(second, step)| format!("{second}{MARK}{}\n", serde_json::json!(step));
         let log: String = steps.into_iter().enumerate().map(line).collect();
         fs::write(directory.path().join(format!("{}.log", NodeId(node))), log).unwrap();
@@ -306,12 +301,12 @@ fn check_logs(directory: &Path) -> (usize, usize) {
     steps.sort_by(|(a, ..), (b, ..)| a.cmp(b));
     let (mut trace, count) = (Trace::default(), steps.len());
     for (time, node, step) in steps {
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| trace.check(node.0, step))) {
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| trace.check(node, step))) {
             eprintln!("at {time} in {node}.log");
             resume_unwind(panic);
         }
     }
-    assert!(!trace.committed.is_empty(), "the logs have {count} steps");
+    assert!(!trace.applied.is_empty(), "the logs have {count} steps");
     (trace.disks.len(), count)
 }
 
