@@ -99,12 +99,18 @@ def failure(binary, number, test, first=0, seeds_max=0):
         "JETON_SEEDS": str(seeds_max),
         "RUST_BACKTRACE": "0",
     }
-    command = ["timeout", str(TIMEOUT_S), binary, test]
-    result = subprocess.run(command, env=environment, capture_output=True, text=True)
-    output = result.stdout + result.stderr
-    if result.returncode == 0:
+    command = ["timeout", str(TIMEOUT_S), binary, "--nocapture", test]
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+    output, seed = "", None
+    with subprocess.Popen(command, env=environment, **options) as process:
+        for line in process.stdout:
+            output += line
+            if seed := re.search(r"seed (\d+) fails", line):
+                # It would go on to shrink the run.
+                process.terminate()
+                break
+    if process.returncode == 0:
         return None
-    seed = re.search(r"JETON_SEED=(\d+)", output)
     why = re.search(r"panicked at .*:\n(.*)", output)
     return int(seed[1]) - first + 1 if seed else 0, why[1] if why else "it does not end"
 

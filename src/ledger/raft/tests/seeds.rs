@@ -47,6 +47,7 @@ pub(super) fn run_seeds<T: Send>(
     });
     let queue = queue.into_inner().unwrap();
     if let Some((seed, panic)) = queue.failed {
+        print_line(&format!("seed {seed} fails; looking for the faults that it needs"));
         let run = |faults: &Faults| catch_unwind(AssertUnwindSafe(|| simulation(seed, faults)));
         let needed = quietly(|| shrink(faults, |faults| run(faults).is_err()));
         let list: Vec<_> = needed.iter().map(usize::to_string).collect();
