@@ -182,12 +182,10 @@ async fn carry_out(view: &View, forwarder: &Forwarder, mut batch: Vec<PendingCom
     let mut reason = Unavailable::Busy;
     loop {
         let soon = Instant::now() + RETRY;
-        // A new leader does not know the time of the log, nor which verdicts are forgotten.
-        let must_wait = view.is_new_leader() && batch.iter().any(PendingCommand::may_be_done);
         let (over, left): (Vec<_>, Vec<_>) = batch.into_iter().partition(|one| {
             // The clocks may have leapt while it waited.
             let is_forgotten = || view.is_leader() && forwarder.is_forgotten(one.since);
-            let is_stale = one.may_be_done() && !must_wait && is_forgotten();
+            let is_stale = one.may_be_done() && is_forgotten();
             one.give_up <= soon || one.reply.is_closed() || is_stale
         });
         over.into_iter().for_each(|one| one.give_up(reason.clone()));
@@ -204,16 +202,12 @@ async fn carry_out(view: &View, forwarder: &Forwarder, mut batch: Vec<PendingCom
         if !view.runs() {
             return own.into_iter().for_each(|one| one.give_up(Unavailable::Stopped));
         }
-        if must_wait {
-            batch = own;
-            sleep(RETRY).await;
-            continue;
-        }
         let log_time = forwarder.log_time();
         own.iter_mut().filter(|one| !one.may_be_done()).for_each(|one| one.since = log_time);
         let since = own.iter().map(|one| one.since).min().unwrap_or(log_time);
         let commands = own.iter().map(|one| one.command.clone()).collect();
-        (batch, reason) = match forwarder.offer(since, commands, give_up).await {
+        let repeats = own.iter().any(PendingCommand::may_be_done);
+        (batch, reason) = match forwarder.offer(since, repeats, commands, give_up).await {
             BatchResult::Answered(answers) => (hand_out(own, answers), Unavailable::NotAppended),
             BatchResult::NotAppended(reason) => (own, reason),
             BatchResult::Unknown(unknown) => {

@@ -1,11 +1,12 @@
 //! One attempt to have commands decided: by this node if it leads, else by the leader.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use openraft::errors::{ClientWriteError, RaftError};
 
+use super::proposals::Proposals;
 use super::timestamp::LeaderClock;
 use crate::disk_fault::DiskFault;
 use crate::ledger::raft::peers::{CallError, PeerAddress, Peers, Request, Response, View};
@@ -30,8 +31,7 @@ pub(crate) struct Forwarder {
     peers: Arc<Peers>,
     log: LogStore,
     clock: LeaderClock,
-    /// The times of the entries that wait for their outcomes. The clock may have gone back since.
-    proposed: Mutex<Vec<Weak<UnixSeconds>>>,
+    proposals: Proposals,
     spends_forwarded: AtomicU64,
 }
 
@@ -49,8 +49,8 @@ pub(crate) enum BatchResult {
 impl Forwarder {
     pub(crate) fn new(raft: Raft, view: View, peers: Arc<Peers>, log: LogStore) -> Self {
         let clock = LeaderClock::new(Arc::clone(&peers));
-        let (proposed, spends_forwarded) = (Mutex::default(), AtomicU64::new(0));
-        Self { raft, view, peers, log, clock, proposed, spends_forwarded }
+        let (proposals, spends_forwarded) = Default::default();
+        Self { raft, view, peers, log, clock, proposals, spends_forwarded }
     }
 
     /// Returns the time of the log, as far as this node has applied it.
@@ -59,25 +59,22 @@ impl Forwarder {
     }
 
     /// Returns `true` if the verdict of a command that was first offered at `since`, by the time of
-    /// the log, may be forgotten at this leader's next entry. A [new](View::is_new_leader) leader
-    /// cannot tell.
+    /// the log, may be forgotten by now.
     pub(crate) fn is_forgotten(&self, since: UnixSeconds) -> bool {
-        let proposed = self.proposed().iter().filter_map(|time| Some(*time.upgrade()?)).max();
-        let reached = self.log_time().max(proposed.unwrap_or_default());
-        may_be_forgotten(since, self.clock.now(self.view.is_lone()).max(reached))
+        self.is_forgotten_at(since, self.clock.now(self.view.is_lone()))
     }
 
-    fn proposed(&self) -> MutexGuard<'_, Vec<Weak<UnixSeconds>>> {
-        let mut proposed = self.proposed.lock().unwrap_or_else(PoisonError::into_inner);
-        proposed.retain(|time| time.strong_count() > 0);
-        proposed
+    /// Returns the same for an entry with this timestamp. Entries before it may have later ones.
+    fn is_forgotten_at(&self, since: UnixSeconds, timestamp: UnixSeconds) -> bool {
+        may_be_forgotten(since, timestamp.max(self.proposals.latest()).max(self.log_time()))
     }
 
     /// Makes one attempt to have commands decided, until `give_up` at most. The first attempt with
-    /// any of them was at `since`, by the time of the log.
+    /// any of them was at `since`, by the time of the log. `repeats` if one may be done already.
     pub(crate) async fn offer(
         &self,
         since: UnixSeconds,
+        repeats: bool,
         commands: Vec<Command>,
         give_up: Instant,
     ) -> BatchResult {
@@ -85,30 +82,44 @@ impl Forwarder {
             Some(leader) if leader.node_id != self.peers.identity.node_id => {
                 self.forward(&leader, since, commands, give_up).await
             }
-            Some(_) => self.append(commands, give_up).await,
+            Some(_) => self.append(repeats.then_some(since), commands, give_up).await,
             None => BatchResult::NotAppended(Unavailable::NoLeader),
         }
     }
 
-    /// Writes one entry as the leader.
-    async fn append(&self, commands: Vec<Command>, give_up: Instant) -> BatchResult {
+    /// Writes one entry as the leader, unless it repeats commands whose verdicts may be forgotten.
+    async fn append(
+        &self,
+        repeats_since: Option<UnixSeconds>,
+        commands: Vec<Command>,
+        give_up: Instant,
+    ) -> BatchResult {
         if self.view.is_sole_voter() && self.log.is_hung() {
             // It would be written after its callers have given up.
             let hung = Unready::Disk(DiskFault::Hung);
             return BatchResult::NotAppended(Unavailable::Unready(hung));
         }
-        let timestamp = Arc::new(self.clock.now(self.view.is_lone()));
-        self.proposed().push(Arc::downgrade(&timestamp));
-        let entry = Entry { timestamp: *timestamp, commands };
-        let before = self.peers.before_proposal();
+        let entry = Entry { timestamp: self.clock.now(self.view.is_lone()), commands };
+        // A new leader does not know the time of its log yet.
+        let is_risky =
+            |since| self.view.is_new_leader() || self.is_forgotten_at(since, entry.timestamp);
+        if repeats_since.is_some_and(is_risky) {
+            return BatchResult::NotAppended(Unavailable::Busy);
+        }
+        let (proposal, before) =
+            (self.proposals.add(entry.timestamp), self.peers.before_proposal());
         match timeout_at(give_up, self.raft.client_write(entry)).await {
             Ok(Ok(written)) => {
+                self.proposals.applied(proposal);
                 self.peers.note_committed(written.log_id().index(), before);
                 BatchResult::Answered(
                     written.response().iter().map(|outcome| Ok(*outcome)).collect(),
                 )
             }
-            Ok(Err(error)) => not_written(error),
+            Ok(Err(error)) => {
+                self.proposals.failed(proposal);
+                not_written(error)
+            }
             Err(_) => BatchResult::Unknown(OutcomeUnknown::NotConfirmed),
         }
     }
@@ -119,7 +130,7 @@ impl Forwarder {
         let is_quiet = self.peers.fresh_for().is_none_or(|age| age >= quiet_max);
         if !self.view.is_lone() && is_quiet {
             // If it fails, the next one is due at once.
-            let _ = self.append(Vec::new(), Instant::now() + within).await;
+            let _ = self.append(None, Vec::new(), Instant::now() + within).await;
         }
     }
 
@@ -133,7 +144,8 @@ impl Forwarder {
         if let Some(version) = supported.filter(|one| *one > self.peers.applied.version()) {
             tracing::info!(%version, "all nodes support a higher state version");
             // If it fails, it is tried again soon.
-            let _ = self.append(vec![Command::Upgrade(version)], Instant::now() + within).await;
+            let upgrade = vec![Command::Upgrade(version)];
+            let _ = self.append(None, upgrade, Instant::now() + within).await;
         }
     }
 

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `batcher` | the queue: puts waiting commands into one entry and repeats failed attempts |
 //! | `forward` | one attempt: appends the entry, or forwards the commands to the leader |
+//! | `proposals` | the times of the entries that may yet be applied |
 //! | `timestamp` | the time that a leader puts on an entry |
 
 mod batcher;
 mod forward;
+mod proposals;
 mod timestamp;
 
 pub(crate) use batcher::Batcher;
