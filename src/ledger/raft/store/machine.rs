@@ -128,9 +128,10 @@ impl Applied {
     }
 
     /// Returns the contents of a snapshot. A clone shares all counts with the state, so this does not
-    /// delay spends. Fails if applying an entry panicked.
+    /// delay spends. Fails if applying an entry panicked, or led to rules that this node lacks.
     fn snapshot(&self) -> io::Result<(SnapshotMeta, State)> {
         let inner = self.inner.read().map_err(|_| io::Error::other(BROKEN))?;
+        inner.state.version().check(self.newest_version).map_err(io::Error::other)?;
         Ok((inner.meta(), inner.state.clone()))
     }
 
