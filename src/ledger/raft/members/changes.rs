@@ -165,6 +165,10 @@ impl Changes {
             self.transfer_leader(self.best_target(&staying)).await?;
             return Err(unavailable(ChangeUnavailable::LeaderChanged));
         }
+        // Another node may have led meanwhile, and begun a change. openraft would leave that half-way.
+        if self.voters()? != *old {
+            return Err(MembershipError::InProgress);
+        }
         self.propose(ChangeMembers::ReplaceAllVoters(new.clone())).await
     }
 
