@@ -67,11 +67,12 @@ struct Trace {
     applied: BTreeMap<u64, (LogId, Vec<Outcome>)>,
 }
 
-/// The vote on a disk, and how many entries.
+/// What a disk holds.
 #[derive(Clone, Copy, Default)]
 struct Durable {
     vote: Option<Vote>,
-    len: u64,
+    /// The place of the last entry.
+    last: Option<(Ballot, u64)>,
     /// What others may rely on.
     acknowledged: Acknowledged,
 }
@@ -89,7 +90,8 @@ impl Trace {
             Step::TruncateAfter(last) => {
                 let len = last.map_or(0, |last| place(last).1);
                 self.act(node, &Action::Truncate(len));
-                self.disk(node).len = self.disk(node).len.min(len);
+                let len = self.disk(node).last.map_or(0, |(_, durable)| durable.min(len));
+                self.disk(node).last = self.place_at(node, len);
             }
             Step::Purge(upto) => {
                 self.assert_committed(upto);
@@ -143,17 +145,17 @@ impl Trace {
     ) {
         let last = entries.last().map(|last| last.id).or(purged);
         let (ballot, len) = last.map(place).unwrap_or_default();
-        let disk = Durable { vote, len, acknowledged: Acknowledged::new(vote, last) };
-        let before = *self.disk(node);
-        let is_whole = disk.vote >= before.vote && disk.len >= before.len;
-        assert!(
-            is_whole || self.replaced.contains(&node),
-            "node {node} has lost a part of its log"
-        );
-        if disk.acknowledged < before.acknowledged {
+        let acknowledged = Acknowledged::new(vote, last);
+        let (disk, before) =
+            (Durable { vote, last: last.map(place), acknowledged }, *self.disk(node));
+        let is_replaced = self.replaced.contains(&node);
+        if is_replaced && disk.acknowledged < before.acknowledged {
             self.old.insert(node);
             return;
         }
+        let mut indexes = (purged.map_or(0, |upto| upto.index + 1)..).zip(entries);
+        assert!(indexes.all(|(index, entry)| entry.id.index == index), "node {node} has a gap");
+        assert!(disk.vote >= before.vote, "node {node} has lost its vote");
         self.replaced.remove(&node);
         self.old.remove(&node);
         self.disks.insert(node, disk);
@@ -170,6 +172,11 @@ impl Trace {
         self.act(node, &Action::Restart(sender, len));
         self.act(node, &Action::Acknowledge(len));
         entries.iter().for_each(|entry| self.compare(node, entry));
+        // A snapshot may have replaced entries that were never committed.
+        let is_kept = |last: (_, u64)| {
+            self.holds(node, last) || purged.is_some_and(|upto| place(upto).1 >= last.1)
+        };
+        assert!(is_replaced || before.last.is_none_or(is_kept), "node {node} has lost entries");
     }
 
     fn vote(&mut self, node: NodeId, vote: Vote) {
@@ -229,9 +236,9 @@ impl Trace {
         // A truncation may have been reported meanwhile.
         let len = place(last).1.min(self.protocol().node(node).log.len());
         self.act(node, &Action::Acknowledge(len));
-        let disk = self.disk(node);
-        disk.len = disk.len.max(len);
-        disk.acknowledged.add_entry(&last);
+        let len = self.disk(node).last.map_or(len, |(_, durable)| durable.max(len));
+        self.disk(node).last = self.place_at(node, len);
+        self.disk(node).acknowledged.add_entry(&last);
     }
 
     /// Checks that the protocol gives a node this entry, and that it is the same in all logs.
@@ -241,7 +248,11 @@ impl Trace {
     }
 
     fn holds(&self, node: NodeId, (ballot, len): (Ballot, u64)) -> bool {
-        self.protocol().node(node).log.ballot_at(len) == Some(ballot)
+        self.place_at(node, len) == Some((ballot, len))
+    }
+
+    fn place_at(&self, node: NodeId, len: u64) -> Option<(Ballot, u64)> {
+        Some((self.protocol().node(node).log.ballot_at(len)?, len))
     }
 
     fn assert_committed(&self, id: LogId) {

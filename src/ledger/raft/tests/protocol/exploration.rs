@@ -48,7 +48,9 @@ impl Model for Scope {
         log.grow(first, 1, Some(self.sets().take(1).collect()));
         let mut protocol = Protocol { ignored: self.ignored, ..Protocol::founded(NODES[0], log) };
         let founder = protocol.node(NODES[0]).clone();
-        protocol.nodes = NODES.map(|id| (id, founder.clone())).into();
+        // The others have just joined.
+        let node = |id: NodeId| self.voters[0].contains(&id.0).then(|| founder.clone());
+        protocol.nodes = NODES.map(|id| (id, node(id).unwrap_or_default())).into();
         vec![protocol]
     }
 
@@ -73,10 +75,11 @@ impl Model for Scope {
                 actions
                     .extend(own.filter(|_| self.restarts).map(|len| Action::Restart(*ballot, len)));
             }
+            actions.extend(self.restarts.then_some(Action::Restart(node.ballot, 0)));
             let sent = protocol.leader_of(node).map_or(0, Log::len);
-            actions.extend((2..=sent).map(Action::Accept));
-            actions.extend((1..node.log.len()).map(Action::Truncate));
-            actions.extend((2..=node.log.len()).map(Action::Acknowledge));
+            actions.extend((1..=sent).map(Action::Accept));
+            actions.extend((0..node.log.len()).map(Action::Truncate));
+            actions.extend((1..=node.log.len()).map(Action::Acknowledge));
             all.extend(actions.into_iter().map(|action| (*id, action)));
         }
     }
@@ -109,10 +112,11 @@ const FEWER_VOTERS: Scope = Scope { voters: &[&[1, 2, 3], &[1]], entries: 2, ..T
 const ALTERNATING: Scope =
     Scope { candidates: &[1, 2, 1, 2], entries: 2, restarts: false, ..TWO_LEADERS };
 
-const SCOPES: [(&str, Scope); 6] = [
+const SCOPES: [(&str, Scope); 7] = [
     ("two leaders, four entries", Scope { entries: 4, ..TWO_LEADERS }),
     ("one voter becomes three", Scope { voters: &[&[1], &[1, 2, 3]], entries: 3, ..TWO_LEADERS }),
     ("three voters become one", Scope { entries: 3, ..FEWER_VOTERS }),
+    ("a voter is replaced", Scope { voters: &[&[1, 2], &[2, 3]], entries: 3, ..TWO_LEADERS }),
     ("a leader that returns", Scope { candidates: &[1, 2, 1], entries: 2, ..TWO_LEADERS }),
     ("three leaders", Scope { candidates: &[1, 2, 3], entries: 2, ..TWO_LEADERS }),
     ("two leaders in turns, without restarts", ALTERNATING),
