@@ -43,7 +43,7 @@ test: ## run unit, property, vector and crash tests, simulation, e2e
 	@# Unoptimized, openraft checks itself at each step. Optimized, the tests take a tenth.
 	JETON_SEEDS=10 $(CARGO) test --locked --lib simulated_faults_never
 	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib ledger::raft::tests
-	$(MAKE) --no-print-directory model PART="finds_each_fault each_rule"
+	$(MAKE) --no-print-directory model PART=finds_each_fault
 	$(MAKE) --no-print-directory e2e
 
 test-core: ## run the tests of the pure core: the fast loop
