@@ -165,7 +165,7 @@ impl Changes {
             self.transfer_leader(self.best_target(&staying)).await?;
             return Err(unavailable(ChangeUnavailable::LeaderChanged));
         }
-        // Another node may have led meanwhile, and begun a change. openraft would leave that half-way.
+        // Another leader may have begun a change meanwhile, which openraft would abandon half-way.
         if self.voters()? != *old {
             return Err(MembershipError::InProgress);
         }
