@@ -81,11 +81,6 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
         whole.iter().map(|chunk| chunk.entries.len()).sum::<usize>() + within
     }
 
-    /// Returns the number of chunks.
-    pub(super) const fn chunks(&self) -> usize {
-        self.chunks.len()
-    }
-
     /// Returns the number of the chunk that has `key`, if any has it.
     fn chunk_of(&self, key: &K) -> usize {
         self.chunks.partition_point(|chunk| chunk.start.cmp(key).is_le()).saturating_sub(1)
@@ -340,7 +335,8 @@ mod tests {
     #[test]
     fn sweeping_as_often_as_there_are_chunks_looks_at_each_entry() {
         let mut set: SharedMap<u32> = (0..10_000).map(|key| (key, ())).collect();
-        let removed: usize = (0..set.chunks()).map(|_| set.sweep(|key, ()| key % 2 == 0)).sum();
+        let chunks = set.chunks.len();
+        let removed: usize = (0..chunks).map(|_| set.sweep(|key, ()| key % 2 == 0)).sum();
         assert_eq!((removed, set.len()), (5_000, 5_000));
     }
 

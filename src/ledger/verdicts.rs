@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::ser::SerializeSeq as _;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::shared_map::SharedMap;
 use super::{Outcome, RequestId};
@@ -20,96 +19,39 @@ const BUCKET: u64 = 10;
 /// must be counted.
 type Request = (RequestId, TokenId);
 
-/// The outcomes of commands with an idempotency key.
+/// The outcomes of commands with an idempotency key, by the number of their bucket.
 ///
-/// All are in one map, because each spend looks for its request. An outcome that is no longer kept
-/// is never returned, and is removed some time later.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(from = "BTreeMap<u64, Vec<(Request, Outcome)>>")]
-pub(super) struct Verdicts {
-    /// With the number of the bucket.
-    outcomes: SharedMap<Request, (Outcome, u64)>,
-    /// The log's time.
-    now: u64,
-}
+/// Request ids are random, so new ones soon change all chunks of a map. With a map for each bucket,
+/// a snapshot goes on sharing the older ones.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(transparent)]
+pub(super) struct Verdicts(BTreeMap<u64, SharedMap<Request, Outcome>>);
 
 impl Verdicts {
     /// Returns the outcome of a request.
     pub(super) fn get(&self, request: &Request) -> Option<Outcome> {
-        let (outcome, bucket) = self.outcomes.get(request)?;
-        (!is_over(*bucket, self.now)).then_some(*outcome)
+        self.0.values().find_map(|bucket| bucket.get(request)).copied()
     }
 
-    /// Remembers the outcome of a request for `longer` than [`VERDICT_MEMORY`], in seconds.
-    pub(super) fn insert(&mut self, request: Request, outcome: Outcome, longer: u64) {
-        let bucket = self.now.saturating_add(longer) / BUCKET;
-        self.outcomes.insert(request, (outcome, bucket));
+    /// Remembers the outcome of a new request until at least [`VERDICT_MEMORY`] after `from`.
+    pub(super) fn insert(&mut self, request: Request, outcome: Outcome, from: UnixSeconds) {
+        self.0.entry(from.get() / BUCKET).or_default().insert(request, outcome);
     }
 
-    /// Advances the time to `now`, and forgets what is over.
+    /// Forgets the buckets that ended at least [`VERDICT_MEMORY`] before `now`.
     pub(super) fn forget(&mut self, now: UnixSeconds) {
-        let passed = now.get().saturating_sub(self.now);
-        self.now = now.get();
-        // Each chunk is swept once in the time of a bucket.
-        let chunks = self.outcomes.chunks() as u64;
-        for _ in 0..chunks.saturating_mul(passed.min(BUCKET)).div_ceil(BUCKET) {
-            self.outcomes.sweep(|_, (_, bucket)| !is_over(*bucket, now.get()));
-        }
+        self.0.retain(|bucket, _| {
+            let end = bucket.saturating_add(1).saturating_mul(BUCKET);
+            now.get() < end.saturating_add(VERDICT_MEMORY)
+        });
     }
 
     /// Sets the time back to `to`. All verdicts are kept for as long as new ones.
     pub(super) fn set_time_back(&mut self, to: UnixSeconds) {
-        let bucket = to.get() / BUCKET;
-        let outcomes = self.kept().map(|(request, (outcome, _))| (*request, (*outcome, bucket)));
-        *self = Self { outcomes: outcomes.collect(), now: to.get() };
-    }
-
-    /// Returns the outcomes that are still kept.
-    fn kept(&self) -> impl Iterator<Item = &(Request, (Outcome, u64))> {
-        self.outcomes.iter().filter(|(_, (_, bucket))| !is_over(*bucket, self.now))
-    }
-}
-
-/// Returns `true` if a bucket ended at least [`VERDICT_MEMORY`] before `now`.
-const fn is_over(bucket: u64, now: u64) -> bool {
-    let end = bucket.saturating_add(1).saturating_mul(BUCKET);
-    end.saturating_add(VERDICT_MEMORY) <= now
-}
-
-impl From<BTreeMap<u64, Vec<(Request, Outcome)>>> for Verdicts {
-    fn from(buckets: BTreeMap<u64, Vec<(Request, Outcome)>>) -> Self {
-        let all = buckets.into_iter().flat_map(|(bucket, outcomes)| {
-            outcomes.into_iter().map(move |(request, outcome)| (request, (outcome, bucket)))
-        });
-        Self { outcomes: all.collect(), now: 0 }
-    }
-}
-
-impl Serialize for Verdicts {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut lengths = BTreeMap::<u64, usize>::new();
-        self.kept().for_each(|(_, (_, bucket))| *lengths.entry(*bucket).or_default() += 1);
-        let bucket = |(number, len)| (number, Bucket { verdicts: self, number, len });
-        serializer.collect_map(lengths.into_iter().map(bucket))
-    }
-}
-
-/// The verdicts of one bucket. Under load they take many megabytes, so they are not copied.
-struct Bucket<'a> {
-    verdicts: &'a Verdicts,
-    number: u64,
-    len: usize,
-}
-
-impl Serialize for Bucket<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut list = serializer.serialize_seq(Some(self.len))?;
-        for (request, (outcome, bucket)) in self.verdicts.outcomes.iter() {
-            if *bucket == self.number {
-                list.serialize_element(&(request, outcome))?;
-            }
+        if !self.0.is_empty() {
+            let all = self.0.values().flat_map(SharedMap::iter).copied().collect();
+            self.0 = BTreeMap::from([(to.get() / BUCKET, all)]);
         }
-        list.end()
     }
 }
 
@@ -119,18 +61,16 @@ mod tests {
     use crate::token::{KeyId, Nonce};
 
     #[test]
-    fn what_is_over_takes_no_memory_after_a_while() {
+    fn forgets_each_bucket_half_a_minute_after_its_end() {
         let token = TokenId { key_id: KeyId([1; 4]), nonce: Nonce([2; 16]) };
+        let request = |second: u64| (RequestId(u128::from(second).to_be_bytes()), token);
         let mut verdicts = Verdicts::default();
-        for number in 0..5_000_u128 {
-            verdicts.insert((RequestId(number.to_le_bytes()), token), Outcome::Done, 0);
+        for second in 0..20 {
+            verdicts.insert(request(second), Outcome::Done, UnixSeconds::new(second));
         }
-        assert!(verdicts.outcomes.chunks() > 20);
-        let end = BUCKET + VERDICT_MEMORY;
-        (0..end).for_each(|now| verdicts.forget(UnixSeconds::new(now)));
-        assert_eq!(verdicts.outcomes.len(), 5_000);
-        // Chunks that are gone shorten the round, which may then leave some for the next one.
-        (end..end + 3 * BUCKET).for_each(|now| verdicts.forget(UnixSeconds::new(now)));
-        assert_eq!(verdicts.outcomes.len(), 0);
+        for (now, kept) in [(39, 0..20), (40, 10..20), (49, 10..20), (50, 20..20)] {
+            verdicts.forget(UnixSeconds::new(now));
+            assert!((0..20).filter(|second| verdicts.get(&request(*second)).is_some()).eq(kept));
+        }
     }
 }

@@ -266,7 +266,7 @@ impl State {
         let is_repeatable =
             request.0.made_at().is_some() && self.version() >= StateVersion::REPEATABLE;
         let longer = if is_repeatable { RequestId::REPEATABLE } else { 0 };
-        self.parts.verdicts.insert(request, outcome, longer);
+        self.parts.verdicts.insert(request, outcome, self.log_time().plus(longer));
         outcome
     }
 
