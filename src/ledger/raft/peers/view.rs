@@ -11,7 +11,7 @@ use super::transport::PeerAddress;
 use crate::ledger::NodeId;
 use crate::ledger::raft::runtime::Panics;
 use crate::ledger::raft::store::Raft;
-use crate::ledger::raft::types::{Member, RaftMetrics, StoredMembership};
+use crate::ledger::raft::types::{LeaderId, Member, RaftMetrics, StoredMembership};
 
 /// How recently a member must have answered to be promoted or to become the leader.
 const ANSWERED: Duration = Duration::from_secs(2);
@@ -52,12 +52,12 @@ impl View {
         self.metrics(|metrics| metrics.state == ServerState::Leader)
     }
 
-    /// Returns `true` if this node leads and has applied no entry of its own yet. Its state may lack
-    /// entries of earlier leaders then.
-    pub(crate) fn is_new_leader(&self) -> bool {
+    /// Returns this node with its term if it leads and has applied an entry of its own. Until then,
+    /// its state may lack entries of earlier leaders.
+    pub(crate) fn established_leader(&self) -> Option<LeaderId> {
         self.metrics(|metrics| {
-            let last = metrics.last_applied.map(|last| last.leader_id);
-            metrics.state == ServerState::Leader && last != Some(metrics.vote.leader_id)
+            let last = metrics.last_applied?.leader_id;
+            (metrics.state == ServerState::Leader && last == metrics.vote.leader_id).then_some(last)
         })
     }
 

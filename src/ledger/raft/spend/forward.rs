@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use openraft::errors::{ClientWriteError, RaftError};
+use openraft::errors::{ClientWriteError, Fatal, RaftError};
+use openraft::impls::ProgressResponder;
+use tokio::sync::Mutex;
 
 use super::proposals::Proposals;
 use super::timestamp::LeaderClock;
@@ -32,6 +34,8 @@ pub(crate) struct Forwarder {
     log: LogStore,
     clock: LeaderClock,
     proposals: Proposals,
+    /// Held from the check of an entry until openraft has it.
+    turn: Mutex<()>,
     spends_forwarded: AtomicU64,
 }
 
@@ -49,8 +53,8 @@ pub(crate) enum BatchResult {
 impl Forwarder {
     pub(crate) fn new(raft: Raft, view: View, peers: Arc<Peers>, log: LogStore) -> Self {
         let clock = LeaderClock::new(Arc::clone(&peers));
-        let (proposals, spends_forwarded) = Default::default();
-        Self { raft, view, peers, log, clock, proposals, spends_forwarded }
+        let (proposals, turn, spends_forwarded) = Default::default();
+        Self { raft, view, peers, log, clock, proposals, turn, spends_forwarded }
     }
 
     /// Returns the time of the log, as far as this node has applied it.
@@ -99,28 +103,52 @@ impl Forwarder {
             let hung = Unready::Disk(DiskFault::Hung);
             return BatchResult::NotAppended(Unavailable::Unready(hung));
         }
-        let entry = Entry { timestamp: self.clock.now(self.view.is_lone()), commands };
-        // A new leader does not know the time of its log yet.
-        let is_risky =
-            |since| self.view.is_new_leader() || self.is_forgotten_at(since, entry.timestamp);
-        if repeats_since.is_some_and(is_risky) {
-            return BatchResult::NotAppended(Unavailable::Busy);
+        let written = timeout_at(give_up, self.write(repeats_since, commands)).await;
+        written.unwrap_or(BatchResult::Unknown(OutcomeUnknown::NotConfirmed))
+    }
+
+    /// Checks commands, hands them to openraft, and waits for their outcomes.
+    async fn write(
+        &self,
+        repeats_since: Option<UnixSeconds>,
+        commands: Vec<Command>,
+    ) -> BatchResult {
+        // No entry with a later time may come between the check and this entry: none of this
+        // leader, and no other leader.
+        let turn = self.turn.lock().await;
+        let timestamp = self.clock.now(self.view.is_lone());
+        let (responder, answer) = ProgressResponder::complete_only();
+        let mut write = self.raft.write(Entry { timestamp, commands }).responder(responder);
+        if let Some(since) = repeats_since {
+            match self.view.established_leader() {
+                Some(leader) if !self.is_forgotten_at(since, timestamp) => {
+                    write = write.with_leader(leader);
+                }
+                _ => return BatchResult::NotAppended(Unavailable::Busy),
+            }
         }
-        let (proposal, before) =
-            (self.proposals.add(entry.timestamp), self.peers.before_proposal());
-        match timeout_at(give_up, self.raft.client_write(entry)).await {
-            Ok(Ok(written)) => {
+        let (proposal, before) = (self.proposals.add(timestamp), self.peers.before_proposal());
+        let handed_over = write.await;
+        drop(turn);
+        let failure = || self.view.metrics(|metrics| metrics.running_state.clone().err());
+        let answer = async {
+            handed_over?;
+            answer
+                .await
+                .map_err(|_| failure().unwrap_or(Fatal::Stopped))?
+                .map_err(RaftError::APIError)
+        };
+        match answer.await {
+            Ok(written) => {
                 self.proposals.applied(proposal);
                 self.peers.note_committed(written.log_id().index(), before);
-                BatchResult::Answered(
-                    written.response().iter().map(|outcome| Ok(*outcome)).collect(),
-                )
+                let outcomes = written.response().iter().map(|outcome| Ok(*outcome));
+                BatchResult::Answered(outcomes.collect())
             }
-            Ok(Err(error)) => {
+            Err(error) => {
                 self.proposals.failed(proposal);
                 not_written(error)
             }
-            Err(_) => BatchResult::Unknown(OutcomeUnknown::NotConfirmed),
         }
     }
 
