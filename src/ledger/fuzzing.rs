@@ -2,8 +2,10 @@
 
 mod links;
 
-use super::{Command, DownloadRules, Entry, Outcome, State, StateVersion, TokenQuery, snapshot};
-use crate::token::{UnixSeconds, UseLimit};
+use super::{
+    Command, DownloadRules, Entry, Grant, Outcome, State, StateVersion, TokenQuery, snapshot,
+};
+use crate::token::{TokenId, UnixSeconds, UseLimit};
 
 pub use links::links;
 
@@ -64,6 +66,7 @@ fn replay_with_restart(data: &[u8], mut entries: usize) {
         assert!(may_go_back || before <= state.log_time(), "time went back");
         check(&state, &entry, &outcomes);
     }
+    check_list(&state);
     if let Some(restored) = restored {
         assert_eq!(snapshot::encode(&restored), snapshot::encode(&state));
     }
@@ -74,11 +77,10 @@ fn check(state: &State, entry: &Entry, outcomes: &[Outcome]) {
     for (command, outcome) in entry.commands.iter().zip(outcomes) {
         match (command, outcome) {
             (Command::Spend(spend), Outcome::Granted { used }) => {
-                assert!((1..=spend.max.get()).contains(used), "used beyond its limit");
+                check_use(state, spend.token, *used);
             }
             (Command::Issue(issuance), Outcome::Granted { used }) => {
-                let max = issuance.token.uses.count().unwrap_or(u32::MAX);
-                assert!((1..=max).contains(used), "used beyond its limit");
+                check_use(state, issuance.token.token, *used);
             }
             // An older version of the rules was in force.
             (Command::Issue(_), Outcome::Done) => {
@@ -91,6 +93,16 @@ fn check(state: &State, entry: &Entry, outcomes: &[Outcome]) {
             (_, outcome) => assert_eq!(*outcome, Outcome::Done),
         }
     }
+}
+
+/// Checks a use by the claims that the ledger knows. A repeated request may have others.
+fn check_use(state: &State, token: TokenId, used: u32) {
+    let known = state.token(token).unwrap_or_else(|| panic!("a use without a count"));
+    assert!((1..=known.used).contains(&used), "a use that was not counted");
+    assert!(Grant::of(known.record.uses, known.used).is_ok(), "used beyond its limit");
+}
+
+fn check_list(state: &State) {
     let all = TokenQuery { limit: usize::MAX, scan_limit: usize::MAX, ..TokenQuery::default() };
     for listed in state.tokens(&all, state.log_time()).tokens {
         if let UseLimit::Limited(max) = listed.token.record.uses {

@@ -1,5 +1,8 @@
 //! The proof that a use was spent.
 
+use super::SpendRefusal;
+use crate::token::UseLimit;
+
 /// One use of a token, spent and durable. Only the ledger creates one; a counted profile is
 /// delivered only for a grant.
 #[derive(Debug, Eq, PartialEq)]
@@ -11,9 +14,15 @@ pub struct Grant {
 
 impl Grant {
     /// Creates the grant for a spend that was applied as the `used`-th use of `uses`.
-    #[cfg(feature = "raft")]
-    pub(super) fn of(uses: crate::token::UseLimit, used: u32) -> Self {
-        Self { used, left: uses.count().map(|max| max.saturating_sub(used)) }
+    ///
+    /// # Errors
+    ///
+    /// [`SpendRefusal::ClaimsMismatch`] if that is beyond the limit. A minter has then signed one
+    /// nonce twice, and this request has repeated the id of one for the other token.
+    pub(super) fn of(uses: UseLimit, used: u32) -> Result<Self, SpendRefusal> {
+        let left =
+            uses.count().map(|max| max.checked_sub(used).ok_or(SpendRefusal::ClaimsMismatch));
+        Ok(Self { used, left: left.transpose()? })
     }
 
     /// Returns how many uses were spent so far, with this one.
@@ -26,5 +35,18 @@ impl Grant {
     #[must_use]
     pub const fn left(&self) -> Option<u32> {
         self.left
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_verdict_grants_a_use_beyond_the_limit() {
+        let left = |uses, used| Grant::of(uses, used).map(|grant| grant.left());
+        assert_eq!(left(UseLimit::ONCE, 1), Ok(Some(0)));
+        assert_eq!(left(UseLimit::ONCE, 2), Err(SpendRefusal::ClaimsMismatch));
+        assert_eq!(left(UseLimit::Unlimited, 2), Ok(None));
     }
 }

@@ -62,7 +62,7 @@ impl VolatileLedger {
         command: Command,
     ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
         Box::pin(ready(self.apply(command).map(|outcome| match outcome {
-            Outcome::Granted { used } => Ok(Grant::of(uses, used)),
+            Outcome::Granted { used } => Grant::of(uses, used),
             Outcome::Refused(refusal) => Err(refusal),
             Outcome::Done => unreachable!("a spend is granted or refused"),
         })))

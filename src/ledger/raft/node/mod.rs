@@ -188,7 +188,7 @@ impl RaftLedger {
     ) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
         Box::pin(async move {
             match self.submit(command).await? {
-                Outcome::Granted { used } => Ok(Ok(Grant::of(uses, used))),
+                Outcome::Granted { used } => Ok(Grant::of(uses, used)),
                 Outcome::Refused(refusal) => Ok(Err(refusal)),
                 Outcome::Done => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::Missing)),
             }
