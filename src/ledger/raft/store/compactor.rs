@@ -15,9 +15,9 @@ use crate::ledger::raft::types::LogId;
 /// How long to wait after a snapshot that could not be written.
 const AGAIN_AFTER: Duration = Duration::from_secs(10);
 
-/// A snapshot that is so many times as long as the log after it is due. With less, a start applies
-/// more log; with more, the disk writes more snapshots.
-const SNAPSHOT_SHARE: u64 = 4;
+/// A snapshot that is so many times as long as the log after it is due. With less, more log is in
+/// memory, and a start applies more of it; with more, the disk writes more snapshots.
+const SNAPSHOT_SHARE: u64 = 8;
 
 /// The same at a stop. The next start applies the log, which takes much longer than to write and
 /// read a snapshot of the same length.
