@@ -15,7 +15,7 @@ use crate::token::{
 };
 
 /// How many tokens are minted together.
-const PART: usize = 5_000;
+const PART: usize = 1_000;
 
 /// An order for one token.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -34,13 +34,13 @@ impl PublicUrl {
     /// Returns the link that clients and scripts download.
     #[must_use]
     pub fn download(&self, token: &Token) -> String {
-        format!("{}{REST_PATH}?token={}", self.0, token.as_str())
+        [&self.0, REST_PATH, "?token=", token.as_str()].concat()
     }
 
     /// Returns the link that OpenVPN Connect imports, as Access Server prints it.
     #[must_use]
     pub fn import(&self, token: &Token) -> String {
-        format!("{IMPORT_PREFIX}{}", self.download(token))
+        [IMPORT_PREFIX, &self.download(token)].concat()
     }
 
     /// Returns the import link with the token in the path, because macOS is reported to strip the
@@ -60,7 +60,7 @@ impl PublicUrl {
     }
 
     fn import_text_by_path(&self, token: &str) -> String {
-        format!("{IMPORT_PREFIX}{}{REST_PATH}/{token}", self.0)
+        [IMPORT_PREFIX, &self.0, REST_PATH, "/", token].concat()
     }
 
     /// Returns `true` if `origin`, the value of a browser's `Origin` header, is this URL. Browsers
@@ -81,7 +81,7 @@ impl PublicUrl {
     /// Returns the link of the share page.
     #[must_use]
     pub fn share(&self, token: &Token) -> String {
-        format!("{}{SHARE_PATH}/{}", self.0, token.as_str())
+        [&self.0, SHARE_PATH, "/", token.as_str()].concat()
     }
 
     /// Returns the host without the port, and an IPv6 address without its brackets.
