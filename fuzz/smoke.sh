@@ -18,9 +18,15 @@ for target in ${*:-$(cargo fuzz list)}; do
     mkdir -p "fuzz/corpus/$target"
     log="fuzz/corpus/$target.log"
     features=$(sed -n "/^name = \"$target\"/,/^$/s/^required-features = \[\"\(.*\)\"\]/\1/p" fuzz/Cargo.toml)
+    # Many short logs find more than a few long ones.
+    case $target in
+        ledger_links) len_max=128 ;;
+        ledger_replay) len_max=1024 ;;
+        *) len_max=4096 ;;
+    esac
     if cargo fuzz run -s none --features="$features" "$target" \
         "fuzz/corpus/$target" "fuzz/seeds/$target" -- \
-        -max_total_time="$seconds" -max_len=4096 >"$log" 2>&1
+        -max_total_time="$seconds" -max_len="$len_max" >"$log" 2>&1
     then
         echo "$target: $(grep '^Done ' "$log")"
     else
