@@ -9,10 +9,13 @@ import re
 import subprocess
 import sys
 import time
+from collections import Counter
 
 from pages import DOCS, filled, here_and_now, table
 
 PAGE = DOCS / "proof.md"
+# The fuzz targets with the most executions per second.
+QUICK = "key_metadata token_text"
 
 
 def printed_table(output):
@@ -26,9 +29,12 @@ def facts(output):
 
 
 def executions(output):
-    runs = [(name, int(count)) for name, count in re.findall(r"(?m)^(\w+): Done (\d+)", output)]
-    rows = [*runs, ("all", sum(count for _, count in runs))]
-    return table(["target", "executions"], [(name, f"{count:,}") for name, count in rows])
+    runs, seconds = Counter(), Counter()
+    for name, count, time_taken in re.findall(r"(?m)^(\w+): Done (\d+) runs in (\d+)", output):
+        runs[name] += int(count)
+        seconds[name] += int(time_taken)
+    rows = [(name, f"{runs[name]:,}", f"{seconds[name]:,}") for name in runs]
+    return table(["target", "executions", "seconds"], [*rows, ("all", f"{runs.total():,}", "")])
 
 
 # The command of each part, and what the page shows of its output.
@@ -37,9 +43,9 @@ PARTS = {
     "protocol": ("make model PART=entries_in_each_scope", printed_table),
     "simulation": ("make simulate SEEDS=1000", printed_table),
     "planted": ("make planted", printed_table),
-    "ordeal": ("make ordeal TOKENS=400000", facts),
+    "ordeal": ("make ordeal FAULTS=3600 TOKENS=400000", facts),
     "races": ("make races", facts),
-    "fuzzing": ("make fuzz S=10", executions),
+    "fuzzing": (f'make fuzz S=160 && make fuzz S=900 T="{QUICK}"', executions),
 }
 
 
@@ -47,7 +53,7 @@ def prove(name):
     command, show = PARTS[name]
     began, lines = time.monotonic(), []
     options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
-    with subprocess.Popen(command.split(), cwd=DOCS.parent, **options) as process:
+    with subprocess.Popen(command, shell=True, cwd=DOCS.parent, **options) as process:
         for line in process.stdout:
             print(line, end="", flush=True)
             lines.append(line)
