@@ -21,7 +21,7 @@ const SNAPSHOT_SHARE: u64 = 8;
 
 /// The same at a stop. The next start applies the log, which takes much longer than to write and
 /// read a snapshot of the same length.
-const STOP_SHARE: u64 = 16;
+const STOP_SHARE: u64 = 128;
 
 /// How long a snapshot may delay a stop. systemd kills a service after 90 seconds.
 const STOP_MAX: Duration = Duration::from_secs(30);

@@ -324,7 +324,7 @@ async fn no_snapshot_is_made_while_the_log_would_keep_all_entries() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stop_makes_a_snapshot_if_the_next_start_would_apply_much_log() {
     let (_parent, dir) = created().await;
-    for (spends, has_snapshot) in [(10, false), (100, true)] {
+    for (spends, has_snapshot) in [(1, false), (20, true)] {
         let opening = Opening::of(&dir, clock(), Options::default()).unwrap();
         let ledger = RaftLedger::start(Opening { snapshot_every: 1, ..opening }).await.unwrap();
         ledger.raft.wait_for_recovery(Some(WAIT_MAX)).await.unwrap();
