@@ -18,7 +18,7 @@ for target in ${*:-$(cargo fuzz list)}; do
     mkdir -p "fuzz/corpus/$target"
     log="fuzz/corpus/$target.log"
     features=$(sed -n "/^name = \"$target\"/,/^$/s/^required-features = \[\"\(.*\)\"\]/\1/p" fuzz/Cargo.toml)
-    # Many short logs find more than a few long ones.
+    # A run of the ledger takes time in proportion to the length of its input.
     case $target in
         ledger_links) len_max=128 ;;
         ledger_replay) len_max=1024 ;;
