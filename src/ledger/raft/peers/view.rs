@@ -61,6 +61,11 @@ impl View {
         })
     }
 
+    /// Returns `true` if this node is a member, as far as its log says.
+    pub(crate) fn is_member(&self) -> bool {
+        self.metrics(|metrics| metrics.membership_config.get_node(&self.own).is_some())
+    }
+
     /// Returns `true` if there is no other member.
     pub(crate) fn is_lone(&self) -> bool {
         self.metrics(|metrics| metrics.membership_config.nodes().count() <= 1)

@@ -86,6 +86,8 @@ impl Forwarder {
             Some(leader) if leader.node_id != self.peers.identity.node_id => {
                 self.forward(&leader, since, commands, give_up).await
             }
+            // openraft lets a leader that has removed itself lead for 150 ms more.
+            Some(_) if !self.view.is_member() => BatchResult::NotAppended(Unavailable::NotLeader),
             Some(_) => self.append(repeats.then_some(since), commands, give_up).await,
             None => BatchResult::NotAppended(Unavailable::NoLeader),
         }

@@ -580,3 +580,15 @@ async fn refusal_of(ledger: &RaftLedger, from: u64, message: &[u8]) -> PeerRefus
     let Response::Refused(refusal) = response else { panic!("{response:?}") };
     refusal
 }
+
+#[test]
+fn a_sole_voter_grants_nothing_once_it_is_replaced() {
+    simulate(1, |world| async move {
+        world.create_cluster(1).await;
+        world.add_learner(2).await;
+        let old = world.node(1);
+        old.replace(NodeId(1), NodeId(2)).await.unwrap();
+        old.spend(spend(1, 1, 1)).await.unwrap_err();
+        assert_eq!(granted(&world.node(2), 1, 1, 2).await, Some(1));
+    });
+}
