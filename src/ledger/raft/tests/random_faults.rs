@@ -64,7 +64,8 @@ pub(super) enum FaultKind {
     /// A node starts from an old copy of its disks.
     OldDisk,
     /// A disk reports syncs that it does not do, and a power failure shows it: the log loses what
-    /// the node has acknowledged. Its other files may be newer.
+    /// the node has acknowledged. Its other files may be newer. A non-member writes only at its
+    /// start, so for it this is the same as an old disk.
     LyingDisk,
     /// A bit of one of its files changes while a node is down.
     FlippedBit,
@@ -123,22 +124,21 @@ impl FaultKind {
         !(suspends(self) && sets_clocks(other) || suspends(other) && sets_clocks(self))
     }
 
-    /// Returns `true` if the fault hits one node, which can have this role.
-    pub(super) const fn can_hit(self, role: Role) -> bool {
+    /// Returns `true` if the fault hits one node, in any role.
+    pub(super) const fn hits_one_node(self) -> bool {
         match self {
             Self::Isolation
             | Self::Cut
             | Self::Crash
             | Self::DiskFailure
+            | Self::OldDisk
+            | Self::LyingDisk
             | Self::FlippedBit
             | Self::Suspension
             | Self::InexactClock
             | Self::WrongClock
+            | Self::Replacement
             | Self::Snapshot => true,
-            // The others know only of members what a disk lacks, and replace only these.
-            Self::OldDisk | Self::Replacement => !matches!(role, Role::NonMember),
-            // Only the leader knows what a learner has acknowledged, and no commit relies on it.
-            Self::LyingDisk => matches!(role, Role::Leader | Role::Follower),
             Self::Partition
             | Self::LossyNetwork
             | Self::LateMessages
@@ -241,11 +241,7 @@ impl FaultInjector {
                     upgrade::restart_with(&world, node, &upgrade::later_jeton()).await;
                 }
             }
-            FaultKind::Replacement => {
-                let old = self.random_member();
-                role = self.role(old);
-                has_effect = self.replace(old).await;
-            }
+            FaultKind::Replacement => has_effect = self.replace(node).await,
             FaultKind::Snapshot => {
                 let trigger =
                     async |ledger: Arc<RaftLedger>| ledger.raft.trigger().snapshot().await;
@@ -370,7 +366,8 @@ impl FaultInjector {
     }
 
     /// Replaces the machine `old`, which is lost or cut off, with a new one. Then the old one is
-    /// back; if it was removed from the cluster, the members must refuse it.
+    /// back; if it was removed from the cluster, the members must refuse it. Returns `true` if it
+    /// was replaced, or if that was refused because it is not a member.
     async fn replace(&self, old: u64) -> bool {
         let world = &self.world;
         if world.ids().len() == MACHINES_MAX {
@@ -388,22 +385,25 @@ impl FaultInjector {
             world.install(new, upgrade::later_jeton());
         }
         world.start(new).await;
-        let mut is_replaced = false;
+        let was_member = world.members().contains(&old);
+        let mut has_effect = false;
         for _ in 0..2 {
-            is_replaced |= self.replace_member(old, new).await.is_some();
-        }
-        if is_replaced {
-            self.history.node_removed(old);
+            match self.replace_member(old, new).await {
+                Some(Ok(())) => self.history.node_removed(old),
+                Some(Err(MembershipError::NotAMember(id))) if id.0 == old && !was_member => {}
+                Some(Err(_)) | None => continue,
+            }
+            has_effect = true;
         }
         if is_lost {
             world.start(old).await;
         } else {
             world.reconnect(old);
         }
-        is_replaced
+        has_effect
     }
 
-    async fn replace_member(&self, old: u64, new: u64) -> Option<()> {
+    async fn replace_member(&self, old: u64, new: u64) -> Option<Result<(), MembershipError>> {
         let node = self.random_member();
         let add = async |ledger: Arc<RaftLedger>| {
             ledger.add_learner(NodeId(new), format!("node-{new}")).await
@@ -416,11 +416,11 @@ impl FaultInjector {
                 other => other,
             }
         };
-        self.change_at(node, replace).await
+        timeout(CHANGE_TIMEOUT, self.world.call(node, replace)).await.ok()?
     }
 
     /// Runs a node on an older copy of its disks for a while. The other nodes must refuse it. Does
-    /// nothing if they cannot know that the copy is old.
+    /// nothing if no member knows that the copy is old.
     async fn start_old_disk(&self, node: u64, kind: FaultKind) -> bool {
         let world = &self.world;
         if world.chance(50) {
@@ -428,16 +428,11 @@ impl FaultInjector {
             self.end_faults().await;
             world.leader().await;
         }
-        let lies = kind == FaultKind::LyingDisk;
+        let lies = kind == FaultKind::LyingDisk && world.members().contains(&node);
         let Some(mut backup) = self.back_up(node, lies || world.chance(50)).await else {
             return false;
         };
         sleep(Duration::from_millis(world.roll(6_000) as u64)).await;
-        let is_known = world.members().contains(&node)
-            && world.known_to_voters(node).is_some_and(|peer| backup.lacks(peer));
-        if !is_known {
-            return false;
-        }
         // Only nodes that know what the backup lacks can refuse it.
         // Another one would accept it, and refuse the newest disk afterwards.
         let knows = |other: &u64| {
@@ -448,8 +443,13 @@ impl FaultInjector {
         };
         let unaware: Vec<_> =
             world.ids().into_iter().filter(|id| *id != node && !knows(id)).collect();
+        if unaware.len() + 1 == world.ids().len() {
+            return false;
+        }
         for other in &unaware {
             world.crash(*other).await;
+            // A late message from the old disk must not reach it after its restart.
+            world.cut(node, *other);
         }
         world.crash(node).await;
         let current = world.copy_disks(node);
@@ -472,6 +472,7 @@ impl FaultInjector {
         }
         world.crash(node).await;
         world.replace_disks(node, current);
+        world.reconnect(node);
         for node in unaware.into_iter().chain([node]) {
             world.start(node).await;
         }

@@ -155,11 +155,11 @@ fn simulated_faults_never_add_uses_or_lose_grants() {
 fn check_hits(runs: &[Coverage]) {
     print_line("| fault | leaders | followers | learners | non-members |");
     let mut missing = Vec::new();
-    for kind in FaultKind::ALL.into_iter().filter(|kind| kind.can_hit(Role::Leader)) {
+    for kind in FaultKind::ALL.into_iter().filter(|kind| kind.hits_one_node()) {
         let mut line = format!("| {kind:?} |");
         for role in Role::ALL {
             let hits: usize = runs.iter().filter_map(|run| run.hits.get(&(kind, role))).sum();
-            if kind.can_hit(role) && hits == 0 {
+            if hits == 0 {
                 missing.push((kind, role));
             }
             line += &format!(" {hits} |");
