@@ -13,9 +13,11 @@ mod sim_disk;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::sync::mpsc;
+use std::time::{Duration, Instant};
 
 use jeton::ledger::log::{
-    Damage, Disk as _, LedgerId, Log, LogError, LogState, Record, Recovery, SegmentLen, Writer,
+    Damage, Disk as _, FileDisk, LedgerId, Log, LogError, LogState, Record, Recovery, SegmentLen,
+    Writer,
 };
 use proptest::prelude::*;
 
@@ -285,8 +287,12 @@ fn a_full_disk_that_copies_what_is_written_lets_the_log_wait_for_space() {
     disk.copy_on_write();
     let mut log = create(&disk).unwrap();
     log.keep_reserve().unwrap();
-    disk.fill(0);
-    let failed = (0..).find_map(|index| log.append(&[entry(index, 100)]).err()).unwrap();
+    // Other files take the space of the reserve, too.
+    let append = |index| {
+        disk.fill(0);
+        log.append(&[entry(index, 100)]).err()
+    };
+    let failed = (0..).find_map(append).unwrap();
     assert!(matches!(failed, LogError::NoSpace(_)), "{failed:?}");
     disk.fill(2 * segment_len().bytes());
     log.resume().unwrap();
@@ -562,6 +568,23 @@ fn create_and_open_report_a_missing_existing_or_locked_log() {
 }
 
 #[test]
+fn a_missing_directory_is_a_missing_log_and_a_file_is_an_error_with_a_path() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("log");
+    let read = || Log::read(&FileDisk::new(&dir), LEDGER).unwrap_err();
+    assert!(matches!(read(), LogError::Missing));
+    std::fs::write(&dir, "").unwrap();
+    assert_eq!(read().dir(), Some(parent.path()));
+}
+
+#[test]
+fn reads_a_log_with_the_longest_segments() {
+    let (dir, longest) = (tempfile::tempdir().unwrap(), SegmentLen::new(64 * 1024 * 1024).unwrap());
+    drop(Log::create(Box::new(FileDisk::new(dir.path())), LEDGER, longest).unwrap());
+    Log::read(&FileDisk::new(dir.path()), LEDGER).unwrap();
+}
+
+#[test]
 fn a_refused_batch_is_not_written_and_does_not_poison_the_log() {
     let disk = SimDisk::new();
     let mut log = create(&disk).unwrap();
@@ -605,6 +628,11 @@ fn what_waits_for_space_fails_when_the_writer_is_dropped() {
         let sender = sender.clone();
         writer
             .submit(vec![entry(index, 100)], Box::new(move |result| sender.send(result).unwrap()));
+    }
+    let started = Instant::now();
+    while writer.shortage().is_none() {
+        assert!(started.elapsed() < Duration::from_secs(10), "no shortage is reported");
+        std::thread::sleep(Duration::from_millis(1));
     }
     drop((writer, sender));
     let results: Vec<_> = receiver.iter().collect();

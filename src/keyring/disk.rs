@@ -169,7 +169,14 @@ fn io_error(action: &'static str, path: &Path) -> impl Fn(io::Error) -> KeyringE
 
 #[cfg(test)]
 mod tests {
-    use super::is_private_for;
+    use super::*;
+
+    #[test]
+    fn refuses_to_write_an_existing_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let refused = write_new_file(file.path(), 0o600, "a key").unwrap_err();
+        assert!(matches!(refused, KeyringError::Exists(_)), "{refused:?}");
+    }
 
     #[test]
     fn a_group_may_read_the_secrets_of_root() {

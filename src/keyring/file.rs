@@ -284,6 +284,24 @@ mod tests {
         assert_eq!(refused(Some("")), KeyFileError::WrongPassphrase);
     }
 
+    /// One wrong passphrase in 256 gives such bytes.
+    #[test]
+    fn reports_a_wrong_passphrase_for_noise_with_valid_padding() {
+        let text = encode_private(&key(), Some(&encryption("right")));
+        let (_, der) = SecretDocument::from_pem(&text).unwrap();
+        let mut der = der.as_bytes().to_vec();
+        let first_block =
+            der.len() - encryption::parse(&der).unwrap().encrypted_data.as_bytes().len();
+        der[first_block] ^= 1;
+        let text = pem(ENCRYPTED, &der);
+        assert_eq!(
+            decode_private(&text, Some("right")).unwrap_err(),
+            KeyFileError::WrongPassphrase
+        );
+        let any = decode_any_private(&text, Some("right"));
+        assert_eq!(any.unwrap_err(), KeyFileError::WrongPassphrase);
+    }
+
     #[test]
     fn refuses_the_public_half_of_another_key() {
         let public = key().verifying_key().to_bytes();

@@ -258,3 +258,14 @@ pub enum SpendRefusal {
     /// All its uses are spent.
     UsedUp,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn request_ids_are_ordered_by_their_bytes() {
+        let [one, two] = [255_u128, 256].map(|number| RequestId(number.to_be_bytes()));
+        assert!(one < two);
+    }
+}

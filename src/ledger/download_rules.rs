@@ -233,6 +233,7 @@ mod tests {
     #[test]
     fn each_rule_ends_what_it_names() {
         let other = TokenId { key_id: KeyId([9; 4]), nonce: Nonce([9; 16]) };
+        assert!(DownloadRules::default().is_empty());
         for rule in all() {
             let rules = DownloadRules::from_iter([rule.clone()]);
             assert_eq!(rules.to_string().parse(), Ok(rules.clone()), "{rule:?}");

@@ -378,6 +378,7 @@ mod tests {
         index.end(&DownloadRule::Token(nonce), NOW.plus(2));
         assert_eq!(index.get(record(7).id).unwrap().ended_at, Some(NOW.plus(1)));
         assert_eq!(list(&index, all()), [9, 8, 6, 5, 4, 3]);
+        assert_eq!([6, 7].map(|at| index.count_ended(NOW.plus(at))), [1, 0]);
         assert!(list(&index, DownloadQuery { with_ended: true, ..all() }).contains(&7));
 
         index.forget(|at| at <= NOW.plus(8));

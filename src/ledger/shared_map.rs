@@ -322,6 +322,7 @@ mod tests {
         let map: SharedMap<u16, u64> = model.clone().into_iter().collect();
         let bytes = postcard::to_stdvec(&map).unwrap();
         assert_eq!(bytes, postcard::to_stdvec(&model).unwrap());
+        assert_ne!(map, SharedMap::default());
         assert_eq!(postcard::from_bytes(&bytes), Ok(map));
     }
 
@@ -330,6 +331,21 @@ mod tests {
         let mut set = SharedMap::<u64>::default();
         (0..10_000).for_each(|key| set.insert(key, ()));
         assert_eq!(set.chunks.len(), 10_000_usize.div_ceil(SharedMap::<u64>::LEN_MAX));
+    }
+
+    #[test]
+    fn a_sixteenth_of_the_memory_is_unused_at_most() {
+        let is_tight = |set: &SharedMap<u64>| {
+            let mut all = set.chunks.iter().map(|chunk| &chunk.entries);
+            all.all(|entries| entries.capacity() - entries.len() <= entries.len() / 16)
+        };
+        let mut set = SharedMap::default();
+        for number in 0..5_000 {
+            set.insert(number * 7_919 % 5_000, ());
+            assert!(is_tight(&set), "{number}");
+        }
+        set.sweep(|key, ()| key % 2 == 0);
+        assert!(is_tight(&set));
     }
 
     #[test]
@@ -345,6 +361,7 @@ mod tests {
         let mut set: SharedMap<u32> = (0..100_000).map(|key| (key * 2, ())).collect();
         let older = set.clone();
         set.insert(50_001, ());
+        assert_eq!(set.get_mut(&1), None);
         let is_shared = |chunk: &&Chunk<u32, ()>| Arc::strong_count(&chunk.entries) > 1;
         assert_eq!(older.chunks.iter().filter(is_shared).count(), older.chunks.len() - 1);
     }

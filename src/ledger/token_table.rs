@@ -528,6 +528,32 @@ mod tests {
     }
 
     #[test]
+    fn chunks_are_full_in_ascending_order_and_half_full_in_descending_order() {
+        for (step, len_min) in [(1, CHUNK_LEN_MAX - 200), (1_999, CHUNK_LEN_MAX / 2 - 200)] {
+            let numbers =
+                (0..2_000_u32).map(|number| u16::try_from(number * step % 2_000).unwrap());
+            let table: TokenTable = numbers.map(|number| token(number, 1)).collect();
+            assert!(table.chunks.len() > 10);
+            for Chunk { records, .. } in table.chunks.split_last().unwrap().1 {
+                assert!((len_min..=CHUNK_LEN_MAX).contains(&records.len()), "{}", records.len());
+                assert!(records.capacity() - records.len() < GROWTH, "{}", records.capacity());
+            }
+        }
+    }
+
+    /// Nodes compare hashes of snapshots, so all versions must end their parts alike.
+    #[test]
+    fn a_part_of_a_snapshot_has_up_to_8192_bytes() {
+        let of_64_bytes = |number| {
+            let missing = 64 - pack(&token(number, 0)).len();
+            TokenUse { note: Note::new("n".repeat(missing)).unwrap(), ..token(number, 0) }
+        };
+        let (table, mut lengths) = ((0..129).map(of_64_bytes).collect::<TokenTable>(), Vec::new());
+        table.into_records().write(|part| lengths.push(part.len()));
+        assert_eq!(lengths, [8_192, 64]);
+    }
+
+    #[test]
     fn refuses_records_that_it_would_not_write() {
         let records = |numbers: [u16; 2]| numbers.map(|number| pack(&token(number, 1))).concat();
         assert!(TokenTable::read(&[&records([8, 9]), &records([10, 11])]).is_some());
@@ -537,6 +563,10 @@ mod tests {
         let mut cut = records([8, 9]);
         cut.pop();
         assert!(TokenTable::read(&[&cut]).is_none());
+        let mut bad_user = pack(&token(8, 0));
+        let last_letter = bad_user.len() - 2;
+        bad_user[last_letter] = b'\n';
+        assert!(TokenTable::read(&[&bad_user]).is_none());
     }
 
     /// No token has such times; the log could.

@@ -304,6 +304,19 @@ mod tests {
     }
 
     #[test]
+    fn finds_the_public_door_in_a_pasted_link() {
+        let door = "https://tools.example.com/vpn";
+        for link in [
+            format!("{door}/t/abc"),
+            format!(" {door}/rest/GetProfileViaToken/abc?null\n"),
+            format!("openvpn://import-profile/{door}/rest/GetProfileViaToken?token=abc"),
+        ] {
+            assert_eq!(origin_in_pasted(&link), Some(door.parse().unwrap()), "{link}");
+        }
+        assert_eq!(origin_in_pasted("abc"), None);
+    }
+
+    #[test]
     fn finds_the_token_in_a_pasted_text() {
         for text in [
             "abc",

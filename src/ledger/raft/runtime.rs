@@ -170,7 +170,10 @@ mod tests {
         panics.watch(async { Runtime::spawn(async {}).await.unwrap() }).await;
         assert!(!panics.happened());
         let spawned = panics.watch(async { Runtime::spawn(async { panic!("expected") }).await });
-        assert!(spawned.await.is_err());
+        assert!(Runtime::is_panic(&spawned.await.unwrap_err()));
+        let aborted = Runtime::spawn(std::future::pending::<()>());
+        aborted.abort();
+        assert!(!Runtime::is_panic(&aborted.await.unwrap_err()));
         assert!(panics.happened());
         assert!(!Panics::default().happened());
     }

@@ -122,3 +122,16 @@ fn make(dir: &Path, identity: Identity) -> Result<(), OpenError> {
     log.map(drop).map_err(OpenError::log(dir))?;
     write_clone_guard(dir)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_failure_leaves_no_directory_behind() {
+        let parent = tempfile::tempdir().unwrap();
+        let fail = async |dir: &Path| Err(OpenError::NotFounded(dir.to_owned()));
+        put_in_place(&parent.path().join("ledger"), fail).await.unwrap_err();
+        assert_eq!(fs::read_dir(&parent).unwrap().count(), 0);
+    }
+}

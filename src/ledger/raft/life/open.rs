@@ -426,4 +426,10 @@ mod tests {
             assert_eq!(check_permissions(dir.path()).is_ok(), is_private, "{mode:o}");
         }
     }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn the_boot_has_a_uuid() {
+        assert_eq!(boot_id().len(), 36);
+    }
 }

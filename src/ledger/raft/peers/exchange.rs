@@ -466,8 +466,23 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn an_answer_in_another_format_is_reported_and_leaves_the_outcome_unknown() {
+    /// Answers in the name of one node, to another.
+    #[derive(Debug)]
+    struct Between(u64, u64);
+
+    impl Transport for Between {
+        fn call(&self, _: &PeerAddress, message: Vec<u8>, _: Duration) -> Reply<'_> {
+            let (format, head, _) = decode_head(&message, &MESSAGE_FORMATS).unwrap();
+            let (from, to) = (NodeId(self.0), NodeId(self.1));
+            let head = Envelope { from, to, answers: Some(head.number), ..head };
+            Box::pin(std::future::ready(Ok(encode(format, &head, &Response::NotLeader).unwrap())))
+        }
+    }
+
+    /// Has node 1 ask node 2. Returns the result, and the errors that node 1 reports then.
+    async fn ask(
+        transport: impl Transport + 'static,
+    ) -> (Result<Response, CallError>, Vec<(NodeId, String)>) {
         let home = tempfile::tempdir().unwrap();
         let (now, ledger_id) = (UnixSeconds::new(1_790_000_000), [7; 16]);
         let disk = Box::new(FileDisk::new(home.path()));
@@ -484,12 +499,25 @@ mod tests {
                 .unwrap(),
             Applied::new(State::new(now), SnapshotMeta::default(), StateVersion::NEWEST).unwrap(),
             LogStore::new(Arc::new(Writer::start(log, LogState::default()).unwrap())).unwrap(),
-            (Arc::new(NextFormat), MESSAGE_FORMATS),
+            (Arc::new(transport), MESSAGE_FORMATS),
         );
         let to = PeerAddress { node_id: NodeId(2), address: "there".to_owned() };
         let asked = peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
+        (asked, peers.errors.list())
+    }
+
+    #[tokio::test]
+    async fn believes_only_an_answer_of_the_asked_node_to_this_one() {
+        for (from, to, is_believed) in [(2, 1, true), (3, 1, false), (2, 3, false)] {
+            let (asked, _) = ask(Between(from, to)).await;
+            assert_eq!(asked.is_ok(), is_believed, "{from} to {to}: {asked:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn an_answer_in_another_format_is_reported_and_leaves_the_outcome_unknown() {
+        let (asked, errors) = ask(NextFormat).await;
         assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
-        let errors = peers.errors.list();
         assert!(matches!(&errors[..], [(NodeId(2), why)] if why.contains("different versions")));
     }
 }

@@ -139,12 +139,14 @@ mod tests {
         let (now, node) = (UnixSeconds::new(1_790_000_000), NodeId(1));
         let reports = PeerReports::default();
         reports.note(Envelope::first([7; 16], node, NodeId(3)), now);
+        reports.note_move(node, "elsewhere".to_owned());
         for (wait, is_used) in [(FRESH, true), (Duration::from_millis(1), false)] {
             tokio::time::advance(wait).await;
             let own = now.plus(FRESH.as_secs());
             assert_eq!(reports.offset(node, own).is_some(), is_used);
             assert_eq!(reports.offsets(own).len(), usize::from(is_used));
             assert_eq!(reports.newest_version(node).is_some(), is_used);
+            assert_eq!(reports.moved_to(node).is_some(), is_used);
         }
     }
 

@@ -52,7 +52,7 @@ mod tests {
     fn a_proposal_counts_until_it_fails_or_a_later_one_is_applied() {
         let proposals = Proposals::default();
         let [_, failed, applied, _] =
-            [700, 800, 20, 30].map(|time| proposals.add(UnixSeconds::new(time)));
+            [700, 800, 40, 30].map(|time| proposals.add(UnixSeconds::new(time)));
         assert_eq!(proposals.latest().get(), 800);
         proposals.failed(failed);
         assert_eq!(proposals.latest().get(), 700);

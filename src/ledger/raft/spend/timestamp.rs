@@ -121,6 +121,11 @@ mod tests {
     }
 
     #[test]
+    fn a_step_of_more_than_two_minutes_is_an_outage() {
+        assert_eq!([120, 121].map(|step| at(LOG + 1 + step, 1_000, &[0, 0])), [2, 122]);
+    }
+
+    #[test]
     fn a_leap_of_a_doubted_clock_is_not_written_down() {
         let day = 86_400;
         for leap in [day, 400 * day, 30_000 * day] {

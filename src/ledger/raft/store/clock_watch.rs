@@ -342,4 +342,16 @@ mod tests {
         watch.observe(None, Some(machine.right()));
         assert_eq!(watch.fault(machine.right()), None);
     }
+
+    #[test]
+    fn the_file_is_written_again_only_after_a_change_of_more_than_ten_seconds() {
+        let (dir, machine) = (tempfile::tempdir().unwrap(), Arc::new(Machine::default()));
+        let watch = machine.start(dir.path(), "boot 1");
+        for (ahead, is_written) in [(0, true), (10, false), (11, true)] {
+            machine.set_clock(ahead);
+            watch.believe();
+            watch.persist().unwrap();
+            assert_eq!(std::fs::remove_file(dir.path().join(FILE)).is_ok(), is_written, "{ahead}");
+        }
+    }
 }

@@ -129,6 +129,14 @@ mod tests {
         freshness.confirm(41, at(3));
         freshness.set_applied(41);
         assert_eq!(freshness.fresh_at(), Some(at(4)));
+        // Of several confirmations of one entry, the latest counts.
+        for seconds in [5, 7, 6] {
+            freshness.confirm(42, at(seconds));
+        }
+        freshness.set_applied(42);
+        assert_eq!(freshness.fresh_at(), Some(at(7)));
+        (100..1_000).for_each(|index| freshness.confirm(index, at(8)));
+        assert_eq!(freshness.inner().pending.len(), PENDING_MAX);
     }
 
     #[test]

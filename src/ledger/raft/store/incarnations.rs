@@ -398,4 +398,29 @@ mod tests {
         assert_eq!(node.peer(NodeId(2)), Some(known));
         assert_eq!(node.history().unwrap().incarnations, [3, 7, 8]);
     }
+
+    #[test]
+    fn acknowledgments_are_written_once_and_again_after_a_failure() {
+        let dir = tempfile::tempdir().unwrap();
+        let node = open(dir.path(), 1);
+        node.check(NodeId(2), record(7, 10), None).unwrap();
+        node.update(NodeId(2), record(7, 20));
+        std::fs::remove_dir_all(dir.path()).unwrap();
+        node.persist().unwrap_err();
+        std::fs::create_dir(dir.path()).unwrap();
+        for is_written in [true, false] {
+            node.persist().unwrap();
+            assert_eq!(std::fs::remove_file(dir.path().join(FILE)).is_ok(), is_written);
+            node.update(NodeId(2), record(7, 20));
+        }
+    }
+
+    #[test]
+    fn forgets_the_oldest_of_too_many_incarnations() {
+        let dir = tempfile::tempdir().unwrap();
+        let stored = STORED_MAX as u64;
+        let node = open(dir.path(), stored);
+        node.inner().known.own = (0..stored).collect();
+        assert!(node.history().unwrap().incarnations.into_iter().eq(1..=stored));
+    }
 }

@@ -240,3 +240,18 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
     let unknown = |error| format!("another version of jeton wrote a part of the log: {error}");
     postcard::from_bytes(bytes).map_err(|error| io::Error::other(unknown(error)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_wait_for_the_disk_begins_with_the_first_submission() {
+        let (progress, first) = (Progress::default(), Instant::now());
+        for _ in 0..2 {
+            progress.begin();
+            assert_eq!(progress.inner().since, Some(first));
+            tokio::time::advance(ANSWER_MAX).await;
+        }
+    }
+}

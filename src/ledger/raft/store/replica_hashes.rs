@@ -170,4 +170,22 @@ mod tests {
         assert!(!hashes.is_doubtful(NodeId(1), &BTreeSet::from([NodeId(1)])));
         assert!(hashes.is_doubtful(NodeId(1), &BTreeSet::from([NodeId(4)])));
     }
+
+    #[test]
+    fn compares_a_hash_that_comes_early_or_up_to_ten_minutes_late() {
+        let hashes = ReplicaHashes::default();
+        hashes.receive(NodeId(2), hash(0, 8));
+        (0..=10).for_each(|index| hashes.add(hash(index, 7)));
+        assert_eq!(hashes.differing(), [NodeId(2)]);
+        assert!(!hashes.receive(NodeId(3), hash(0, 8)));
+        assert!(hashes.receive(NodeId(3), hash(1, 8)));
+    }
+
+    #[test]
+    fn half_of_the_voters_are_not_a_majority() {
+        let hashes = ReplicaHashes::default();
+        hashes.add(hash(60, 7));
+        hashes.receive(NodeId(2), hash(60, 8));
+        assert!(hashes.is_doubtful(NodeId(1), &BTreeSet::from([1, 2].map(NodeId))));
+    }
 }

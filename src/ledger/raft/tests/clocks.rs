@@ -103,6 +103,8 @@ fn a_ledger_that_was_ahead_can_follow_the_clocks_again() {
                 assert_eq!(world.node(node).status().ready, Ok(()), "node {node}");
             }
             assert_eq!(use_new_link(&world, 3, 60).await, Some(1));
+            assert!(!leader.forwarder.is_forgotten(leader.forwarder.log_time()));
+            assert!(leader.forwarder.is_forgotten(leader.forwarder.log_time().minus(60)));
             for spent in used_up {
                 let again = Spend { request_id: RequestId([9; 16]), ..spent };
                 assert_eq!(leader.spend(again).await.unwrap(), Err(SpendRefusal::UsedUp));

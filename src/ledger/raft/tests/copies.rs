@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::*;
+use crate::ledger::{Command, Entry};
 
 /// Copies a directory as a backup does, without its inode numbers.
 fn copy_dir(from: &Path, to: &Path) {
@@ -53,6 +54,8 @@ async fn a_copy_is_refused_and_left_unchanged_until_it_is_accepted() {
     assert!(matches!(refused, OpenError::Log { source: LogError::Locked, .. }), "{refused:?}");
     ledger.close().await;
     assert!(!accept_clone(&moved).unwrap());
+    let none = accept_clone(parent.path()).unwrap_err();
+    assert!(matches!(none, OpenError::Identity(IdentityError::Missing(_))), "{none:?}");
     assert!(accept_clone(&dir).unwrap());
     fs::write(dir.join("log/place"), "not ours").unwrap();
     let refused = open(&dir).await.unwrap_err();
@@ -158,6 +161,25 @@ async fn a_restored_ledger_keeps_revocations_and_refuses_earlier_tokens() {
     FileDisk::create_dir(&new.join("snapshot")).unwrap();
     let refused = open(&new).await.unwrap_err();
     assert!(matches!(refused, OpenError::SnapshotMissing(_)), "{refused:?}");
+}
+
+#[test]
+fn a_copy_whose_time_is_set_back_revokes_the_keys_of_known_links_and_trusted_ones() {
+    let (now, known) = (UnixSeconds::new(NOW), spend(1, 9, 1));
+    let mut state = State::new(now);
+    let commands = vec![Command::Upgrade(StateVersion::NEWEST), Command::Spend(known.clone())];
+    state.apply(&Entry { timestamp: now, commands });
+    state.apply(&Entry { timestamp: now.plus(3_000), commands: Vec::new() });
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, encode_backup(&state, &[])).unwrap();
+    let mut copy = LedgerCopy::read(file.path()).unwrap();
+    copy.set_time_back(now, BTreeSet::from([KeyId([8; 4])]));
+    assert_eq!(copy.log_time(), now);
+    let state = copy.with_new_birth(now);
+    for (key_id, is_revoked) in [(1, true), (8, true), (9, false)] {
+        let token = TokenId { key_id: KeyId([key_id; 4]), ..known.token };
+        assert_eq!(state.standing(token, token_of(&known).claims()).revoked, is_revoked);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use openraft::storage::RaftLogStorage as _;
+use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
 use openraft::vote::RaftLeaderId as _;
 use tokio::time::{Instant, sleep};
 
@@ -12,8 +12,9 @@ use super::sim_disk::{DiskFailure, Survivors};
 use super::world::{LogRetention, World, simulate};
 use super::*;
 use crate::disk_fault::DiskFault;
+use crate::ledger::raft::store::{Acknowledged, SnapshotSource};
 use crate::ledger::raft::types::{LogId, Vote};
-use crate::ledger::{Membership as _, Unavailable, Unready};
+use crate::ledger::{Command, Entry, Membership as _, Unavailable, Unready};
 
 const MIB: usize = 1024 * 1024;
 
@@ -233,4 +234,45 @@ async fn a_vote_counts_as_acknowledged_only_once_it_is_durable() {
     drop(hung);
     saving.await.unwrap();
     assert!(reader.acknowledged() > before);
+}
+
+#[tokio::test]
+async fn entries_that_a_snapshot_replaces_count_as_acknowledged() {
+    let (_dir, mut store, _) = Stores.build().await.unwrap();
+    let vote = Vote::new_committed(1, NodeId(1));
+    store.save_vote(&vote).await.unwrap();
+    let last = LogId::new(vote.leader_id.to_committed(), 9);
+    store.purge(last).await.unwrap();
+    assert_eq!(store.acknowledged(), Acknowledged::new(Some(vote), Some(last)));
+}
+
+#[test]
+fn a_snapshot_of_megabytes_is_synced_in_parts_and_read_whole() {
+    let now = UnixSeconds::new(NOW);
+    let mut state = State::new(now);
+    let spends = (0..60_000).map(|request| Command::Spend(spend(1, 1, request)));
+    state.apply(&Entry { timestamp: now, commands: spends.collect() });
+    let (disk, bytes) = (SimDisk::new(), snapshot::encode(&state));
+    let files = || SnapshotFiles::new(Box::new(disk.handle()));
+    files().save(&|| Ok((SnapshotMeta::default(), state.clone()))).unwrap();
+    // Three parts, and the whole file.
+    assert_eq!((bytes.len().div_ceil(MIB), disk.syncs()), (3, 4));
+    let restarted = files();
+    assert!(restarted.newest().unwrap().unwrap().1 == bytes);
+    assert_eq!(restarted.newest_len(), bytes.len() as u64);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_closed_ledger_does_not_wait_for_space_to_install_a_snapshot() {
+    let (_parent, dir) = created().await;
+    let disk = SimDisk::new();
+    disk.fill(0);
+    let opening = Opening::of(&dir, clock(), Options::default()).unwrap();
+    let ledger = RaftLedger::start(Opening { snapshots: Box::new(disk), ..opening }).await.unwrap();
+    let source = SnapshotSource::Received(snapshot::encode(&ledger.copy().state));
+    let mut machine = StateMachine::new(ledger.applied.clone(), ledger.compactor.snapshots.clone());
+    ledger.close().await;
+    let meta = SnapshotMeta::default();
+    let installed = tokio::time::timeout(WAIT_MAX, machine.install_snapshot(&meta, source)).await;
+    installed.unwrap().unwrap_err();
 }

@@ -30,6 +30,8 @@ fn a_node_that_differs_from_the_majority_grants_nothing_until_a_restart_corrects
             let leader = world.leader().await;
             let wrong = if is_leader { leader } else { 1 + leader % 3 };
             let right = 1 + wrong % 3;
+            // The first hashes agree.
+            sleep(NOTICED_WITHIN).await;
             tamper(&world, wrong);
             sleep(NOTICED_WITHIN).await;
 

@@ -227,16 +227,18 @@ async fn a_node_whose_state_is_half_changed_is_not_ready() {
 
 #[test]
 fn another_node_leads_after_a_panic_of_the_leader() {
-    simulate(1, |world| async move {
-        world.create_cluster(3).await;
-        let leader = world.leader().await;
-        world.plant_panic(leader).await;
-        let [one, _] = others(leader);
-        assert_eq!(granted(&world, one, 1).await, 1);
-        assert!(matches!(world.node(leader).status().ready, Err(Unready::Stopped(_))));
-        assert_ne!(world.leader_of(one).await, leader);
-        world.crash(leader).await;
-        world.start(leader).await;
-        world.converged().await;
-    });
+    for is_main_task in [true, false] {
+        simulate(1, |world| async move {
+            world.create_cluster(3).await;
+            let leader = world.leader().await;
+            world.plant_panic(leader, is_main_task).await;
+            let [one, _] = others(leader);
+            assert_eq!(granted(&world, one, 1).await, 1);
+            assert!(matches!(world.node(leader).status().ready, Err(Unready::Stopped(_))));
+            assert_ne!(world.leader_of(one).await, leader);
+            world.crash(leader).await;
+            world.start(leader).await;
+            world.converged().await;
+        });
+    }
 }

@@ -13,6 +13,7 @@ mod messages;
 #[expect(clippy::cast_possible_truncation, reason = "the numbers of the model are small")]
 mod model;
 mod network;
+mod peers;
 pub(super) mod processor;
 mod protocol;
 mod random_faults;
@@ -431,6 +432,14 @@ async fn an_open_ledger_cannot_be_opened_again() {
     let refused = open(&dir).await.unwrap_err();
     assert!(matches!(refused, OpenError::Log { source: LogError::Locked, .. }), "{refused:?}");
     ledger.close().await;
+    open(&dir).await.unwrap().close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_ledger_that_is_dropped_closes_by_itself() {
+    let (_parent, dir) = created().await;
+    let mut log_closed = open(&dir).await.unwrap().log_closed.clone();
+    tokio::time::timeout(WAIT_MAX, log_closed.changed()).await.unwrap().unwrap_err();
     open(&dir).await.unwrap().close().await;
 }
 

@@ -28,6 +28,8 @@ pub(super) struct Network {
     quiet_at: Option<Instant>,
     /// By link, the beginning of a second, and the number of messages in it.
     sent: BTreeMap<(u64, u64), (Instant, u32)>,
+    /// By link, the number of all messages.
+    messages: BTreeMap<(u64, u64), usize>,
     /// The number of snapshot pieces that arrived, without the first of each snapshot.
     pieces: usize,
 }
@@ -88,6 +90,11 @@ impl World {
         self.inner().network.pieces
     }
 
+    /// Returns how many requests `from` has sent to `to`.
+    pub(super) fn messages(&self, from: u64, to: u64) -> usize {
+        self.inner().network.messages.get(&(from, to)).copied().unwrap_or_default()
+    }
+
     /// Cuts the link from `from` to `to`, in this direction only.
     pub(super) fn cut(&self, from: u64, to: u64) {
         note!("the link from node {from} to node {to} is cut");
@@ -138,7 +145,7 @@ impl World {
         message: Vec<u8>,
         within: Duration,
     ) -> Result<Vec<u8>, TransportError> {
-        let Some(target) = to.address.strip_prefix("node-").and_then(|id| id.parse().ok()) else {
+        let Some(target) = self.machine_at(&to.address) else {
             return Err(TransportError::NotDelivered("no address".to_owned()));
         };
         self.count_message(from, target);
@@ -179,6 +186,7 @@ impl World {
     /// Fails if a node sends messages without end.
     fn count_message(&self, from: u64, to: u64) {
         let mut inner = self.inner();
+        *inner.network.messages.entry((from, to)).or_default() += 1;
         let (since, count) =
             inner.network.sent.entry((from, to)).or_insert_with(|| (Instant::now(), 0));
         if since.elapsed() >= Duration::from_secs(1) {

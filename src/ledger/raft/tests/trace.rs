@@ -271,6 +271,17 @@ fn changed(log: &Log, voters: Option<Voters>) -> Option<Voters> {
     voters.filter(|new| log.voters().is_none_or(|(old, _)| old != new))
 }
 
+#[test]
+fn the_trace_of_a_simulation_has_each_applied_entry() {
+    super::world::simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        let applied = 0..=world.node(1).applied.index();
+        assert!(
+            TRACE.with_borrow(|trace| trace.as_ref().unwrap().applied.keys().copied().eq(applied))
+        );
+    });
+}
+
 /// Checks the trace logs in the directory `JETON_TRACE`.
 #[test]
 #[ignore = "needs logs; the chaos test has them"]

@@ -3,13 +3,19 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use openraft::storage::RaftStateMachine as _;
+use openraft::{EntryPayload, RaftSnapshotBuilder as _};
 use tokio::time::sleep;
 
+use super::super::store::log_store;
+use super::super::types::RaftEntry;
 use super::super::{MESSAGE_FORMAT, MESSAGE_FORMATS};
 use super::world::{World, simulate};
 use super::*;
 use super::{nodes, spend};
-use crate::ledger::{DownloadRule, Issuance, Membership as _, PublicKeyHash, TokenRecord};
+use crate::ledger::{
+    Command, DownloadId, DownloadRule, Entry, Issuance, Membership as _, PublicKeyHash, TokenRecord,
+};
 
 /// What a jeton supports: the highest state version, and the message formats.
 type Jeton = (StateVersion, RangeInclusive<u16>);
@@ -54,6 +60,7 @@ fn a_rolling_upgrade_serves_throughout_and_raises_the_state_version_at_its_end()
                 sleep(Duration::from_secs(5)).await;
             }
             assert_eq!(world.converged().await.version(), new.0);
+            assert_eq!(world.node(1).peers.formats.of(NodeId(2)), *new.1.end());
         });
     }
 }
@@ -124,13 +131,35 @@ fn a_command_is_refused_until_all_members_know_it() {
             };
             let issued = ledger.issue(issuance).await;
             assert_eq!(issued.is_ok(), version >= StateVersion::CERTIFICATES, "{version}");
+            let download = ledger.download(DownloadId { token: token.id(), number: 1 });
+            assert_eq!(download.is_some(), issued.is_ok(), "{version}");
+
+            ledger.permit(spend.user, true).await.unwrap();
+            let last = ledger.writer.state().entries().values().next_back().cloned().unwrap();
+            let last = log_store::decode::<RaftEntry>(&last).unwrap().payload;
+            let EntryPayload::Normal(last) = last else { panic!("{last:?}") };
+            let has_key = matches!(last.commands[..], [Command::PermitOnce { .. }]);
+            assert_eq!(has_key, version >= StateVersion::PERMIT_ONCE, "{version}");
+
+            let applied = ledger.applied.index();
+            ledger.trust_clock().await.unwrap();
+            assert_eq!(ledger.applied.index(), applied, "a right clock needs no entry");
+            world.set_clock(1, 86_400);
+            wait_secs(1).await;
+            ledger.trust_clock().await.unwrap();
+            ledger.revoke(Revocation::Key(KeyId([9; 4]))).await.unwrap();
+            world.set_clock(1, 0);
+            wait_secs(1).await;
+            let set_back = ledger.trust_clock().await;
+            assert_eq!(set_back.is_ok(), version >= StateVersion::SETTLED_TIME, "{version}");
         });
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lone_node_does_not_open_a_ledger_that_a_newer_version_has_served() {
-    let (_parent, dir) = created().await;
+    let (parent, dir) = created().await;
+    let backup = parent.path().join("backup");
     let newest_version = StateVersion::NEWEST.next();
     for is_compacted in [false, true] {
         let opening = Opening::of(&dir, clock(), Options::default()).unwrap();
@@ -144,10 +173,28 @@ async fn a_lone_node_does_not_open_a_ledger_that_a_newer_version_has_served() {
         if is_compacted {
             newer.compact().await.unwrap();
         }
+        fs::write(&backup, encode_backup(&newer.copy().state, &[])).unwrap();
         newer.close().await;
         let refused = open(&dir).await.unwrap_err();
         assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
-        let refused = LedgerCopy::read(&dir).unwrap_err();
-        assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
+        for copy in [&dir, &backup] {
+            let refused = LedgerCopy::read(copy).unwrap_err();
+            assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
+        }
+    }
+}
+
+/// This node cannot know what a snapshot of such a state must contain.
+#[tokio::test]
+async fn a_state_with_unknown_rules_gets_no_snapshot() {
+    for (supported, snapshots) in [(StateVersion::NEWEST, 1), (StateVersion::FIRST, 0)] {
+        let state = State::new(UnixSeconds::new(NOW));
+        let applied = Applied::new(state, SnapshotMeta::default(), supported).unwrap();
+        let commands = vec![Command::Upgrade(StateVersion::NEWEST)];
+        applied.tamper(|state| drop(state.apply(&Entry { commands, ..Entry::default() })));
+        let disk = SimDisk::new();
+        let mut machine = StateMachine::new(applied, SnapshotFiles::new(Box::new(disk.handle())));
+        machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
+        assert_eq!(disk.files().len(), snapshots);
     }
 }

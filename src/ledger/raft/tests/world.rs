@@ -12,11 +12,12 @@ use std::sync::{Arc, Mutex, MutexGuard, Once};
 use std::task::Waker;
 use std::time::Duration;
 
+use openraft::AsyncRuntime as _;
 use tokio::time::{Instant, sleep};
 
 use super::super::life::{KEPT_ENTRIES, Opening, SNAPSHOT_EVERY};
 use super::super::peers::MESSAGE_FORMATS;
-use super::super::store::PeerRecord;
+use super::super::runtime::Runtime;
 use super::super::types::StoredMembership;
 use super::network::{Network, SimTransport};
 use super::processor::{self, Processor};
@@ -120,6 +121,7 @@ pub(super) struct LogRetention {
 /// A machine: its disks, its clock, its processor, and its node if it is running.
 #[derive(Debug)]
 struct SimMachine {
+    address: String,
     disks: [SimDisk; 3],
     clock: Arc<SimClock>,
     /// The number of its last start.
@@ -264,8 +266,18 @@ impl World {
         let true_time = Arc::clone(&inner.true_time);
         let clock = Arc::new(SimClock { true_time, offset: AtomicI64::new(0) });
         let (jeton, processor) = ((StateVersion::NEWEST, MESSAGE_FORMATS), Processor::new(node));
-        let machine = SimMachine { disks, clock, run: 0, jeton, ledger: None, processor };
+        let address = format!("node-{node}");
+        let machine = SimMachine { address, disks, clock, run: 0, jeton, ledger: None, processor };
         inner.nodes.insert(node, machine);
+    }
+
+    /// Gives a machine another address, which the next start of its node knows.
+    pub(super) fn move_machine(&self, node: u64, address: &str) {
+        address.clone_into(&mut self.inner().nodes.get_mut(&node).unwrap().address);
+    }
+
+    pub(super) fn machine_at(&self, address: &str) -> Option<u64> {
+        self.inner().nodes.iter().find(|(_, one)| one.address == address).map(|(id, _)| *id)
     }
 
     /// Installs another version of jeton, which the next start runs.
@@ -292,7 +304,7 @@ impl World {
             let [log, snapshots, home] = machine.disks.each_ref().map(|disk| disk.handle());
             let home = [home, machine.disks[2].handle()].map(|home| Box::new(home) as _);
             let transport = Arc::new(SimTransport::new(self, node));
-            let address = Some(format!("node-{node}"));
+            let address = Some(machine.address.clone());
             let opening = Opening {
                 dir: "simulated".into(),
                 identity: Self::identity(node),
@@ -407,11 +419,16 @@ impl World {
         tokio::task::yield_now().await;
     }
 
-    /// Has the engine of a node panic.
-    pub(super) async fn plant_panic(&self, node: u64) {
+    /// Has the engine of a node panic, in its main task or in another one.
+    pub(super) async fn plant_panic(&self, node: u64, is_main_task: bool) {
         let panicking = self.node(node);
-        let panicked = panicking.raft.with_raft_state::<_, ()>(|_| panic::panic_any(PLANTED));
-        panicked.await.unwrap_err();
+        let panicked = panicking.raft.with_raft_state(move |_| {
+            if is_main_task {
+                panic::panic_any(PLANTED);
+            }
+            drop(Runtime::spawn(async { panic::panic_any(PLANTED) }));
+        });
+        assert_eq!(panicked.await.is_err(), is_main_task);
     }
 
     /// Creates a cluster of the voters `1..=count`.
@@ -456,20 +473,6 @@ impl World {
     pub(super) fn non_members(&self) -> Vec<u64> {
         let members = self.members();
         self.ids().into_iter().filter(|id| !members.contains(id)).collect()
-    }
-
-    /// Returns the least of what the other voters know about the last start of `node`. Returns
-    /// `None` if one of them is down or does not know of that start.
-    pub(super) fn known_to_voters(&self, node: u64) -> Option<PeerRecord> {
-        let voters = self.voters();
-        let inner = self.inner();
-        let run = inner.nodes[&node].run;
-        let others = inner.nodes.iter().filter(|(id, _)| **id != node && voters.contains(id));
-        let known = others.map(|(_, machine)| {
-            let known = machine.ledger.as_ref()?.peers.incarnations.peer(NodeId(node));
-            known.filter(|known| known.incarnation == run)
-        });
-        known.collect::<Option<Vec<_>>>()?.into_iter().min_by_key(|known| known.acknowledged)
     }
 
     /// Returns the incarnation of the last start of `node`.
