@@ -71,7 +71,7 @@ crashes: ## cut the power at each operation of a simulated disk, with many outco
 	    -- --nocapture a_power_failure_at_any_operation
 
 mutants: ## change the code in one place at a time, and list what no test notices: make mutants F=src/ledger/log
-	python3 -B tests/planted/mutants.py $(or $(F),src/ledger/state)
+	python3 -B tests/planted/mutants.py $(F)
 
 coverage: ## measure what the tests reach of the token and the ledger (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
 	JETON_SEEDS=100 $(CARGO) llvm-cov --locked --profile simulation --no-default-features --features raft \

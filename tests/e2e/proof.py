@@ -43,6 +43,7 @@ PARTS = {
     "protocol": ("make model PART=entries_in_each_scope", printed_table),
     "simulation": ("make simulate SEEDS=1000", printed_table),
     "planted": ("make planted", printed_table),
+    "mutants": ("make mutants", printed_table),
     "ordeal": ("make ordeal FAULTS=3600 TOKENS=400000", facts),
     "races": ("make races", facts),
     "fuzzing": (f'make fuzz S=160 && make fuzz S=900 T="{QUICK}"', executions),

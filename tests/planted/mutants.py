@@ -1,49 +1,57 @@
 #!/usr/bin/env python3
 """Measures the tests: changes the code in one place at a time, and lists what no test notices.
-One build has all changes, and an environment variable turns on one of them. Each change is tried
-only with the tests that reach it, the quick ones first.
+Exits with 1 if such a change has no reason in survivors.toml. Those that have one are not tried.
 
-usage: mutants.py PATH...    files or directories of one room, such as src/ledger/log
+One build has all changes, and an environment variable turns on one of them. Each change is tried
+only with the tests that reach it: first with the one that noticed it last time.
+
+usage: mutants.py [PATH...]    files or directories; by default token, keyring, ledger and redeem
 """
 
 import json
 import os
-import shutil
+import shelve
 import subprocess
 import sys
 import tempfile
+import threading
 import time
-from collections import namedtuple
+import tomllib
+from collections import Counter, defaultdict, namedtuple
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
+from pathlib import Path
 
 from run import COPY, ROOT, SWITCH, copy_with, lines_of
 
-Mutant = namedtuple("Mutant", "number file first last function what")
+# The name has no line number, so that it outlasts other changes of the file.
+Mutant = namedtuple("Mutant", "number file first last name")
 Test = namedtuple("Test", "binary name seconds")
 
-PROFILE = "--profile=simulation"
-# What the rooms need to compile, with enough of the tests. Others need the whole program.
-FEATURES = {
-    "src/ledger/raft": [PROFILE, "--no-default-features", "--features=raft"],
-    "src/ledger": [PROFILE, "--no-default-features"],
-    "src/token": [PROFILE, "--no-default-features"],
-    "src/keyring": [PROFILE, "--no-default-features"],
-    "src/profile": [PROFILE, "--no-default-features"],
-    "src": [],
-}
-TESTS = [
-    "ledger_state", "ledger_crash", "token_properties", "token_vectors", "fuzz_seeds", "key_files",
-]
+ROOMS = ["src/token", "src/keyring", "src/ledger", "src/redeem.rs"]
+OPTIONS = ["--profile=simulation", "--offline", "--message-format=json"]
 # How many simulated runs a change must survive.
 SEEDS = "20"
-# Tests that take less than this run together.
-QUICK_S = 0.1
+# What the programs that a test starts need of its environment.
+SWITCH_VARIABLES = 'std::env::vars().filter(|(name, _)| name.starts_with("PLANTED_"))'
+# Each process of tests/serve.rs takes the same ports.
+PORTS = threading.Lock()
+# How much of the changed code a name has.
+CODE_LEN = 60
 
 
 def sources(paths):
     """Returns the files of production code below these paths."""
     files = lines_of("git", "ls-files", "--cached", "--others", "--exclude-standard", *paths)
     return [name for name in files if name.endswith(".rs") and not ("test" in name or "fuzz" in name)]
+
+
+def explained(files):
+    """Returns the names of the changes of these files that have a reason to survive."""
+    groups = tomllib.loads(Path(__file__).with_name("survivors.toml").read_text())["survivors"]
+    names = (name for group in groups for name in group["changes"])
+    paths = {name: f"src/{name.split()[0]}" for name in names}
+    return {name for name, path in paths.items() if path in files or not (ROOT / path).exists()}
 
 
 def plant(files, left_out):
@@ -55,15 +63,26 @@ def plant(files, left_out):
         input=" ".join(map(str, left_out)), check=True, capture_output=True, text=True,
     )
     (COPY / "src/lib.rs").write_text((ROOT / "src/lib.rs").read_text() + SWITCH.read_text())
-    fields = [line.split("\t") for line in result.stdout.splitlines()]
-    return [Mutant(int(n), file, int(a), int(b), *rest) for n, file, a, b, *rest in fields]
+    mutants, seen = [], Counter()
+    for line in result.stdout.splitlines():
+        number, file, first, last, function, what, code = line.split("\t")
+        name = f"{file.removeprefix('src/')} {function}: {what}"
+        name += "" if code == function else f": {code[:CODE_LEN].strip()}"
+        seen[name] += 1
+        name += f" ({seen[name]})" if seen[name] > 1 else ""
+        mutants.append(Mutant(int(number), file, int(first), int(last), name))
+    return mutants
+
+
+def replace(name, old, new):
+    (COPY / name).write_text((COPY / name).read_text().replace(old, new))
 
 
 def cargo(*arguments):
     """Runs cargo on the copy, and returns its messages."""
     result = subprocess.run(
-        ["cargo", *arguments, "--offline", "--message-format=json"],
-        cwd=COPY, env=os.environ | {"CARGO_TARGET_DIR": str(ROOT / "target")},
+        ["cargo", *arguments, *OPTIONS],
+        cwd=COPY, env=os.environ | {"CARGO_TARGET_DIR": str(ROOT / "target/mutants")},
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
     )
     return [json.loads(line) for line in result.stdout.splitlines()]
@@ -90,12 +109,20 @@ def near(mutants, lines, distance):
     }
 
 
-def build(files, options):
+def build(files):
     """Returns all changes that compile, and the binaries of the tests."""
+    build_planter = "cargo build --locked --quiet --no-default-features --example mutants"
+    subprocess.run(build_planter.split(), cwd=ROOT, check=True)
+    copy_with([])
+    replace("Cargo.toml", 'unused_must_use = "deny"', "")
+    for name in "tests/cli.rs", "tests/serve.rs":
+        replace(name, ".env_clear()", f".env_clear().envs({SWITCH_VARIABLES})")
+    # It reads the sources.
+    (COPY / "tests/architecture.rs").write_text("")
     left_out = set()
     while True:
         mutants = plant(files, left_out)
-        wrong = lines_with_errors(cargo("check", "--lib", *options))
+        wrong = lines_with_errors(cargo("check", "--lib"))
         if not wrong:
             break
         # The compiler may name only lines near the one that causes an error.
@@ -104,76 +131,80 @@ def build(files, options):
         if not bad:
             sys.exit(f"error: the sources do not compile: {sorted(wrong)[:5]}")
         left_out |= bad
-    tests = [f"--test={name}" for name in TESTS]
-    messages = cargo("test", "--no-run", "--lib", *tests, *options)
-    built = [
-        message["executable"] for message in messages
-        if message.get("executable") and message["profile"]["test"]
-    ]
-    # A build of the sources themselves would replace them.
-    return mutants, [shutil.copy(binary, COPY) for binary in built]
+    messages = cargo("test", "--no-run", "--lib", "--test=*")
+    if not messages[-1]["success"]:
+        sys.exit(f"error: the tests do not compile: {sorted(lines_with_errors(messages))[:5]}")
+    built = (message for message in messages if message.get("executable"))
+    return mutants, [message["executable"] for message in built if message["profile"]["test"]]
 
 
-def passes(binary, names, limit_s, **environment):
-    """Runs tests. One that does not end fails."""
-    command = ["timeout", str(limit_s), binary, "--exact", "--test-threads=1", *names]
+def passes(binary, name, limit_s, **environment):
+    """Runs a test. One that does not end fails."""
+    command = ["timeout", "--signal=KILL", str(limit_s), binary, "--exact", name]
     environment = os.environ | {"JETON_SEEDS": SEEDS, "RUST_BACKTRACE": "0"} | environment
-    return subprocess.run(command, cwd=COPY, env=environment, capture_output=True).returncode == 0
+    silent = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+    with PORTS if Path(binary).name.startswith("serve-") else nullcontext():
+        return subprocess.run(command, cwd=COPY, env=environment, **silent).returncode == 0
 
 
 def reach(binary, name):
     """Runs a test without a change. Returns it, and the numbers of the changes that it reaches."""
     with tempfile.NamedTemporaryFile() as reached:
         started = time.monotonic()
-        if not passes(binary, [name], 600, JETON_REACHED=reached.name):
+        if not passes(binary, name, 600, PLANTED_REACHED=reached.name):
             sys.exit(f"error: this test fails without a change: {name}")
         seconds = time.monotonic() - started
         return Test(binary, name, seconds), {int(line) for line in reached.read().split()}
 
 
-def is_noticed(mutant, tests):
-    quick = {}
-    for test in tests:
-        if test.seconds < QUICK_S:
-            quick.setdefault(test.binary, []).append(test.name)
-    runs = [(binary, names, 10) for binary, names in quick.items()]
-    slow = sorted((test.seconds, test) for test in tests if test.seconds >= QUICK_S)
-    runs += [(test.binary, [test.name], 10 + 5 * seconds) for seconds, test in slow]
-    number = str(mutant.number)
-    return not all(passes(*run, JETON_PLANTED=number) for run in runs)
+def noticed_by(mutant, tests, last_time):
+    """Returns the name of a test that fails with the change twice in a row, or None."""
+    module = mutant.file.removeprefix("src/").removesuffix(".rs").replace("/", "::")
+
+    def order(test):
+        return test.name != last_time, not test.name.startswith(module), test.seconds
+
+    for test in sorted(tests, key=order):
+        run = test.binary, test.name, 5 + 5 * test.seconds
+        if not any(passes(*run, PLANTED_FAULT=str(mutant.number)) for _ in range(2)):
+            return test.name
+    return None
 
 
-def main():
-    files = sources(sys.argv[1:] or sys.exit(__doc__))
-    options = next(needs for room, needs in FEATURES.items() if files[0].startswith(room))
-    build_planter = "cargo build --locked --quiet --no-default-features --example mutants"
-    subprocess.run(build_planter.split(), cwd=ROOT, check=True)
-    copy_with([])
-    manifest = COPY / "Cargo.toml"
-    manifest.write_text(manifest.read_text().replace('unused_must_use = "deny"', ""))
-    mutants, binaries = build(files, options)
-    tests = [
-        (binary, line.removesuffix(": test"))
-        for binary in binaries
-        for line in lines_of(binary, "--list")
-        if line.endswith(": test")
-    ]
-    print(f"{len(mutants)} changes, {len(tests)} tests; not noticed:", flush=True)
-    reaching = {mutant.number: [] for mutant in mutants}
-    missed = unreached = 0
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+def survivors(mutants, binaries):
+    """Returns the changes that no test notices, and prints them."""
+    listed = ((binary, line) for binary in binaries for line in lines_of(binary, "--list"))
+    tests = [(binary, line.removesuffix(": test")) for binary, line in listed if line.endswith(": test")]
+    print(f"trying {len(mutants)} changes with {len(tests)} tests", flush=True)
+    reaching, found = defaultdict(list), []
+    with ThreadPoolExecutor(os.cpu_count()) as pool, shelve.open(ROOT / "target/mutants/noticed") as memory:
         for test, numbers in pool.map(lambda test: reach(*test), tests):
             for number in numbers:
                 reaching[number].append(test)
-        results = pool.map(lambda mutant: is_noticed(mutant, reaching[mutant.number]), mutants)
-        for mutant, noticed in zip(mutants, results):
-            if not noticed:
-                is_reached = bool(reaching[mutant.number])
-                missed, unreached = missed + is_reached, unreached + (not is_reached)
-                where = f"{mutant.file}:{mutant.first}: {mutant.function}"
-                why = "" if is_reached else " (no test gets there)"
-                print(f"  {where}: {mutant.what}{why}", flush=True)
-    print(f"{missed} of {len(mutants)} not noticed, and {unreached} not reached")
+        tries = [(one, reaching[one.number], memory.get(one.name)) for one in mutants]
+        for mutant, test in zip(mutants, pool.map(noticed_by, *zip(*tries))):
+            memory[mutant.name] = test
+            if not test:
+                found.append(mutant)
+                print(f"line {mutant.first}, {len(reaching[mutant.number])} tests: {mutant.name}", flush=True)
+    return found
+
+
+def main():
+    rooms = sys.argv[1:] or ROOMS
+    files = sources(rooms) or sys.exit(f"error: no Rust files in {' '.join(rooms)}")
+    mutants, binaries = build(files)
+    reasons = explained(files)
+    missed = survivors([one for one in mutants if one.name not in reasons], binaries)
+    print("| code | changes | a test fails | with a reason | without one |")
+    for room in rooms:
+        own = [one for one in mutants if one.file.startswith(room)]
+        with_reason, without = sum(one.name in reasons for one in own), sum(one in missed for one in own)
+        print(f"| `{room}` | {len(own)} | {len(own) - with_reason - without} | {with_reason} | {without} |")
+    gone = sorted(reasons - {one.name for one in mutants})
+    errors = [f"error: survivors.toml has a change that no longer exists: {name}" for name in gone]
+    errors += [f"error: {len(missed)} changes need a test, or a reason in survivors.toml"] * bool(missed)
+    sys.exit("\n".join(errors) or 0)
 
 
 if __name__ == "__main__":

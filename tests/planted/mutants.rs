@@ -58,7 +58,9 @@ impl Mutants {
             return None;
         }
         let (start, end) = (place.span().start().line, place.span().end().line);
-        println!("{number}\t{}\t{start}\t{end}\t{}\t{what}", self.file, self.function);
+        let code = place.span().source_text().unwrap();
+        let code = code.split_whitespace().collect::<Vec<_>>().join(" ");
+        println!("{number}\t{}\t{start}\t{end}\t{}\t{what}\t{code}", self.file, self.function);
         Some(number)
     }
 

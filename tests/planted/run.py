@@ -94,7 +94,7 @@ def build():
 def failure(binary, number, test, first=0, seeds_max=0):
     """Runs a test with a fault. Returns the seeds that it took and why it failed, or None."""
     environment = os.environ | {
-        "JETON_PLANTED": str(number),
+        "PLANTED_FAULT": str(number),
         "JETON_FIRST_SEED": str(first),
         "JETON_SEEDS": str(seeds_max),
         "RUST_BACKTRACE": "0",

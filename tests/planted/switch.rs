@@ -1,7 +1,7 @@
-// Added to the end of a crate with planted faults: `JETON_PLANTED` turns on one of them.
+// Added to the end of a crate with planted faults: `PLANTED_FAULT` turns on one of them.
 
 /// Returns `true` if the planted fault of this number is turned on. Notes in the file
-/// `JETON_REACHED` that it was reached.
+/// `PLANTED_REACHED` that it was reached.
 pub(crate) fn planted(number: usize) -> bool {
     switch::is_on(number)
 }
@@ -15,10 +15,11 @@ mod switch {
     use std::sync::atomic::{AtomicBool, Ordering};
 
     static ON: LazyLock<usize> = LazyLock::new(|| {
-        std::env::var("JETON_PLANTED").map_or(usize::MAX, |number| number.parse().unwrap())
+        std::env::var("PLANTED_FAULT").map_or(usize::MAX, |number| number.parse().unwrap())
     });
+    // The programs that a test starts write to it, too.
     static REACHED: LazyLock<Option<File>> =
-        LazyLock::new(|| Some(File::create(std::env::var_os("JETON_REACHED")?).unwrap()));
+        LazyLock::new(|| File::options().append(true).open(std::env::var_os("PLANTED_REACHED")?).ok());
     static SEEN: [AtomicBool; 1 << 14] = [const { AtomicBool::new(false) }; 1 << 14];
 
     pub(crate) fn is_on(number: usize) -> bool {
