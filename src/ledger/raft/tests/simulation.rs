@@ -25,7 +25,7 @@ const FAULTS: usize = 12;
 const KINDS: usize = 6;
 
 /// How many runs cover all cases.
-const COVERING: usize = 300;
+const COVERING: usize = 1_000;
 
 /// How long a majority of a healed cluster may take to grant a use. A node that needs a snapshot of
 /// which a piece was lost may take longer.
