@@ -233,9 +233,9 @@ impl FaultInjector {
                 let change = async |ledger: Arc<RaftLedger>| {
                     ledger.transfer_leader(Some(NodeId(other))).await
                 };
-                has_effect = self.change_at(node, change).await.is_some();
+                has_effect = matches!(self.change_at(node, change).await, Some(Ok(())));
             }
-            FaultKind::Voters => has_effect = self.change_voters().await.is_some(),
+            FaultKind::Voters => has_effect = self.change_voters().await,
             FaultKind::Upgrade => {
                 for node in world.ids().into_iter().filter(|_| world.chance(80)) {
                     upgrade::restart_with(&world, node, &upgrade::later_jeton()).await;
@@ -345,24 +345,24 @@ impl FaultInjector {
         self.world.ids().into_iter().find(is_leader).unwrap_or_else(|| self.random_node())
     }
 
-    /// Requests a membership change at a node. Many of these requests are refused, or time out
-    /// halfway; returns `None` then.
+    /// Requests a membership change at a node. Returns `None` if the node is down, or if the
+    /// request times out halfway.
     async fn change_at(
         &self,
         node: u64,
         change: impl AsyncFnOnce(Arc<RaftLedger>) -> Result<(), MembershipError>,
-    ) -> Option<()> {
-        timeout(CHANGE_TIMEOUT, self.world.call(node, change)).await.ok()??.ok()
+    ) -> Option<Result<(), MembershipError>> {
+        timeout(CHANGE_TIMEOUT, self.world.call(node, change)).await.ok()?
     }
 
-    /// Promotes or demotes two random nodes.
-    async fn change_voters(&self) -> Option<()> {
+    /// Promotes or demotes two random nodes. Returns `true` if that succeeded.
+    async fn change_voters(&self) -> bool {
         let both = nodes([self.random_node(), self.random_node()]);
         let promotes = self.world.chance(50);
         let change = async |ledger: Arc<RaftLedger>| {
             if promotes { ledger.promote(both).await } else { ledger.demote(both).await }
         };
-        self.change_at(self.random_node(), change).await
+        matches!(self.change_at(self.random_node(), change).await, Some(Ok(())))
     }
 
     /// Replaces the machine `old`, which is lost or cut off, with a new one. Then the old one is
@@ -408,7 +408,7 @@ impl FaultInjector {
         let add = async |ledger: Arc<RaftLedger>| {
             ledger.add_learner(NodeId(new), format!("node-{new}")).await
         };
-        self.change_at(node, add).await?;
+        self.change_at(node, add).await?.ok()?;
         let replace = async |ledger: Arc<RaftLedger>| {
             match ledger.replace(NodeId(old), NodeId(new)).await {
                 // The old node was a learner.
@@ -416,7 +416,7 @@ impl FaultInjector {
                 other => other,
             }
         };
-        timeout(CHANGE_TIMEOUT, self.world.call(node, replace)).await.ok()?
+        self.change_at(node, replace).await
     }
 
     /// Runs a node on an older copy of its disks for a while. The other nodes must refuse it. Does
