@@ -74,7 +74,9 @@ impl Transport for SimTransport {
     fn call(&self, to: &PeerAddress, message: Vec<u8>, within: Duration) -> Reply<'_> {
         let (world, from, to) = (self.world.clone(), self.from, to.clone());
         // A request arrives even if the sender stops waiting for the response, or loses its power.
-        let sent = tokio::spawn(async move { world.deliver(from, &to, message, within).await });
+        // The future is large, and tokio would move it several times.
+        let delivery = Box::pin(async move { world.deliver(from, &to, message, within).await });
+        let sent = tokio::spawn(delivery);
         Box::pin(async move { sent.await.unwrap() })
     }
 }

@@ -219,7 +219,7 @@ pub(crate) struct Instant(WorldInstant);
 
 impl Instant {
     pub(crate) fn now() -> Self {
-        Self(here().map_or_else(WorldInstant::now, |processor| processor.now()))
+        Self(HERE.with_borrow(|here| here.as_ref().map_or_else(WorldInstant::now, Processor::now)))
     }
 
     pub(crate) fn elapsed(self) -> Duration {
