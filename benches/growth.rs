@@ -31,7 +31,7 @@ use jeton::ledger::raft::{Identity, LedgerCopy, Options, RaftLedger, create_from
 use jeton::ledger::{self, Entry, Ledger as _, State, StateVersion, snapshot};
 
 use self::support::figures::{is_filtered, report, size};
-use self::support::{LEDGER, lone_ledger, resident_bytes, spend};
+use self::support::{LEDGER, lone_ledger, peak_bytes, resident_bytes, spend};
 
 const CLIENTS: u64 = 1_024;
 const MILLION: u64 = 1_000_000;
@@ -176,7 +176,8 @@ async fn restart(dir: &Path) {
     let _grant = ledger.spend(spend()).await.unwrap().unwrap();
     let (time, memory) = (started.elapsed(), resident_bytes() - empty);
     let when = if dir.ends_with(AT_REST) { "at rest" } else { "after a burst" };
-    println!("start {when}, to the first grant: {time:.1?}, then {} MB", memory / MILLION);
+    let (most, then) = ((peak_bytes() - empty) / MILLION, memory / MILLION);
+    println!("start {when}, to the first grant: {time:.1?}, with up to {most} MB, then {then} MB");
     report(&format!("start {when}"), [time.as_secs_f64()]);
     report(&format!("memory {when}"), [memory as f64]);
 }

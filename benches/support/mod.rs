@@ -58,9 +58,18 @@ pub(crate) async fn lone_ledger(dir: &Path) -> Arc<RaftLedger> {
 
 /// Returns the resident memory of this process.
 pub(crate) fn resident_bytes() -> u64 {
-    let statm = fs::read_to_string("/proc/self/statm").unwrap();
-    let pages: u64 = statm.split(' ').nth(1).unwrap().parse().unwrap();
-    pages * 4_096
+    memory_bytes("VmRSS:")
+}
+
+/// Returns the highest value of [`resident_bytes`] so far.
+pub(crate) fn peak_bytes() -> u64 {
+    memory_bytes("VmHWM:")
+}
+
+fn memory_bytes(field: &str) -> u64 {
+    let status = fs::read_to_string("/proc/self/status").unwrap();
+    let kibibytes = status.split_whitespace().skip_while(|word| *word != field).nth(1);
+    kibibytes.unwrap().parse::<u64>().unwrap() * 1_024
 }
 
 /// Returns a request to spend the only use of a new token.
