@@ -576,7 +576,9 @@ fn refuses_a_damaged_or_truncated_snapshot() {
     let whole = bytes(&state);
     assert_eq!(bytes(&snapshot::decode(&whole).unwrap()), whole);
     for len in 0..whole.len() {
-        assert!(snapshot::decode(&whole[..len]).is_err(), "{len} bytes");
+        if let SnapshotError::Damaged { what, .. } = snapshot::decode(&whole[..len]).unwrap_err() {
+            assert_eq!(what, "it is truncated", "{len} bytes");
+        }
     }
     for bit in 0..whole.len() * 8 {
         let mut flipped = whole.clone();
@@ -585,8 +587,8 @@ fn refuses_a_damaged_or_truncated_snapshot() {
             assert!(offset <= bit / 8, "bit {bit}: {offset}");
         }
     }
-    let longer = [whole, vec![0]].concat();
-    assert!(snapshot::decode(&longer).is_err());
+    let longer = snapshot::decode(&[&whole[..], &[0]].concat()).unwrap_err();
+    assert!(matches!(longer, SnapshotError::Damaged { offset, .. } if offset == whole.len()));
 }
 
 #[derive(Clone, Debug)]

@@ -1,9 +1,12 @@
 //! A sorted map whose clones share their memory. Pure.
 
+use std::marker::PhantomData;
 use std::sync::Arc;
+use std::{fmt, iter};
 
+use serde::de::{SeqAccess, Visitor};
 use serde::ser::SerializeSeq as _;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
 const CHUNK_BYTES: usize = 8 * 1024;
@@ -11,8 +14,7 @@ const CHUNK_BYTES: usize = 8 * 1024;
 /// A sorted map, or a set if `V` is `()`. A clone copies the addresses of its chunks, and no entry.
 ///
 /// It is serialized as a list of its entries, which postcard writes like a map.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(from = "Vec<(K, V)>", bound = "K: Copy + Ord + Deserialize<'de>, V: Deserialize<'de>")]
+#[derive(Clone, Debug)]
 pub(super) struct SharedMap<K, V = ()> {
     /// In their order. None is empty.
     chunks: Vec<Chunk<K, V>>,
@@ -205,27 +207,36 @@ impl<K, V> Default for SharedMap<K, V> {
     }
 }
 
-/// Of two values for a key, the later one stays.
-impl<K: Copy + Ord, V> FromIterator<(K, V)> for SharedMap<K, V> {
-    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
-        let mut entries: Vec<_> = entries.into_iter().collect();
-        entries.sort_by_key(|(key, _)| *key);
-        entries.dedup_by(|later, kept| {
-            let is_same = later.0 == kept.0;
-            if is_same {
-                std::mem::swap(later, kept);
-            }
-            is_same
-        });
-        let mut entries = entries.into_iter();
-        let next = || Chunk::of(entries.by_ref().take(Self::LEN_MAX).collect());
-        Self { chunks: std::iter::from_fn(next).collect(), swept: 0 }
-    }
+/// Sorts entries. Of two values for a key, the later one stays.
+fn sorted<K: Copy + Ord, V>(mut entries: Vec<(K, V)>) -> Vec<(K, V)> {
+    entries.sort_by_key(|(key, _)| *key);
+    entries.dedup_by(|later, kept| {
+        let is_same = later.0 == kept.0;
+        if is_same {
+            std::mem::swap(later, kept);
+        }
+        is_same
+    });
+    entries
 }
 
-impl<K: Copy + Ord, V> From<Vec<(K, V)>> for SharedMap<K, V> {
-    fn from(entries: Vec<(K, V)>) -> Self {
-        entries.into_iter().collect()
+/// Of two values for a key, the later one stays. Entries with ascending keys become chunks as they
+/// come, without a list of all of them.
+impl<K: Copy + Ord, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
+        let (mut map, mut entries) = (Self::default(), entries.into_iter().peekable());
+        while entries.peek().is_some() {
+            let mut part = Vec::with_capacity(Self::LEN_MAX);
+            part.extend(entries.by_ref().take(Self::LEN_MAX));
+            part.shrink_to_fit();
+            let last = map.chunks.last().and_then(|chunk| chunk.entries.last());
+            if !last.into_iter().chain(&part).is_sorted_by(|(one, _), (next, _)| one < next) {
+                let all = map.iter().cloned().chain(part).chain(entries);
+                return Self::from_iter(sorted(all.collect()));
+            }
+            map.chunks.extend(Chunk::of(part));
+        }
+        map
     }
 }
 
@@ -242,6 +253,38 @@ impl<K: Copy + Ord + Serialize, V: Serialize> Serialize for SharedMap<K, V> {
         let mut list = serializer.serialize_seq(Some(self.len()))?;
         self.iter().try_for_each(|entry| list.serialize_element(entry))?;
         list.end()
+    }
+}
+
+impl<'de, K, V> Deserialize<'de> for SharedMap<K, V>
+where
+    K: Copy + Ord + Deserialize<'de>,
+    V: Clone + Deserialize<'de>,
+{
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_seq(MapVisitor(PhantomData))
+    }
+}
+
+/// Reads a map without a list of all entries in between: the verdicts can be millions.
+struct MapVisitor<K, V>(PhantomData<(K, V)>);
+
+impl<'de, K, V> Visitor<'de> for MapVisitor<K, V>
+where
+    K: Copy + Ord + Deserialize<'de>,
+    V: Clone + Deserialize<'de>,
+{
+    type Value = SharedMap<K, V>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a list of entries")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
+        let mut read = Ok(());
+        let next = || list.next_element().map_err(|error| read = Err(error)).ok()?;
+        let map = iter::from_fn(next).fuse().collect();
+        read.map(|()| map)
     }
 }
 
@@ -324,6 +367,24 @@ mod tests {
         assert_eq!(bytes, postcard::to_stdvec(&model).unwrap());
         assert_ne!(map, SharedMap::default());
         assert_eq!(postcard::from_bytes(&bytes), Ok(map));
+    }
+
+    #[test]
+    fn collects_entries_in_any_order_and_keeps_the_last_value_of_a_key() {
+        let full = Map::LEN_MAX.try_into().unwrap();
+        let list = |keys: std::ops::Range<u16>| keys.collect::<Vec<_>>();
+        let twice_at_a_border = [list(0..full), list(full - 1..3 * full)].concat();
+        for keys in [list(0..full + 1), twice_at_a_border, vec![1, 1], vec![2, 1, 3]] {
+            let entries = || keys.iter().copied().zip((0..).map(|value| [value; 64]));
+            check(&entries().collect(), &entries().collect());
+        }
+        assert_eq!(Map::from_iter([(1, [0; 64])]).chunks[0].entries.capacity(), 1);
+    }
+
+    #[test]
+    fn refuses_a_list_that_ends_too_soon() {
+        assert!(postcard::from_bytes::<SharedMap<u8>>(&[2, 7, 8]).is_ok());
+        assert!(postcard::from_bytes::<SharedMap<u8>>(&[3, 7, 8]).is_err());
     }
 
     #[test]

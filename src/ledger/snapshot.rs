@@ -46,6 +46,9 @@ const PAGE_LEN: usize = if cfg!(test) { 256 } else { 64 * 1024 };
 /// How many downloads a section has.
 const DOWNLOADS_MAX: usize = 1_000;
 
+/// Returns the given number of next bytes, or fewer at the end of the input.
+pub(super) type Input<'a> = &'a mut dyn FnMut(usize) -> Vec<u8>;
+
 /// Why bytes are not a snapshot.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
 #[non_exhaustive]
@@ -133,9 +136,17 @@ fn write_lists(tokens: &TokenTable, mut sink: impl FnMut(&[u8])) {
 /// # Errors
 ///
 /// [`SnapshotError`] for bytes that [`encode`] cannot have written.
-pub fn decode(bytes: &[u8]) -> Result<State, SnapshotError> {
-    let rest = bytes.strip_prefix(MAGIC).ok_or(SnapshotError::Magic)?;
-    let mut reader = Reader { total: bytes.len(), rest };
+pub fn decode(mut bytes: &[u8]) -> Result<State, SnapshotError> {
+    read(&mut |len| bytes.split_off(..len.min(bytes.len())).unwrap_or_default().to_vec())
+}
+
+/// Decodes a state section by section, as [`decode`] does. The sections of the token table become
+/// its chunks, without a copy.
+pub(super) fn read(input: Input<'_>) -> Result<State, SnapshotError> {
+    if input(MAGIC.len()) != MAGIC {
+        return Err(SnapshotError::Magic);
+    }
+    let mut reader = Reader { offset: MAGIC.len(), head: input(HEAD_LEN), input };
     let version = match reader.next_tag() {
         Some(TAG_VERSION) => reader.section(TAG_VERSION)?,
         Some(_) | None => StateVersion::FIRST,
@@ -228,11 +239,14 @@ fn head(tag: u8, length: usize, add_body: impl FnOnce(&mut crc32fast::Hasher)) -
 }
 
 struct Reader<'a> {
-    total: usize,
-    rest: &'a [u8],
+    /// Where the next section begins.
+    offset: usize,
+    /// The head of the next section. Empty after the last section.
+    head: Vec<u8>,
+    input: Input<'a>,
 }
 
-impl<'a> Reader<'a> {
+impl Reader<'_> {
     /// Reads all sections after the version.
     fn state(&mut self, version: StateVersion) -> Result<State, SnapshotError> {
         let mut parts: Parts = self.section(TAG_PARTS)?;
@@ -249,7 +263,7 @@ impl<'a> Reader<'a> {
         let tokens = self.tokens()?;
         let lengths = (tokens.len() as u64, downloads.len() as u64);
         let end = if has_downloads { self.section(TAG_END)? } else { (self.section(TAG_END)?, 0) };
-        if end != lengths || !self.rest.is_empty() {
+        if end != lengths || !self.head.is_empty() {
             return Err(self.damaged("it does not match the sections before it"));
         }
         Ok(State::from_parts(parts, tokens, downloads.into_iter().collect()))
@@ -263,7 +277,7 @@ impl<'a> Reader<'a> {
         if parts.is_empty() {
             return Ok(self.lists::<TokenUse>(TAG_TOKENS)?.into_iter().collect());
         }
-        TokenTable::read(&parts).ok_or_else(|| self.damaged("the tokens before it do not decode"))
+        TokenTable::read(parts).ok_or_else(|| self.damaged("the tokens before it do not decode"))
     }
 
     /// Reads the lists in all sections with `tag` that follow.
@@ -276,38 +290,40 @@ impl<'a> Reader<'a> {
     }
 
     fn next_tag(&self) -> Option<u8> {
-        self.rest.first().copied()
+        self.head.first().copied()
     }
 
     fn section<T: DeserializeOwned>(&mut self, expected: u8) -> Result<T, SnapshotError> {
-        let before = self.rest;
-        let Ok((value, [])) = postcard::take_from_bytes(self.body(expected)?) else {
-            self.rest = before;
-            return Err(self.damaged("it does not decode"));
-        };
-        Ok(value)
+        let undecodable = self.damaged("it does not decode");
+        match postcard::take_from_bytes(&self.body(expected)?) {
+            Ok((value, [])) => Ok(value),
+            Ok(_) | Err(_) => Err(undecodable),
+        }
     }
 
     /// Reads the next section.
-    fn body(&mut self, expected: u8) -> Result<&'a [u8], SnapshotError> {
-        let head = self.rest.split_first_chunk::<HEAD_LEN>();
-        let (head @ &[tag, length @ .., _, _, _, _], rest) =
-            head.ok_or_else(|| self.damaged("it is truncated"))?;
+    fn body(&mut self, expected: u8) -> Result<Vec<u8>, SnapshotError> {
+        let truncated = self.damaged("it is truncated");
+        let Some(&[tag, length @ .., _, _, _, _]) = self.head.first_chunk::<HEAD_LEN>() else {
+            return Err(truncated);
+        };
         if tag != expected {
             return Err(self.damaged("another section belongs here"));
         }
-        let (body, rest) = usize::try_from(u64::from_le_bytes(length))
-            .ok()
-            .and_then(|length| rest.split_at_checked(length))
-            .ok_or_else(|| self.damaged("it is truncated"))?;
-        if head_of(tag, body) != head {
+        let length = usize::try_from(u64::from_le_bytes(length)).unwrap_or(usize::MAX);
+        let body = (self.input)(length);
+        if body.len() != length {
+            return Err(truncated);
+        }
+        if head_of(tag, &body) != self.head {
             return Err(self.damaged("its checksum does not match"));
         }
-        self.rest = rest;
+        self.offset += HEAD_LEN + length;
+        self.head = (self.input)(HEAD_LEN);
         Ok(body)
     }
 
-    fn damaged(&self, what: &'static str) -> SnapshotError {
-        SnapshotError::Damaged { offset: self.total - self.rest.len(), what }
+    const fn damaged(&self, what: &'static str) -> SnapshotError {
+        SnapshotError::Damaged { offset: self.offset, what }
     }
 }

@@ -34,6 +34,8 @@ const TIME_MAX: u64 = (1 << 40) - 1;
 pub(super) struct TokenTable {
     /// In their order. None is empty.
     chunks: Vec<Chunk>,
+    /// The number of tokens.
+    len: usize,
     /// Where each token is.
     places: SharedMap<Place>,
     /// How many places are left of tokens that are gone.
@@ -52,10 +54,11 @@ pub(super) struct Records(Vec<Chunk>);
 
 /// What one processor reads of a snapshot.
 struct Share {
-    chunks: Vec<Chunk>,
-    places: Vec<(Place, ())>,
-    /// The last key.
-    last: Option<Key>,
+    /// The first key and the last.
+    keys: Option<(Key, Key)>,
+    /// One sorted bucket for each first byte of a place, with the other eight bytes as a number.
+    /// These sort much faster than one long list of places.
+    places: [Vec<u64>; 256],
 }
 
 /// A token of the table. A list looks at most of them without unpacking them.
@@ -95,6 +98,7 @@ impl TokenTable {
         let number = self.chunk_of(&key);
         let Some(Chunk { start, records }) = self.chunks.get_mut(number) else {
             self.places.insert(Place::of(&key), ());
+            self.len += 1;
             self.chunks.extend(Chunk::of(new));
             return;
         };
@@ -106,6 +110,7 @@ impl TokenTable {
             Some((old, rest)) if Key::of(old) == key => after.len() - rest.len(),
             _ => {
                 self.places.insert(Place::of(&key), ());
+                self.len += 1;
                 0
             }
         };
@@ -128,8 +133,8 @@ impl TokenTable {
     }
 
     /// Returns the number of tokens.
-    pub(super) fn len(&self) -> usize {
-        self.chunks.iter().map(|chunk| split_all(&chunk.records).count()).sum()
+    pub(super) const fn len(&self) -> usize {
+        self.len
     }
 
     /// Returns all tokens, by expiry.
@@ -154,16 +159,18 @@ impl TokenTable {
         let begun = self.chunks.partition_point(|chunk| is_past(chunk.start.expires_at()));
         // The tokens of a chunk are before the start of the next one.
         let whole = self.chunks.drain(..begun.saturating_sub(1));
-        self.stale += whole.map(|chunk| split_all(&chunk.records).count()).sum::<usize>();
+        let mut gone = whole.map(|chunk| split_all(&chunk.records).count()).sum::<usize>();
         if begun > 0
             && let Some(Chunk { records, .. }) = self.chunks.first()
         {
             let past = len_while(records, |record| is_past(Key::of(record).expires_at()));
             let (past, rest) = records.split_at_checked(past).unwrap_or_default();
-            self.stale += split_all(past).count();
+            gone += split_all(past).count();
             let rest = Chunk::of(rest.to_vec());
             self.chunks.splice(..1, rest);
         }
+        self.len -= gone;
+        self.stale += gone;
         // Removing the places of many tokens at once would delay the next spend.
         if self.stale > 0 {
             let removed = self.places.sweep(|place, ()| !is_past(place.expires_at()));
@@ -178,19 +185,25 @@ impl TokenTable {
 
     /// Returns the table with these parts, or `None` if they are not what [`Records::write`]
     /// passes on.
-    pub(super) fn read(parts: &[&[u8]]) -> Option<Self> {
-        let shares = processors::share(parts, SHARE_MIN, Share::read).into_iter();
+    pub(super) fn read(parts: Vec<Vec<u8>>) -> Option<Self> {
+        let shares = processors::share(&parts, SHARE_MIN, Share::read).into_iter();
         let shares = shares.collect::<Option<Vec<_>>>()?;
-        let start = |share: &Share| share.chunks.first().map(|chunk| chunk.start);
-        if !shares.is_sorted_by(|one, next| one.last < start(next)) {
+        let keys = shares.iter().filter_map(|share| share.keys);
+        if !keys.is_sorted_by(|(_, last), (next, _)| last < next) {
             return None;
         }
-        let (mut chunks, mut places) = (Vec::new(), Vec::new());
-        for share in shares {
-            chunks.extend(share.chunks);
-            places.extend(share.places);
-        }
-        Some(Self { chunks, places: places.into(), stale: 0 })
+        let len = shares.iter().flat_map(|share| &share.places).map(Vec::len).sum();
+        let beginning_with = |first: u8| {
+            let buckets = shares.iter().filter_map(|share| share.places.get(usize::from(first)));
+            let mut places = buckets.map(Vec::as_slice).collect::<Vec<_>>().concat();
+            // This sort merges the sorted buckets. Two tokens may have the same place.
+            places.sort();
+            places.dedup();
+            places.into_iter().map(move |rest| (Place::join(first, rest), ()))
+        };
+        let places = (0..=u8::MAX).flat_map(beginning_with).collect();
+        let chunks = parts.into_iter().map(Chunk::of).collect::<Option<_>>()?;
+        Some(Self { chunks, len, places, stale: 0 })
     }
 
     /// Returns the number of the chunk that has `key`, if any has it.
@@ -222,25 +235,28 @@ impl Records {
 }
 
 impl Share {
-    fn read(parts: &[&[u8]]) -> Option<Self> {
-        let (mut places, mut last) = (Vec::new(), None);
-        let read = |part: &&[u8]| {
-            let mut rest = *part;
+    fn read(parts: &[Vec<u8>]) -> Option<Self> {
+        let mut share = Self { keys: None, places: [const { Vec::new() }; 256] };
+        for mut rest in parts.iter().map(Vec::as_slice) {
             while !rest.is_empty() {
                 let (record, after) = split(rest)?;
-                let key = checked_key(record)?;
-                if last.replace(key) >= Some(key) {
-                    return None;
-                }
-                places.push((Place::of(&key), ()));
+                share.add(checked_key(record)?)?;
                 rest = after;
             }
-            Chunk::of(part.to_vec())
-        };
-        let chunks = parts.iter().map(read).collect::<Option<_>>()?;
-        // The table sorts all places, too, but takes longer for unsorted ones.
-        places.sort_unstable();
-        Some(Self { chunks, places, last })
+        }
+        share.places.iter_mut().for_each(|places| places.sort_unstable());
+        Some(share)
+    }
+
+    /// Adds the place of `key`. Returns `None` unless it is after all keys so far.
+    fn add(&mut self, key: Key) -> Option<()> {
+        match &mut self.keys {
+            None => self.keys = Some((key, key)),
+            Some((_, last)) if *last < key => *last = key,
+            Some(_) => return None,
+        }
+        let (first, rest) = Place::of(&key).split();
+        self.places.get_mut(usize::from(first)).map(|places| places.push(rest))
     }
 }
 
@@ -328,9 +344,15 @@ impl Place {
         UnixSeconds::new(u64::from_be_bytes([0, 0, 0, a, b, c, d, e]))
     }
 
-    fn number(self) -> u128 {
-        let Self([a, b, c, d], [e, f, g, h, i]) = self;
-        u128::from_be_bytes([0, 0, 0, 0, 0, 0, 0, a, b, c, d, e, f, g, h, i])
+    /// Returns the first byte, and the others as a number.
+    const fn split(self) -> (u8, u64) {
+        let Self([first, a, b, c], [d, e, f, g, h]) = self;
+        (first, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
+    }
+
+    const fn join(first: u8, rest: u64) -> Self {
+        let [a, b, c, time @ ..] = rest.to_be_bytes();
+        Self([first, a, b, c], time)
     }
 }
 
@@ -350,7 +372,7 @@ impl PartialOrd for Key {
 /// By bytes, too.
 impl Ord for Place {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.number().cmp(&other.number())
+        self.split().cmp(&other.split())
     }
 }
 
@@ -448,7 +470,8 @@ mod tests {
     fn token(number: u16, used: u32) -> TokenUse {
         let mut random = [0; 12];
         // All nonces end in one of 50 ways.
-        random[10..].copy_from_slice(&(number % 50).to_be_bytes());
+        random[8..]
+            .copy_from_slice(&u32::from(number % 50).wrapping_mul(0x2545_f491).to_be_bytes());
         random[..2].copy_from_slice(&number.to_be_bytes());
         let record = TokenRecord {
             token: TokenId { key_id: KeyId([1; 4]), nonce: Nonce::new(Batch([7; 4]), random) },
@@ -507,13 +530,14 @@ mod tests {
             };
             let sorted: TokenTable = model.into_values().collect();
             prop_assert_eq!(parts(&sorted), parts(&table));
-            let parts = parts(&table);
-            let parts: Vec<_> = parts.iter().map(Vec::as_slice).collect();
-            let mut read = TokenTable::read(&parts).unwrap();
-            prop_assert_eq!(all(&read), all(&table));
+            let mut read = TokenTable::read(parts(&table)).unwrap();
+            prop_assert_eq!((all(&read), read.len()), (all(&table), table.len()));
+            for token in all(&table) {
+                prop_assert_eq!(read.get(token.record.token), Some(token));
+            }
             // In the end, nothing is left of forgotten tokens.
             (0..100).for_each(|_| read.forget(|_| true));
-            prop_assert_eq!((read.chunks.len(), read.places.len(), read.stale), (0, 0, 0));
+            prop_assert_eq!((read.chunks.len(), read.len, read.places.len(), read.stale), (0, 0, 0, 0));
         }
     }
 
@@ -556,17 +580,18 @@ mod tests {
     #[test]
     fn refuses_records_that_it_would_not_write() {
         let records = |numbers: [u16; 2]| numbers.map(|number| pack(&token(number, 1))).concat();
-        assert!(TokenTable::read(&[&records([8, 9]), &records([10, 11])]).is_some());
-        assert!(TokenTable::read(&[&records([9, 8])]).is_none());
-        assert!(TokenTable::read(&[&records([8, 8])]).is_none());
-        assert!(TokenTable::read(&[&records([8, 9]), &records([9, 10])]).is_none());
+        assert!(TokenTable::read(vec![records([8, 9]), records([10, 11])]).is_some());
+        assert!(TokenTable::read(vec![records([9, 8])]).is_none());
+        assert!(TokenTable::read(vec![records([8, 8])]).is_none());
+        assert!(TokenTable::read(vec![records([8, 9]), records([9, 10])]).is_none());
+        assert!(TokenTable::read(vec![records([8, 9]), Vec::new()]).is_none());
         let mut cut = records([8, 9]);
         cut.pop();
-        assert!(TokenTable::read(&[&cut]).is_none());
+        assert!(TokenTable::read(vec![cut]).is_none());
         let mut bad_user = pack(&token(8, 0));
         let last_letter = bad_user.len() - 2;
         bad_user[last_letter] = b'\n';
-        assert!(TokenTable::read(&[&bad_user]).is_none());
+        assert!(TokenTable::read(vec![bad_user]).is_none());
     }
 
     /// No token has such times; the log could.

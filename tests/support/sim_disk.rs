@@ -269,11 +269,10 @@ impl Disk for SimDisk {
         Ok(machine.seen.keys().cloned().collect())
     }
 
-    fn read(&self, name: &str, len_max: usize) -> io::Result<Vec<u8>> {
+    fn reader(&self, name: &str) -> io::Result<Box<dyn io::Read>> {
         let machine = self.machine();
         machine.must_be_on()?;
-        let bytes = &machine.files[machine.find(name)?].seen;
-        Ok(bytes[..bytes.len().min(len_max)].to_vec())
+        Ok(Box::new(io::Cursor::new(machine.files[machine.find(name)?].seen.clone())))
     }
 
     fn create(&self, name: &str) -> io::Result<Box<dyn DiskFile>> {

@@ -1,7 +1,7 @@
 //! The interface to the disk, which tests replace with a simulated one.
 
 use std::fmt;
-use std::io;
+use std::io::{self, Read};
 use std::path::PathBuf;
 
 /// One directory of files.
@@ -23,12 +23,23 @@ pub trait Disk: fmt::Debug + Send {
     /// [`io::ErrorKind::NotFound`] if there is no directory, or any other.
     fn list(&self) -> io::Result<Vec<String>>;
 
+    /// Opens a file for reading.
+    ///
+    /// # Errors
+    ///
+    /// [`io::ErrorKind::NotFound`] if there is none, or any other.
+    fn reader(&self, name: &str) -> io::Result<Box<dyn Read>>;
+
     /// Returns the first bytes of a file, at most `len_max`.
     ///
     /// # Errors
     ///
     /// Any.
-    fn read(&self, name: &str, len_max: usize) -> io::Result<Vec<u8>>;
+    fn read(&self, name: &str, len_max: usize) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.reader(name)?.take(len_max as u64).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
 
     /// Creates an empty file, or empties the one of that name.
     ///

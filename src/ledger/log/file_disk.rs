@@ -1,7 +1,7 @@
 //! The real disk: a directory of the file system, closed to group and world.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{self, Read as _};
+use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt as _, FileExt, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
@@ -110,10 +110,8 @@ impl Disk for FileDisk {
         Ok(names)
     }
 
-    fn read(&self, name: &str, len_max: usize) -> io::Result<Vec<u8>> {
-        let mut bytes = Vec::new();
-        File::open(self.path(name))?.take(len_max as u64).read_to_end(&mut bytes)?;
-        Ok(bytes)
+    fn reader(&self, name: &str) -> io::Result<Box<dyn Read>> {
+        Ok(Box::new(File::open(self.path(name))?))
     }
 
     fn create(&self, name: &str) -> io::Result<Box<dyn DiskFile>> {

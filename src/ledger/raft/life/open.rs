@@ -327,16 +327,16 @@ pub(crate) fn last_state(
     files: &SnapshotFiles,
     head: &Head,
 ) -> Result<(State, SnapshotMeta), OpenError> {
-    let (state, meta) = match files.newest()? {
+    let (state, meta) = match files.newest(snapshot::read)? {
         None => (first, SnapshotMeta::default()),
-        Some((meta, bytes)) => {
+        Some((meta, state)) => {
             let failed = |error| match error {
                 SnapshotError::Version(unknown) => unknown.into(),
                 source @ (SnapshotError::Magic | SnapshotError::Damaged { .. }) => {
                     OpenError::Snapshot { dir: dir.to_owned(), source }
                 }
             };
-            (snapshot::decode(&bytes).map_err(failed)?, meta)
+            (state.map_err(failed)?, meta)
         }
     };
     if head.purged_index() > meta.last_log_id.map(|last| last.index()) {

@@ -11,7 +11,7 @@
 //! if there is no space for two. If the newest is damaged, no older one is used: the log between them may be
 //! gone.
 
-use std::io;
+use std::io::{self, BufReader, Read as _};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,6 +22,7 @@ use crate::disk_fault::DiskFault;
 use crate::ledger::log::{Disk, DiskFile};
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{SnapshotMeta, TypeConfig};
+use crate::ledger::snapshot::Input;
 use crate::ledger::{State, snapshot};
 
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
@@ -33,7 +34,10 @@ const KEPT: usize = 2;
 /// its syncs would wait for more.
 const WRITE_LEN: usize = 1024 * 1024;
 
-/// The bytes at the start of a file that have its metadata. A member takes some 50.
+/// The bytes of a snapshot that are read at once.
+const READ_LEN: usize = 65_536;
+
+/// The most bytes of metadata. A member takes some 50.
 const META_LEN_MAX: usize = 1024 * 1024;
 
 /// Why the newest snapshot could not be read.
@@ -71,7 +75,7 @@ impl SnapshotSource {
         match self {
             Self::Received(bytes) => Ok((meta, bytes)),
             Self::Newest(files) => {
-                let newest = files.newest().map_err(io::Error::other)?;
+                let newest = files.newest(|input| input(usize::MAX)).map_err(io::Error::other)?;
                 newest.ok_or_else(|| io::Error::other("the snapshot is gone"))
             }
         }
@@ -166,31 +170,39 @@ impl SnapshotFiles {
         self.0.is_closed.load(Ordering::Relaxed)
     }
 
-    /// Reads the newest snapshot: openraft's metadata, and the encoded state.
-    pub(crate) fn newest(&self) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotFileError> {
-        let newest = self.read_newest(usize::MAX)?;
-        let len = newest.as_ref().map_or(0, |(_, state)| state.len());
-        self.0.newest_len.store(len as u64, Ordering::Relaxed);
+    /// Reads the newest snapshot: openraft's metadata, and the result of `decode` for the state.
+    pub(crate) fn newest<T>(
+        &self,
+        decode: impl FnOnce(Input<'_>) -> T,
+    ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
+        let mut len = 0;
+        let newest = self.read_newest(|input| {
+            decode(&mut |len_max| {
+                let bytes = input(len_max);
+                len += bytes.len() as u64;
+                bytes
+            })
+        })?;
+        self.0.newest_len.store(len, Ordering::Relaxed);
         Ok(newest)
     }
 
     /// Reads only the metadata of the newest snapshot.
     pub(crate) fn newest_meta(&self) -> Result<Option<SnapshotMeta>, SnapshotFileError> {
-        Ok(self.read_newest(META_LEN_MAX)?.map(|(meta, _)| meta))
+        Ok(self.read_newest(|_| ())?.map(|(meta, ())| meta))
     }
 
-    /// Reads the first `len_max` bytes of the newest snapshot.
-    fn read_newest(
+    fn read_newest<T>(
         &self,
-        len_max: usize,
-    ) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotFileError> {
+        decode: impl FnOnce(Input<'_>) -> T,
+    ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
         let disk = self.disk();
         let io = |path: PathBuf| move |source| SnapshotFileError::Io { path, source };
         let names = names(&**disk).map_err(io(disk.path("")))?;
         let Some(name) = names.last() else { return Ok(None) };
         let path = disk.path(name);
-        let bytes = disk.read(name, len_max).map_err(io(path.clone()))?;
-        decode(bytes).map(Some).ok_or(SnapshotFileError::Damaged(path))
+        let newest = disk.reader(name).and_then(|file| read(file, decode));
+        newest.map_err(io(path.clone()))?.map(Some).ok_or(SnapshotFileError::Damaged(path))
     }
 
     fn disk(&self) -> MutexGuard<'_, Box<dyn Disk>> {
@@ -238,16 +250,70 @@ fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: State) -> io::Result<u
     written
 }
 
-fn decode(mut bytes: Vec<u8>) -> Option<(SnapshotMeta, Vec<u8>)> {
-    let rest = bytes.strip_prefix(MAGIC)?;
-    let (length, rest) = rest.split_first_chunk::<8>()?;
-    let (crc, rest) = rest.split_first_chunk::<4>()?;
-    let length = usize::try_from(u64::from_le_bytes(*length)).ok()?;
-    let (meta, state) = rest.split_at_checked(length)?;
-    if crc32fast::hash(meta) != u32::from_le_bytes(*crc) {
+/// Returns the metadata of a file and the result of `decode` for the rest, or `None` if the metadata
+/// is damaged. To `decode`, a failed read looks like the end of the file, so that error comes first.
+fn read<T>(
+    file: impl io::Read,
+    decode: impl FnOnce(Input<'_>) -> T,
+) -> io::Result<Option<(SnapshotMeta, T)>> {
+    let (mut file, mut failure) = (BufReader::with_capacity(READ_LEN, file), None);
+    let mut input = |len: usize| {
+        // A damaged file can name any length.
+        let mut bytes = Vec::with_capacity(len.min(READ_LEN));
+        if let Err(error) = file.by_ref().take(len as u64).read_to_end(&mut bytes) {
+            failure.get_or_insert(error);
+        }
+        bytes
+    };
+    let read = read_meta(&mut input).map(|meta| (meta, decode(&mut input)));
+    failure.map_or(Ok(read), Err)
+}
+
+fn read_meta(input: Input<'_>) -> Option<SnapshotMeta> {
+    if input(MAGIC.len()) != MAGIC {
         return None;
     }
-    let (meta, state) = (postcard::from_bytes(meta).ok()?, bytes.len() - state.len());
-    bytes.drain(..state);
-    Some((meta, bytes))
+    let length = usize::try_from(u64::from_le_bytes(input(8).try_into().ok()?)).ok()?;
+    let (crc, meta) = (input(4), input(length.min(META_LEN_MAX)));
+    if meta.len() != length || crc != crc32fast::hash(&meta).to_le_bytes() {
+        return None;
+    }
+    postcard::from_bytes(&meta).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::{self, File};
+
+    use super::*;
+    use crate::ledger::log::FileDisk;
+    use crate::token::UnixSeconds;
+
+    /// An operator who is told of damage replaces the ledger. A disk that fails may recover.
+    #[test]
+    fn a_read_that_fails_at_any_byte_is_not_taken_for_damage() {
+        let dir = tempfile::tempdir().unwrap();
+        let disk = FileDisk::new(dir.path());
+        let state = State::new(UnixSeconds::new(1));
+        write(&*disk.create("a").unwrap(), &SnapshotMeta::default(), state).unwrap();
+        let bytes = fs::read(disk.path("a")).unwrap();
+        assert!(read(&*bytes, snapshot::read).unwrap().unwrap().1.is_ok());
+        for len in 0..=bytes.len() {
+            let failing = bytes[..len].chain(File::open(dir.path()).unwrap());
+            let error = read(failing, snapshot::read).unwrap_err();
+            assert_eq!(error.kind(), io::ErrorKind::IsADirectory, "{len}");
+        }
+    }
+
+    #[test]
+    fn refuses_metadata_with_a_wrong_length_without_reading_the_whole_file() {
+        let meta = postcard::to_stdvec(&SnapshotMeta::default()).unwrap();
+        let crc = crc32fast::hash(&meta).to_le_bytes();
+        let file = |length: usize| [MAGIC, &(length as u64).to_le_bytes(), &crc, &meta].concat();
+        assert!(read(&*file(meta.len()), |_| ()).unwrap().is_some());
+        assert!(read(&*file(meta.len() + 1), |_| ()).unwrap().is_none());
+        let mut rest = io::repeat(0).take(4 * META_LEN_MAX as u64);
+        assert!(read(file(usize::MAX).chain(&mut rest), |_| ()).unwrap().is_none());
+        assert!(rest.limit() > 0);
+    }
 }

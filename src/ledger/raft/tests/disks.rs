@@ -258,7 +258,7 @@ fn a_snapshot_of_megabytes_is_synced_in_parts_and_read_whole() {
     // Three parts, and the whole file.
     assert_eq!((bytes.len().div_ceil(MIB), disk.syncs()), (3, 4));
     let restarted = files();
-    assert!(restarted.newest().unwrap().unwrap().1 == bytes);
+    assert!(restarted.newest(|input| input(usize::MAX)).unwrap().unwrap().1 == bytes);
     assert_eq!(restarted.newest_len(), bytes.len() as u64);
 }
 
