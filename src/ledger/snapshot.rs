@@ -47,7 +47,7 @@ const PAGE_LEN: usize = if cfg!(test) { 256 } else { 64 * 1024 };
 const DOWNLOADS_MAX: usize = 1_000;
 
 /// Returns the given number of next bytes, or fewer at the end of the input.
-pub(super) type Input<'a> = &'a mut dyn FnMut(usize) -> Vec<u8>;
+pub(super) type NextBytes<'a> = &'a mut dyn FnMut(usize) -> Vec<u8>;
 
 /// Why bytes are not a snapshot.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
@@ -142,7 +142,7 @@ pub fn decode(mut bytes: &[u8]) -> Result<State, SnapshotError> {
 
 /// Decodes a state section by section, as [`decode`] does. The sections of the token table become
 /// its chunks, without a copy.
-pub(super) fn read(input: Input<'_>) -> Result<State, SnapshotError> {
+pub(super) fn read(input: NextBytes<'_>) -> Result<State, SnapshotError> {
     if input(MAGIC.len()) != MAGIC {
         return Err(SnapshotError::Magic);
     }
@@ -243,7 +243,7 @@ struct Reader<'a> {
     offset: usize,
     /// The head of the next section. Empty after the last section.
     head: Vec<u8>,
-    input: Input<'a>,
+    input: NextBytes<'a>,
 }
 
 impl Reader<'_> {

@@ -22,7 +22,7 @@ use crate::disk_fault::DiskFault;
 use crate::ledger::log::{Disk, DiskFile};
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{SnapshotMeta, TypeConfig};
-use crate::ledger::snapshot::Input;
+use crate::ledger::snapshot::NextBytes;
 use crate::ledger::{State, snapshot};
 
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
@@ -173,7 +173,7 @@ impl SnapshotFiles {
     /// Reads the newest snapshot: openraft's metadata, and the result of `decode` for the state.
     pub(crate) fn newest<T>(
         &self,
-        decode: impl FnOnce(Input<'_>) -> T,
+        decode: impl FnOnce(NextBytes<'_>) -> T,
     ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
         let mut len = 0;
         let newest = self.read_newest(|input| {
@@ -194,7 +194,7 @@ impl SnapshotFiles {
 
     fn read_newest<T>(
         &self,
-        decode: impl FnOnce(Input<'_>) -> T,
+        decode: impl FnOnce(NextBytes<'_>) -> T,
     ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
         let disk = self.disk();
         let io = |path: PathBuf| move |source| SnapshotFileError::Io { path, source };
@@ -254,7 +254,7 @@ fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: State) -> io::Result<u
 /// is damaged. To `decode`, a failed read looks like the end of the file, so that error comes first.
 fn read<T>(
     file: impl io::Read,
-    decode: impl FnOnce(Input<'_>) -> T,
+    decode: impl FnOnce(NextBytes<'_>) -> T,
 ) -> io::Result<Option<(SnapshotMeta, T)>> {
     let (mut file, mut failure) = (BufReader::with_capacity(READ_LEN, file), None);
     let mut input = |len: usize| {
@@ -269,7 +269,7 @@ fn read<T>(
     failure.map_or(Ok(read), Err)
 }
 
-fn read_meta(input: Input<'_>) -> Option<SnapshotMeta> {
+fn read_meta(input: NextBytes<'_>) -> Option<SnapshotMeta> {
     if input(MAGIC.len()) != MAGIC {
         return None;
     }
