@@ -160,6 +160,20 @@ impl RaftLedger {
         }
     }
 
+    /// Fails unless `version` is in force. A stale node cannot know that it is not: after a start,
+    /// it has the version of its snapshot, or the first one, until it has applied the log.
+    fn require(&self, version: StateVersion) -> Result<(), Unavailable> {
+        // In this order, because the node may catch up in between.
+        let (staleness, applied) = (self.staleness(), self.applied.version());
+        if applied >= version {
+            Ok(())
+        } else if staleness.is_stale() {
+            Err(Unavailable::Unready(Unready::Stale(staleness)))
+        } else {
+            Err(Unavailable::OldMember)
+        }
+    }
+
     /// Sets the ledger's time back to this node's clock, if all nodes support that.
     async fn set_time_back(&self) -> Result<(), LedgerError> {
         let (pause, attempts) = SET_BACK_AGAIN;
@@ -214,8 +228,8 @@ impl Ledger for RaftLedger {
     }
 
     fn issue(&self, issuance: Issuance) -> LedgerFuture<'_, Result<Grant, SpendRefusal>> {
-        if self.applied.version() < StateVersion::CERTIFICATES {
-            return Box::pin(ready(Err(LedgerError::Unavailable(Unavailable::OldMember))));
+        if let Err(error) = self.require(StateVersion::CERTIFICATES) {
+            return Box::pin(ready(Err(LedgerError::Unavailable(error))));
         }
         self.grant(issuance.token.uses, Command::Issue(issuance))
     }
@@ -233,18 +247,18 @@ impl Ledger for RaftLedger {
     }
 
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {
-        if self.applied.version() < StateVersion::DOWNLOAD_RULES {
-            return Box::pin(ready(Err(LedgerError::Unavailable(Unavailable::OldMember))));
+        if let Err(error) = self.require(StateVersion::DOWNLOAD_RULES) {
+            return Box::pin(ready(Err(LedgerError::Unavailable(error))));
         }
         self.change(Command::EndDownloads(rule))
     }
 
     fn permit(&self, user: UserName, autologin: bool) -> LedgerFuture<'_, ()> {
-        if self.applied.version() < StateVersion::PERMIT_ONCE {
-            return self.change(Command::Permit { user, autologin });
-        }
-        let request_id = self.next_request_id();
-        self.change(Command::PermitOnce { request_id, user, autologin })
+        self.change(match self.require(StateVersion::PERMIT_ONCE) {
+            Ok(()) => Command::PermitOnce { request_id: self.next_request_id(), user, autologin },
+            Err(Unavailable::OldMember) => Command::Permit { user, autologin },
+            Err(error) => return Box::pin(ready(Err(LedgerError::Unavailable(error)))),
+        })
     }
 
     fn record(&self, record: TokenRecord, note: Note) -> LedgerFuture<'_, ()> {

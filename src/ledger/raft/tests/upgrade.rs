@@ -14,7 +14,8 @@ use super::world::{World, simulate};
 use super::*;
 use super::{nodes, spend};
 use crate::ledger::{
-    Command, DownloadId, DownloadRule, Entry, Issuance, Membership as _, PublicKeyHash, TokenRecord,
+    Command, DownloadId, DownloadRule, Entry, Issuance, Membership as _, PublicKeyHash,
+    TokenRecord, Unavailable, Unready,
 };
 
 /// What a jeton supports: the highest state version, and the message formats.
@@ -154,6 +155,26 @@ fn a_command_is_refused_until_all_members_know_it() {
             assert_eq!(set_back.is_ok(), version >= StateVersion::SETTLED_TIME, "{version}");
         });
     }
+}
+
+/// It would send a permission without an idempotency key, whose repetition can undo a later one.
+#[test]
+fn a_node_that_has_not_applied_its_log_does_not_take_the_cluster_for_an_older_one() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        let node = 1 + world.leader().await % 3;
+        world.crash(node).await;
+        let ledger = world.start(node).await;
+        assert_eq!(ledger.applied.version(), StateVersion::FIRST);
+        let Spend { user, token, .. } = spend(1, 9, 1);
+        let rule = DownloadRule::Token(token.nonce);
+        for answer in [ledger.permit(user.clone(), true).await, ledger.end_downloads(rule).await] {
+            let Err(LedgerError::Unavailable(why)) = answer else { panic!("{answer:?}") };
+            assert!(matches!(why, Unavailable::Unready(Unready::Stale(_))), "{why}");
+        }
+        world.converged().await;
+        ledger.permit(user, true).await.unwrap();
+    });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
