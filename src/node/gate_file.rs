@@ -21,11 +21,12 @@ pub(super) async fn keep(
     let mut written = None;
     let mut is_failing = false;
     loop {
-        let rules = ledger.download_rules();
+        // In this order, because the node may catch up in between.
+        let (staleness, rules) = (ledger.status().staleness, ledger.download_rules());
         let is_current = |(last, at, file): &(_, Instant, _)| {
             Arc::ptr_eq(last, &rules) && at.elapsed() < refresh && *file == FileVersion::of(path)
         };
-        if !written.as_ref().is_some_and(is_current) && !ledger.status().staleness.is_stale() {
+        if !written.as_ref().is_some_and(is_current) && !staleness.is_stale() {
             let result = write(&rules).await;
             if let Err(error) = result.as_ref()
                 && !is_failing
