@@ -2,6 +2,8 @@
 //! change the direction of the text around them.
 
 #[cfg(feature = "raft")]
+use std::borrow::Cow;
+#[cfg(feature = "raft")]
 use std::error::Error;
 use std::ops::RangeInclusive;
 
@@ -63,9 +65,9 @@ pub fn is_invisible(c: char) -> bool {
 
 /// Returns `text` with each character that [`steers`] replaced.
 #[cfg(feature = "raft")]
-pub(crate) fn without_steering(text: &str) -> String {
+pub(crate) fn without_steering(text: &str) -> Cow<'_, str> {
     let is_printable = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
-    if is_printable { text.to_owned() } else { text.replace(steers, "\u{fffd}") }
+    if is_printable { text.into() } else { text.replace(steers, "\u{fffd}").into() }
 }
 
 /// Returns the same JSON with escapes such as `\\u202e` for characters that steer a terminal or do
@@ -91,7 +93,7 @@ pub(crate) fn visible_json(json: String) -> String {
 /// Returns `text` in one line. Characters that [`steers`] matches are replaced.
 #[cfg(feature = "raft")]
 pub(crate) fn one_line(text: &str) -> String {
-    without_steering(&text.split_whitespace().collect::<Vec<_>>().join(" "))
+    without_steering(&text.split_whitespace().collect::<Vec<_>>().join(" ")).into_owned()
 }
 
 /// Returns the messages of `error` and its sources in one line. Skips a message that the text

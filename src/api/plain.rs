@@ -31,13 +31,13 @@ pub(super) fn plain_note<'de, D: Deserializer<'de>>(from: D) -> Result<Note, D::
 
 impl Plain for String {
     fn plain(self) -> Self {
-        without_steering(&self)
+        without_steering(&self).into_owned()
     }
 }
 
 impl Plain for Zeroizing<String> {
     fn plain(self) -> Self {
-        Self::new(without_steering(&self))
+        Self::new(without_steering(&self).into_owned())
     }
 }
 

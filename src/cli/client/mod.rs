@@ -312,7 +312,9 @@ impl AdminClient {
     /// Reads a response in JSON, or the error in it.
     fn parse<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, ClientError> {
         let at = self.endpoint.clone();
-        serde_json::from_slice(body).map_err(|_| ClientError::NotAnAdminApi { at, status: 200 })
+        // From bytes, each string would be checked for UTF-8 by itself.
+        let parsed = str::from_utf8(body).ok().and_then(|text| serde_json::from_str(text).ok());
+        parsed.ok_or(ClientError::NotAnAdminApi { at, status: 200 })
     }
 
     fn read_bytes(

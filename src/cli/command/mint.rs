@@ -152,7 +152,8 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         output::remark(&batch_remark(orders.orders.len(), first.id().nonce.batch()));
     }
     if !orders.other_columns.is_empty() {
-        let columns = without_steering(&orders.other_columns.join(", "));
+        let columns = orders.other_columns.join(", ");
+        let columns = without_steering(&columns);
         output::remark(&format!("Kept as they are, without a meaning for jeton: {columns}"));
     }
     if args.csv.is_some()

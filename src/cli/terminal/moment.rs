@@ -35,8 +35,11 @@ fn on_paper_in(at: UnixSeconds, zone: &TimeZone) -> String {
 }
 
 fn local_in(at: UnixSeconds, zone: &TimeZone) -> Option<String> {
-    let zoned = timestamp(at)?.to_zoned_datetime(zone.clone());
-    Some(zoned.strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
+    // `strftime` would read its pattern again for each row of a list.
+    let at = timestamp(at)?;
+    let zone = zone.to_offset_info(at);
+    let local = zone.offset().to_datetime(at);
+    Some(format!("{} {} {}", local.date(), local.time(), zone.abbreviation()))
 }
 
 fn offset_seconds(at: UnixSeconds, zone: &TimeZone) -> Option<i32> {

@@ -94,16 +94,21 @@ impl Table {
     /// Returns the names of the columns and the rows, aligned with columns of `widths`, which grow.
     fn aligned(&self, widths: &mut Vec<usize>) -> (String, String) {
         let bold = Style::new().bold();
-        let head: Vec<_> = self.head.iter().map(|name| name.to_uppercase()).collect();
-        let rows: Vec<Vec<_>> =
-            self.rows.iter().map(|row| row.iter().map(for_people).collect()).collect();
+        let head: Vec<_> = self.head.iter().map(|name| name.to_uppercase().into()).collect();
+        let cells: Vec<_> = self.rows.iter().flatten().map(for_people).collect();
+        let rows = || cells.chunks(head.len().max(1));
         widths.resize(head.len(), 0);
-        for row in iter::once(&head).chain(&rows) {
+        for row in iter::once(head.as_slice()).chain(rows()) {
             let cells = widths.iter_mut().zip(row);
             cells.for_each(|(width, cell)| *width = (*width).max(cell.chars().count()));
         }
-        let lines = rows.iter().map(|row| aligned(row, widths) + "\n").collect();
-        (format!("{bold}{}{bold:#}\n", aligned(&head, widths)), lines)
+        let (mut names, mut lines) = (String::new(), String::new());
+        push_aligned(&mut names, &head, widths);
+        for row in rows() {
+            push_aligned(&mut lines, row, widths);
+            lines.push('\n');
+        }
+        (format!("{bold}{names}{bold:#}\n"), lines)
     }
 
     /// Returns comma-separated values (RFC 4180, with line feeds). The first line has the column
@@ -204,11 +209,12 @@ fn bug(error: &(dyn std::error::Error + 'static)) -> Failure {
     Failure::new(error, "this is a bug in jeton; please report it. Try --format text")
 }
 
-fn for_people(cell: &Value) -> String {
-    match cell.as_bool() {
-        Some(true) => "yes".to_owned(),
-        Some(false) => "no".to_owned(),
-        None => without_steering(&shown(cell)),
+fn for_people(cell: &Value) -> Cow<'_, str> {
+    match (cell.as_bool(), shown(cell)) {
+        (Some(true), _) => "yes".into(),
+        (Some(false), _) => "no".into(),
+        (None, Cow::Borrowed(text)) => without_steering(text),
+        (None, Cow::Owned(text)) => without_steering(&text).into_owned().into(),
     }
 }
 
@@ -236,14 +242,14 @@ fn is_formula(cell: &str) -> bool {
     cell.trim_start_matches('\'').starts_with(FORMULA)
 }
 
-fn aligned(row: &[String], widths: &[usize]) -> String {
-    let mut line = String::with_capacity(widths.iter().map(|width| width + GAP).sum());
+/// Appends the cells of a row to `text`, without blanks at the end.
+fn push_aligned(text: &mut String, row: &[Cow<'_, str>], widths: &[usize]) {
+    let start = text.len();
     for (cell, width) in row.iter().zip(widths) {
-        line += cell;
-        line.extend(iter::repeat_n(' ', (width + GAP).saturating_sub(cell.chars().count())));
+        text.push_str(cell);
+        text.extend(iter::repeat_n(' ', (width + GAP).saturating_sub(cell.chars().count())));
     }
-    line.truncate(line.trim_end().len());
-    line
+    text.truncate(text.trim_end().len().max(start));
 }
 
 #[cfg(test)]
