@@ -24,7 +24,7 @@ import matplotlib.pyplot as plot
 
 from jeton import JETON, wait_until
 from pages import DOCS, filled, here_and_now, table
-from peers import QUIET, Contenders, minted, thread_seconds
+from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
 
 ROOT = DOCS.parent
 PEERS = ROOT / "benches/peers"
@@ -37,7 +37,7 @@ CLIENTS = 64
 COUNTED, UNLIMITED, NGINX = "jeton, counted", "jeton, unlimited link", "nginx, not counted"
 REDIS, POSTGRES = "actix-web and Redis", "actix-web and PostgreSQL"
 SIGNATURE, NOTHING = "actix-web, only the signature", "actix-web, no check"
-SYNC = "actix-web, signature and a sync"
+SYNC, GUARDED = "actix-web, signature and a sync", "nginx, with limits and headers"
 # Whether clients keep their connections.
 CONNECTIONS = {False: "new connection", True: "kept connection"}
 
@@ -132,6 +132,7 @@ def downloads(report, contenders):
         COUNTED: contenders.jeton(),
         UNLIMITED: contenders.hot(contenders.jeton()),
         NGINX: contenders.nginx(),
+        GUARDED: contenders.nginx(NGINX_GUARDS),
         REDIS: contenders.redis(),
         POSTGRES: contenders.postgres(),
         SYNC: contenders.peer("sync"),

@@ -37,6 +37,8 @@ http {{
     access_log off;
     keepalive_requests 1000000000;
     types {{ application/x-openvpn-profile ovpn; }}
+    limit_req_zone $binary_remote_addr zone=requests:1m rate=1000000r/s;
+    limit_conn_zone $binary_remote_addr zone=connections:1m;
     server {{
         listen 127.0.0.1:{port} ssl;
         ssl_certificate {certificate};
@@ -51,9 +53,19 @@ http {{
             add_header Cache-Control no-store;
             add_header Content-Disposition 'attachment; filename="alice.ovpn"';
             root {dir};
+            {guards}
         }}
     }}
 }}
+"""
+
+# What jeton does for each request, and nginx can do as well. No client reaches the limits.
+NGINX_GUARDS = """
+limit_req zone=requests burst=1000000 nodelay;
+limit_conn connections 10000;
+add_header Content-Security-Policy "default-src 'none'; frame-ancestors 'none'";
+add_header Referrer-Policy no-referrer;
+add_header X-Content-Type-Options nosniff;
 """
 
 # The processes of a server, the port and the certificate of each of its nodes, and a function that
@@ -159,13 +171,13 @@ class Contenders:
         """Returns the server with one unlimited link for all downloads."""
         return server._replace(links=lambda _: self.unlimited)
 
-    def nginx(self):
+    def nginx(self, guards=""):
         """Starts nginx, which serves the profile for signed links."""
         directory, port, tls = self.directory(), free_port(), self.world.dir / "tls"
         (directory / "alice.ovpn").write_bytes(self.profile)
         names = {"certificate": tls / "cert.pem", "key": tls / "key.pem", "secret": SECRET}
         configuration = directory / "nginx.conf"
-        configuration.write_text(NGINX.format(dir=directory, port=port, **names))
+        configuration.write_text(NGINX.format(dir=directory, port=port, guards=guards, **names))
         pid = self.start(["nginx", "-c", configuration])
         expires = int(time.time()) + 86_400
         digest = hashlib.md5(f"{expires}/alice.ovpn {SECRET}".encode()).digest()
