@@ -34,6 +34,7 @@ pub(crate) type VoteRequest = openraft::raft::VoteRequest<TypeConfig>;
 pub(crate) type VoteResponse = openraft::raft::VoteResponse<TypeConfig>;
 
 pub(crate) type RaftMetrics = openraft::RaftMetrics<TypeConfig>;
+pub(crate) type MetricsWatch = openraft::alias::WatchReceiverOf<TypeConfig, RaftMetrics>;
 /// Why an entry was not written.
 pub(crate) type WriteError = RaftError<TypeConfig, ClientWriteError<TypeConfig>>;
 

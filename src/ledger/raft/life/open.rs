@@ -199,6 +199,7 @@ impl RaftLedger {
         );
         let panics = Panics::default();
         let raft = panics.watch(raft).await.map_err(|error| stopped(&error))?;
+        peers.metrics.get_or_init(|| raft.metrics());
         let view = View::new(raft.clone(), identity.node_id, panics.clone());
         let announcement = Announcement::begin(view.clone(), Arc::clone(&peers));
         let forwarder = Forwarder::new(raft.clone(), view.clone(), Arc::clone(&peers), log.clone());

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 use thiserror::Error;
 
 use super::echoes::{Echoes, LastReceived, MessageId};
@@ -22,6 +23,7 @@ use crate::ledger::raft::store::{
     Acknowledged, Applied, ClockReading, ClockWatch, History, Identity, Incarnations, LogStore,
     Verdict,
 };
+use crate::ledger::raft::types::MetricsWatch;
 
 /// How often a request is sent at most: the first answer may demand another format, and two more may
 /// be introductions.
@@ -37,6 +39,8 @@ pub(crate) struct Peers {
     pub(crate) incarnations: Incarnations,
     pub(crate) reports: PeerReports,
     pub(crate) applied: Applied,
+    /// Set once the engine exists, which needs these peers first.
+    pub(crate) metrics: OnceLock<MetricsWatch>,
     log: LogStore,
     transport: Arc<dyn Transport>,
     pub(crate) formats: Formats,
@@ -107,6 +111,7 @@ impl Peers {
             incarnations,
             reports: PeerReports::default(),
             applied,
+            metrics: OnceLock::new(),
             log,
             transport,
             formats: Formats::new(formats),
@@ -376,10 +381,14 @@ impl Peers {
         true
     }
 
-    /// Returns where `node_id` is: by its own report, or by the log that this node has applied.
+    /// Returns where `node_id` is: by its own report, or by this node's log. After a start, the log
+    /// is applied only once there is a leader, whose election may need that node.
     pub(crate) fn address(&self, node_id: NodeId) -> Option<PeerAddress> {
-        let applied = || Some(self.applied.member(node_id)?.address);
-        Some(PeerAddress { node_id, address: self.reports.moved_to(node_id).or_else(applied)? })
+        let logged = || {
+            let metrics = self.metrics.get()?.borrow_watched();
+            Some(metrics.membership_config.get_node(&node_id)?.address.clone())
+        };
+        Some(PeerAddress { node_id, address: self.reports.moved_to(node_id).or_else(logged)? })
     }
 
     /// Returns `true` if the other nodes' reports show that this node's clock is off.

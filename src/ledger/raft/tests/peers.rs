@@ -9,7 +9,7 @@ use super::super::types::{Vote, VoteRequest};
 use super::messages::deliver;
 use super::world::{World, simulate};
 use super::*;
-use crate::ledger::{Command, Membership as _, Unavailable};
+use crate::ledger::{Command, Entry, Membership as _, Unavailable};
 
 /// Creates the voters 1, 2 and 3, of which the first leads, and the learner 4. Only the leader
 /// talks to a learner by itself.
@@ -39,6 +39,30 @@ fn a_node_moves_although_the_majority_needs_it() {
         wait_secs(10).await;
         assert!(world.node(1).spend(spend(1, 1, 1)).await.unwrap().is_ok());
         assert_eq!(world.node(1).applied.member(NodeId(3)).unwrap().address, "elsewhere");
+    });
+}
+
+/// It applies nothing until there is a leader, and only it can become one.
+#[test]
+fn a_node_that_has_just_started_reaches_a_member_that_moved_after_its_snapshot() {
+    simulate(1, |world| async move {
+        create_cluster(&world).await;
+        world.node(1).raft.trigger().snapshot().await.unwrap();
+        world.crash(2).await;
+        world.move_machine(2, "elsewhere");
+        world.start(2).await;
+        wait_secs(10).await;
+        world.crash(3).await;
+        world.isolate(2);
+        let raft = world.node(1).raft.clone();
+        tokio::spawn(async move { raft.client_write(Entry::default()).await });
+        sleep(Duration::from_millis(100)).await;
+        world.crash(1).await;
+        world.heal();
+        let ledger = world.start(1).await;
+        assert_eq!(ledger.applied.member(NodeId(2)).unwrap().address, "node-2");
+        wait_secs(10).await;
+        assert!(ledger.spend(spend(1, 1, 1)).await.unwrap().is_ok());
     });
 }
 

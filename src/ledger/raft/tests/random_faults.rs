@@ -86,6 +86,9 @@ pub(super) enum FaultKind {
     Upgrade,
     /// A machine is replaced, and its node starts again.
     Replacement,
+    /// A node restarts at another address. It is the same one throughout a run: two that have moved
+    /// may not find each other.
+    Move,
     /// A node takes a snapshot, which shortens its log.
     Snapshot,
     /// Nothing happens for longer than a node may be stale.
@@ -93,7 +96,7 @@ pub(super) enum FaultKind {
 }
 
 impl FaultKind {
-    pub(super) const ALL: [Self; 20] = [
+    pub(super) const ALL: [Self; 21] = [
         Self::Isolation,
         Self::Cut,
         Self::Partition,
@@ -112,6 +115,7 @@ impl FaultKind {
         Self::Voters,
         Self::Upgrade,
         Self::Replacement,
+        Self::Move,
         Self::Snapshot,
         Self::Quiet,
     ];
@@ -138,6 +142,7 @@ impl FaultKind {
             | Self::InexactClock
             | Self::WrongClock
             | Self::Replacement
+            | Self::Move
             | Self::Snapshot => true,
             Self::Partition
             | Self::LossyNetwork
@@ -170,6 +175,8 @@ impl Role {
 pub(super) struct FaultInjector {
     world: World,
     history: ClientHistory,
+    /// The node that moves.
+    mover: Option<u64>,
     /// How often each kind of fault had an effect, by the role of the node that was chosen for it.
     pub(super) hits: BTreeMap<(FaultKind, Role), usize>,
 }
@@ -192,7 +199,7 @@ impl Backup {
 
 impl FaultInjector {
     pub(super) fn new(world: &World, history: &ClientHistory) -> Self {
-        Self { world: world.clone(), history: history.clone(), hits: BTreeMap::new() }
+        Self { world: world.clone(), history: history.clone(), mover: None, hits: BTreeMap::new() }
     }
 
     /// Injects one fault. Some end by themselves, others with [`FaultInjector::end_faults`].
@@ -242,6 +249,13 @@ impl FaultInjector {
                 }
             }
             FaultKind::Replacement => has_effect = self.replace(node).await,
+            FaultKind::Move => {
+                let node = *self.mover.get_or_insert(node);
+                role = self.role(node);
+                world.crash(node).await;
+                world.move_machine(node, &format!("node-{node}-{}", self.count(kind)));
+                world.start(node).await;
+            }
             FaultKind::Snapshot => {
                 let trigger =
                     async |ledger: Arc<RaftLedger>| ledger.raft.trigger().snapshot().await;
