@@ -587,6 +587,30 @@ class Impostors(ClusterCase):
         for world in rest:
             self.assert_refused(world.download(token), 410, "used up")
 
+    def test_no_restart_hides_that_the_disk_of_a_sole_voter_was_rolled_back(self):
+        voter = self.first()
+        learner = self.member(voter)
+        wait_for_catch_up(voter, learner)
+        ledger, volume = voter.dir / "ledger", voter.dir / "volume"
+        with voter.node.paused():
+            copy_directory(ledger, volume)
+        token = voter.mint().token
+        self.assert_profile(learner.download(token))
+        self.stop(learner)
+        voter.node.kill()
+        roll_back(ledger, volume)
+        # No node can tell it yet, and it elects itself in a higher term.
+        voter.serve()
+        self.stop(voter)
+        learner.start()
+        voter.start()
+        self.assert_shut_out(voter, "old disk put back", "jeton ledger restore")
+        self.stop(learner)
+        self.stop(voter)
+        voter.start()
+        self.assert_shut_out(voter, "old disk put back")
+        self.assertEqual(voter.download(token).status, 503)
+
     def test_a_copy_of_a_running_node_is_refused(self):
         worlds = self.three_voters()
         real = next(world for world in worlds[1:] if world is not leader(worlds))

@@ -151,12 +151,12 @@ impl RaftLedger {
     /// Fails if what this node has applied may be wrong, which Raft does not notice: it has
     /// forgotten what it acknowledged, or other nodes hold another state.
     fn vouch(&self) -> Result<(), LedgerError> {
-        match self.peers.refusal() {
-            Some(old @ PeerRefusal::OldDirectory) => {
-                Err(unready(Unready::Refused(old.to_string())))
-            }
-            Some(_) | None if self.peers.is_doubtful() => Err(unready(Unready::Doubtful)),
-            Some(_) | None => Ok(()),
+        if self.peers.is_old() {
+            Err(unready(Unready::Refused(PeerRefusal::OldDirectory.to_string())))
+        } else if self.peers.is_doubtful() {
+            Err(unready(Unready::Doubtful))
+        } else {
+            Ok(())
         }
     }
 
@@ -277,7 +277,7 @@ impl Ledger for RaftLedger {
 
     fn standing(&self, token: &VerifiedToken) -> Result<Standing, LedgerError> {
         let staleness = self.staleness();
-        if staleness.is_stale() || self.vouch().is_err() {
+        if staleness.is_stale() {
             // Another reason may explain more.
             return Err(unready(self.readiness().err().unwrap_or(Unready::Stale(staleness))));
         }

@@ -59,10 +59,10 @@ impl RaftLedger {
         self.log.fault().or_else(|| self.compactor.snapshots.fault())
     }
 
-    /// Returns how old the applied state is.
+    /// Returns how old the applied state is. That of a state which may be wrong is not known.
     pub(crate) fn staleness(&self) -> Staleness {
         let age = if self.decides_alone() { Some(Duration::ZERO) } else { self.peers.fresh_for() };
-        Staleness { age, max: self.max_staleness }
+        Staleness { age: age.filter(|_| self.vouch().is_ok()), max: self.max_staleness }
     }
 
     /// Returns the leader, if it was heard from recently. openraft itself names a leader that is

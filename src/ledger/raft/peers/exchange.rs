@@ -50,7 +50,7 @@ pub(crate) struct Peers {
     echoes: Echoes,
     /// By sender: its incarnation, and the numbers of its last forwards.
     forwards: Mutex<BTreeMap<NodeId, (u64, BTreeSet<u64>)>>,
-    /// Why the cluster refuses this node, if it does.
+    /// Why the cluster refuses this node, if it does for another reason than an old disk.
     refused: Mutex<Option<PeerRefusal>>,
     pub(crate) errors: PeerErrors,
 }
@@ -94,6 +94,8 @@ pub(crate) enum NoAnswer {
     NotUnderstood(PeerRefusal),
     #[error("the response belongs to another request")]
     OtherQuestion,
+    #[error("its directory or this node's is an old disk put back, or a copy")]
+    OldDirectory,
 }
 
 impl Peers {
@@ -145,35 +147,51 @@ impl Peers {
             });
             let (format, head, response) = answer?;
             let sender = head.sender_record();
-            if let Response::Refused(refusal) = response {
-                if refusal == PeerRefusal::Format && self.formats.refuse(to.node_id, sent, format) {
-                    continue;
-                }
-                self.note_refusal(to.node_id, &refusal);
-                return Err(NotDone::Refused(refusal).into());
-            }
-            self.check_own_record(to.node_id, &head);
-            if !matches!(response, Response::Introduce) {
-                self.incarnations.update(to.node_id, sender);
-                self.note_head(to.node_id, &head).map_err(NotDone::Disk)?;
-                let own = self.clock.now();
-                self.reports.note(head, own);
-                self.errors.end(to.node_id);
-                return Ok(response);
-            }
             let shown = head.introduction.as_ref();
-            let verdict = self.incarnations.check(to.node_id, sender, shown);
-            match verdict.map_err(NotDone::Disk)? {
-                Verdict::Known => {
-                    introduction = Some(self.incarnations.history().map_err(NotDone::Disk)?);
+            let verdict = matches!(response, Response::Introduce)
+                .then(|| self.incarnations.check(to.node_id, sender, shown));
+            let verdict = verdict.transpose().map_err(NotDone::Disk)?;
+            self.check_own_record(&head);
+            match (response, verdict) {
+                (Response::Refused(refusal), _) => {
+                    if refusal == PeerRefusal::Format
+                        && self.formats.refuse(to.node_id, sent, format)
+                    {
+                        continue;
+                    }
+                    self.note_refusal(to.node_id, &refusal);
+                    return Err(NotDone::Refused(refusal).into());
                 }
-                Verdict::HistoryNeeded | Verdict::OldCopy => {
+                (_, Some(Verdict::HistoryNeeded | Verdict::OldCopy)) if introduction.is_some() => {
                     self.note_old(to.node_id);
                     return Err(NotDone::OldDirectory.into());
                 }
+                // Also to an old directory, which believes that it is one only from a known node.
+                (_, Some(_)) => {
+                    introduction = Some(self.incarnations.history().map_err(NotDone::Disk)?);
+                }
+                (response, None) => return self.accept(head).map(|()| response),
             }
         }
         Err(NotDone::NotIntroduced.into())
+    }
+
+    /// Notes what the header of a response says, unless either node has an old directory. This very
+    /// response may have shown that, and nothing must be committed by it.
+    fn accept(&self, head: Envelope) -> Result<(), CallError> {
+        let from = head.from;
+        if head.introduction.as_ref().is_some_and(History::is_old) {
+            self.note_old(from);
+            return Err(NoAnswer::OldDirectory.into());
+        }
+        if self.is_old() {
+            return Err(NoAnswer::OldDirectory.into());
+        }
+        self.incarnations.update(from, head.sender_record());
+        self.note_head(from, &head).map_err(NotDone::Disk)?;
+        self.reports.note(head, self.clock.now());
+        self.errors.end(from);
+        Ok(())
     }
 
     async fn call(
@@ -215,6 +233,9 @@ impl Peers {
     /// Makes the header of a message to `to`.
     pub(crate) fn head(&self, to: NodeId, introduction: Option<History>) -> io::Result<Envelope> {
         let now = self.reading();
+        // An old directory shows its history to everyone, so that no node accepts it.
+        let introduction =
+            if self.is_old() { Some(self.incarnations.history()?) } else { introduction };
         Ok(Envelope {
             ledger_id: self.identity.ledger_id,
             from: self.identity.node_id,
@@ -253,7 +274,7 @@ impl Peers {
         let verdict = self.incarnations.check(from, sender, introduction).map_err(failed)?;
         let own = self.incarnations.current().map_err(failed)?;
         let knows_this_start = head.known_receiver.is_some_and(|known| known.incarnation == own);
-        self.check_own_record(from, head);
+        self.check_own_record(head);
         match verdict {
             Verdict::OldCopy => {
                 self.note_old(from);
@@ -272,13 +293,20 @@ impl Peers {
         self.log.acknowledged()
     }
 
-    /// Compares what `from` knows of this node with this node's disk.
-    fn check_own_record(&self, from: NodeId, head: &Envelope) {
-        let recorded = head.known_receiver;
-        if recorded.is_some_and(|one| self.incarnations.lacks(one, self.acknowledged()))
-            && self.believes(from)
-        {
-            self.note_refusal(from, &PeerRefusal::OldDirectory);
+    /// Compares what the sender of `head` knows of this node with this node's disk. The sender need not
+    /// be a member: an old log may lack those that can tell. But it must not be a copy, which may
+    /// know a copy of this node.
+    fn check_own_record(&self, head: &Envelope) {
+        let known = self.incarnations.peer(head.from);
+        let is_believed = head.ledger_id == self.identity.ledger_id
+            && known.is_none_or(|known| known.incarnation == head.incarnation);
+        let lacks = |recorded| self.incarnations.lacks(recorded, self.acknowledged());
+        if is_believed && head.known_receiver.is_some_and(lacks) && !self.is_old() {
+            let by = head.from;
+            tracing::error!(%by, "the cluster refuses this node: {}", PeerRefusal::OldDirectory);
+            if let Err(error) = self.incarnations.mark_old() {
+                tracing::warn!(%error, "the file `runs` cannot be written");
+            }
         }
     }
 
@@ -316,7 +344,7 @@ impl Peers {
 
     /// Returns `true` if this node has forgotten what it acknowledged. It takes no part in Raft then.
     pub(crate) fn is_old(&self) -> bool {
-        self.refusal() == Some(PeerRefusal::OldDirectory)
+        self.incarnations.is_old()
     }
 
     /// Notes the number of a message or answer of the running incarnation of `from`, and what it
@@ -355,12 +383,6 @@ impl Peers {
     /// Returns how long ago this node had everything that was committed, if it is known.
     pub(crate) fn fresh_for(&self) -> Option<Duration> {
         self.applied.freshness().fresh_at().map(|at| at.age(self.reading()))
-    }
-
-    /// Returns `true` if this node believes what `from` knows of it. It does not believe removed
-    /// nodes. If it knows no other member, it may have forgotten them all.
-    fn believes(&self, from: NodeId) -> bool {
-        self.applied.member(from).is_some() || self.applied.members() <= 1
     }
 
     /// Returns `true` if a forward arrives for the first time. An answer to one copy of a
@@ -411,7 +433,8 @@ impl Peers {
 
     /// Returns why the cluster refuses this node, if it does.
     pub(crate) fn refusal(&self) -> Option<PeerRefusal> {
-        self.refused.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        let other = || self.refused.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        self.is_old().then_some(PeerRefusal::OldDirectory).or_else(other)
     }
 
     /// Notes that a leader replicates to this node: it is a member (again).
@@ -436,10 +459,14 @@ impl Peers {
 
     fn note_refusal(&self, by: NodeId, refusal: &PeerRefusal) {
         let is_news = self.errors.note(by, format!("it refuses this node: {refusal}"));
-        // These are faults of the node that was called, or of its address.
+        // These are faults of the node that was called, or of its address. Whether this node's disk
+        // is old, it decides itself, by the record in the answer.
         if matches!(
             refusal,
-            PeerRefusal::OtherTarget(_) | PeerRefusal::OtherLedger | PeerRefusal::Format
+            PeerRefusal::OtherTarget(_)
+                | PeerRefusal::OtherLedger
+                | PeerRefusal::Format
+                | PeerRefusal::OldDirectory
         ) {
             if is_news {
                 tracing::warn!(node_id = %by, "another node refused: {refusal}");

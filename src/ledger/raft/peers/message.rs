@@ -225,7 +225,8 @@ pub(crate) enum PeerRefusal {
     #[error(
         "this directory is an old disk put back, or a copy of one that runs elsewhere: it may \
          have forgotten what it acknowledged. Never start it again: join with a fresh \
-         directory, then `jeton cluster replace` the old node with the new one"
+         directory, then `jeton cluster replace` the old node with the new one. If it was the \
+         only voter, run `jeton ledger restore` on another node"
     )]
     OldDirectory,
     /// The sender does not know the rules by which the members apply the log.

@@ -11,9 +11,9 @@
 //! either check never reach Raft.
 //!
 //! Every message also contains the sender's record of the receiver, so a node learns that it was set
-//! back even if it asks no other node, and even if it resumed from a snapshot of its memory. And it
-//! contains what the sender has acknowledged, which the receiver keeps in memory and writes every
-//! 10 s; no message waits for that.
+//! back even if it asks no other node, and even if it resumed from a snapshot of its memory. It
+//! marks its directory as old then, for good. And every message contains what the sender has
+//! acknowledged, which the receiver keeps in memory and writes every 10 s; no message waits for that.
 //!
 //! ```text
 //! DIR/runs = "jeton runs 4\n", then an IncarnationFile as in checksummed.rs
@@ -38,7 +38,7 @@ const FIRST_LINE: &[u8] = b"jeton runs 4\n";
 const FIRST_LINE_2: &[u8] = b"jeton runs 2\n";
 
 /// How many incarnations a directory stores. A peer that heard from none of this many in a row
-/// wrongly rejects the node.
+/// takes the directory for an old one, and so does the node then.
 const STORED_MAX: usize = 10_000;
 
 /// The incarnations of this node, and the last ones of its peers.
@@ -55,15 +55,20 @@ pub(crate) struct Incarnations {
 #[derive(Debug)]
 struct Inner {
     known: IncarnationFile,
-    /// Whether the peers have acknowledged more than the file says.
+    /// Whether `known` says more than the file.
     is_ahead: bool,
 }
 
+/// Earlier versions of jeton write only the first two fields, and ignore the others.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 struct IncarnationFile {
     /// The incarnations of this node, newest last.
     own: Vec<u64>,
     peers: BTreeMap<NodeId, PeerRecord>,
+    /// By incarnation of this node: what the log held at the next start.
+    left: BTreeMap<u64, Acknowledged>,
+    /// Whether a peer has shown that this directory lacks something.
+    is_old: bool,
 }
 
 /// What is known of a peer.
@@ -107,15 +112,20 @@ impl Incarnations {
         current: u64,
         at_start: Acknowledged,
     ) -> io::Result<Self> {
-        let known = match disk.read(FILE, usize::MAX) {
+        let mut known = match disk.read(FILE, usize::MAX) {
             Ok(bytes) => IncarnationFile::decode(&bytes).ok_or_else(|| {
                 io::Error::new(io::ErrorKind::InvalidData, "the file `runs` is damaged")
             })?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => IncarnationFile::default(),
             Err(error) => return Err(error),
         };
-        let inner = Mutex::new(Inner { known, is_ahead: false });
-        Ok(Self { current, at_start, disk: Mutex::new(disk), inner })
+        let ended = known.own.last().filter(|last| !known.left.contains_key(last)).copied();
+        known.left.extend(ended.map(|ended| (ended, at_start)));
+        let inner = Mutex::new(Inner { known, is_ahead: ended.is_some() });
+        let incarnations = Self { current, at_start, disk: Mutex::new(disk), inner };
+        // Before the log changes. If this fails, the node sends no message until a write succeeds.
+        let _ = incarnations.persist();
+        Ok(incarnations)
     }
 
     /// Returns the current incarnation, and stores it first. A lone node never calls this.
@@ -127,7 +137,9 @@ impl Incarnations {
             if !is_stored() {
                 self.change(&**disk, |known| {
                     let excess = (known.own.len() + 1).saturating_sub(STORED_MAX);
-                    known.own.drain(..excess);
+                    for forgotten in known.own.drain(..excess) {
+                        known.left.remove(&forgotten);
+                    }
                     known.own.push(self.current);
                 })?;
             }
@@ -135,9 +147,24 @@ impl Incarnations {
         Ok(self.current)
     }
 
+    /// Returns the history of this directory. That of an old one is empty, and continues nothing.
     pub(crate) fn history(&self) -> io::Result<History> {
         self.current()?;
-        Ok(History { incarnations: self.inner().known.own.clone(), at_start: self.at_start })
+        let incarnations = if self.is_old() { Vec::new() } else { self.inner().known.own.clone() };
+        Ok(History { incarnations, at_start: self.at_start })
+    }
+
+    /// Returns `true` if this directory was marked as old, in this incarnation or in an earlier one.
+    pub(crate) fn is_old(&self) -> bool {
+        self.inner().known.is_old
+    }
+
+    /// Marks this directory as old. If that cannot be written, [`Incarnations::persist`] does it.
+    pub(crate) fn mark_old(&self) -> io::Result<()> {
+        let mut inner = self.inner();
+        (inner.known.is_old, inner.is_ahead) = (true, true);
+        drop(inner);
+        self.persist()
     }
 
     pub(crate) fn peer(&self, node_id: NodeId) -> Option<PeerRecord> {
@@ -151,11 +178,18 @@ impl Incarnations {
         sent: PeerRecord,
         history: Option<&History>,
     ) -> io::Result<Verdict> {
+        if history.is_some_and(History::is_old) {
+            return Ok(Verdict::OldCopy);
+        }
         if self.inner().update(node_id, sent) {
             return Ok(Verdict::Known);
         }
         // One at a time, so that the later of two incarnations is stored in the end.
         let disk = self.disk();
+        // Another message may have introduced it meanwhile, with more than it had at its start.
+        if self.inner().update(node_id, sent) {
+            return Ok(Verdict::Known);
+        }
         let mut record = sent;
         if let Some(stored) = self.peer(node_id) {
             match history {
@@ -178,8 +212,12 @@ impl Incarnations {
         if recorded.incarnation == self.current {
             return now < recorded.acknowledged;
         }
-        let is_own = self.inner().known.own.contains(&recorded.incarnation);
-        !is_own || self.at_start < recorded.acknowledged
+        let IncarnationFile { own, left, .. } = &self.inner().known;
+        // This start alone cannot tell. At each one, a sole voter elects itself in a higher term,
+        // which compares as more than all that it has lost.
+        let held =
+            left.get(&recorded.incarnation).map_or(self.at_start, |left| self.at_start.min(*left));
+        !own.contains(&recorded.incarnation) || held < recorded.acknowledged
     }
 
     /// Updates what a peer has acknowledged, if its incarnation is the stored one.
@@ -187,7 +225,7 @@ impl Incarnations {
         self.inner().update(node_id, sent);
     }
 
-    /// Writes what the peers have acknowledged, if that has changed.
+    /// Writes what is only in memory, such as what the peers have acknowledged.
     pub(crate) fn persist(&self) -> io::Result<()> {
         let disk = self.disk();
         if !mem::take(&mut self.inner().is_ahead) {
@@ -222,13 +260,17 @@ impl Incarnations {
 
 impl IncarnationFile {
     fn decode(bytes: &[u8]) -> Option<Self> {
-        checksummed::decode(FIRST_LINE, bytes).or_else(|| {
+        let format_2 = || {
             let (own, peers): (_, BTreeMap<NodeId, (u64, u64)>) =
                 checksummed::decode(FIRST_LINE_2, bytes)?;
             let record =
                 |incarnation| PeerRecord { incarnation, acknowledged: Acknowledged::default() };
             let peers = peers.into_iter().map(|(id, (last, _))| (id, record(last))).collect();
-            Some(Self { own, peers })
+            Some((own, peers))
+        };
+        checksummed::decode(FIRST_LINE, bytes).or_else(|| {
+            let (own, peers) = checksummed::decode(FIRST_LINE, bytes).or_else(format_2)?;
+            Some(Self { own, peers, ..Self::default() })
         })
     }
 }
@@ -237,6 +279,11 @@ impl History {
     #[cfg(test)]
     pub(crate) const fn new(incarnations: Vec<u64>, at_start: Acknowledged) -> Self {
         Self { incarnations, at_start }
+    }
+
+    /// Returns `true` if it is that of a directory that is marked as old.
+    pub(crate) const fn is_old(&self) -> bool {
+        self.incarnations.is_empty()
     }
 
     /// Returns `true` if it ends in incarnation `current` and continues what is `stored`.
@@ -388,6 +435,65 @@ mod tests {
     }
 
     #[test]
+    fn a_later_start_with_more_does_not_hide_what_an_earlier_one_lacked() {
+        let dir = tempfile::tempdir().unwrap();
+        open_at(dir.path(), 1, 10).current().unwrap();
+        // This one sends no message.
+        open_at(dir.path(), 2, 20);
+        open_at(dir.path(), 3, 30).current().unwrap();
+        open_at(dir.path(), 4, 45).current().unwrap();
+        let node = open_at(dir.path(), 5, 40);
+        for (incarnation, held) in [(1, 20), (3, 40), (4, 40)] {
+            assert!(!node.lacks(record(incarnation, held), up_to(50)), "{incarnation}");
+            assert!(node.lacks(record(incarnation, held + 1), up_to(50)), "{incarnation}");
+        }
+    }
+
+    #[test]
+    fn a_directory_that_is_marked_as_old_stays_so_and_continues_nothing() {
+        let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (node, peer) = (open(dir.path(), 1), open(peer_dir.path(), 0));
+        assert_eq!(check(&peer, &node), Verdict::Known);
+        node.mark_old().unwrap();
+        let node = open(dir.path(), 2);
+        assert!(node.is_old());
+        assert_eq!(check(&peer, &node), Verdict::OldCopy);
+        let shown = node.history().unwrap();
+        let without_record = peer.check(NodeId(5), record(2, 0), Some(&shown)).unwrap();
+        assert_eq!(without_record, Verdict::OldCopy);
+    }
+
+    #[test]
+    fn introductions_of_one_incarnation_that_arrive_together_are_all_known() {
+        let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let peer = open(peer_dir.path(), 0);
+        assert_eq!(check(&peer, &open(dir.path(), 1)), Verdict::Known);
+        let history = open_at(dir.path(), 2, 10).history().unwrap();
+        let introduce = || peer.check(NodeId(1), record(2, 11), Some(&history)).unwrap();
+        std::thread::scope(|scope| {
+            let disk = peer.disk();
+            let threads = [scope.spawn(introduce), scope.spawn(introduce)];
+            // Both wait for the disk by then.
+            std::thread::sleep(std::time::Duration::from_millis(100));
+            drop(disk);
+            assert_eq!(threads.map(|thread| thread.join().unwrap()), [Verdict::Known; 2]);
+        });
+    }
+
+    #[test]
+    fn versions_with_and_without_the_last_fields_read_the_files_of_each_other() {
+        let dir = tempfile::tempdir().unwrap();
+        let peers = BTreeMap::from([(NodeId(2), record(5, 900))]);
+        let earlier = checksummed::encode(FIRST_LINE, &(vec![3_u64, 7], &peers)).unwrap();
+        std::fs::write(dir.path().join(FILE), earlier).unwrap();
+        let node = open_at(dir.path(), 8, 20);
+        assert_eq!([20, 21].map(|held| node.lacks(record(3, held), up_to(50))), [false, true]);
+        node.current().unwrap();
+        let written = std::fs::read(dir.path().join(FILE)).unwrap();
+        assert_eq!(checksummed::decode(FIRST_LINE, &written), Some((vec![3_u64, 7, 8], peers)));
+    }
+
+    #[test]
     fn a_file_of_format_2_keeps_the_incarnations() {
         let dir = tempfile::tempdir().unwrap();
         // This node started as 3 and 7; node 2 last started as 5 and held 900 entries.
@@ -421,6 +527,8 @@ mod tests {
         let stored = STORED_MAX as u64;
         let node = open(dir.path(), stored);
         node.inner().known.own = (0..stored).collect();
+        node.inner().known.left = [(0, up_to(0)), (1, up_to(0))].into();
         assert!(node.history().unwrap().incarnations.into_iter().eq(1..=stored));
+        assert!(node.inner().known.left.keys().eq(&[1]));
     }
 }

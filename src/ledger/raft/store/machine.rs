@@ -145,11 +145,6 @@ impl Applied {
         self.inner().membership.get_node(&node_id).cloned()
     }
 
-    /// Returns the number of its members.
-    pub(crate) fn members(&self) -> usize {
-        self.inner().membership.nodes().count()
-    }
-
     /// Returns the voters of the last applied membership.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         self.inner().membership.voter_ids().collect()

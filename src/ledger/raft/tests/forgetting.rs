@@ -2,8 +2,12 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
+use super::super::peers::{CallError, Envelope, PeerAddress, Request};
+use super::super::store::{Acknowledged, History, PeerRecord};
+use super::super::types::Vote;
+use super::messages::deliver;
 use super::network::NetworkFaults;
 use super::sim_disk::Survivors;
 use super::spend;
@@ -171,6 +175,151 @@ fn all_voters_know_of_a_start_before_the_node_takes_part() {
     }
 }
 
+/// Creates the sole voter 1 with the learner 2. Returns a copy of the voter's disks.
+async fn create_sole_voter(world: &World) -> [SimDisk; 3] {
+    world.create_cluster(1).await;
+    world.add_learner(2).await;
+    world.converged().await;
+    world.copy_disks(1)
+}
+
+/// Has the sole voter grant a use, and starts it on disks that lack it, cut off from all others.
+async fn set_back(world: &World, old: [SimDisk; 3]) {
+    granted(world, 1, 1).await;
+    wait_secs(2).await;
+    world.crash(1).await;
+    world.isolate(1);
+    world.replace_disks(1, old);
+    world.start(1).await;
+    wait_secs(5).await;
+}
+
+/// Checks that the sole voter grants nothing, and tells no VPN server which downloads are ended.
+async fn assert_stopped(world: &World) {
+    let again = world.node(1).spend(spend(1, 1_000, 2)).await;
+    assert!(again.is_err() && world.node(1).peers.is_old(), "{again:?}");
+    assert!(world.node(1).status().staleness.is_stale());
+}
+
+#[test]
+fn a_sole_voter_learns_of_its_old_disk_from_a_member_that_joined_later() {
+    simulate(1, |world| async move {
+        let old = create_sole_voter(&world).await;
+        world.add_learner(3).await;
+        world.node(1).remove(nodes([2])).await.unwrap();
+        world.crash(2).await;
+        set_back(&world, old).await;
+        world.heal();
+        wait_secs(5).await;
+        assert_stopped(&world).await;
+    });
+}
+
+#[test]
+fn a_sole_voter_learns_of_its_old_disk_from_a_member_that_has_moved_since() {
+    simulate(1, |world| async move {
+        let old = create_sole_voter(&world).await;
+        world.crash(2).await;
+        world.move_machine(2, "elsewhere");
+        world.start(2).await;
+        wait_secs(5).await;
+        set_back(&world, old).await;
+        world.heal();
+        wait_secs(5).await;
+        assert_stopped(&world).await;
+    });
+}
+
+/// Copies of two nodes have run elsewhere, as in a drill, and one of them reaches the real cluster.
+#[test]
+fn a_copy_that_knows_a_copy_of_a_node_does_not_stop_that_node() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        world.converged().await;
+        let head = world.node(2).peers.head(NodeId(1), None).unwrap();
+        let known = PeerRecord { incarnation: 99, ..head.known_receiver.unwrap() };
+        let history = History::new(vec![head.incarnation, 98], Acknowledged::default());
+        for introduction in [None, Some(history)] {
+            let (known_receiver, incarnation) = (Some(known), 98);
+            let head = Envelope { incarnation, known_receiver, introduction, ..head.clone() };
+            deliver(&world, &head, &Request::Members).await;
+        }
+        granted(&world, 1, 1).await;
+    });
+}
+
+#[test]
+fn no_answer_counts_of_a_node_that_has_learned_meanwhile_that_its_disk_is_old() {
+    simulate(1, |world| async move {
+        create_sole_voter(&world).await;
+        world.node(2).peers.incarnations.mark_old().unwrap();
+        let to = PeerAddress { node_id: NodeId(2), address: "node-2".to_owned() };
+        let asked = world.node(1).peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
+        assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
+        assert!(world.node(1).peer_errors().concat().contains("old disk"));
+    });
+}
+
+/// In its first start it has elected itself, in a higher term than the learner knows.
+#[test]
+fn a_second_start_does_not_hide_that_the_disk_of_a_sole_voter_is_old() {
+    simulate(1, |world| async move {
+        let old = create_sole_voter(&world).await;
+        set_back(&world, old).await;
+        world.crash(1).await;
+        world.heal();
+        world.start(1).await;
+        wait_secs(5).await;
+        assert_stopped(&world).await;
+        assert!(world.node(2).peer_errors().concat().contains("old disk"));
+    });
+}
+
+#[test]
+fn a_sole_voter_that_knows_of_its_old_disk_grants_nothing_after_a_restart() {
+    simulate(1, |world| async move {
+        let old = create_sole_voter(&world).await;
+        set_back(&world, old).await;
+        world.heal();
+        wait_secs(5).await;
+        world.crash(2).await;
+        world.crash(1).await;
+        world.start(1).await;
+        wait_secs(5).await;
+        assert_stopped(&world).await;
+    });
+}
+
+#[test]
+fn a_leader_that_knows_of_its_old_disk_keeps_no_learner_ready() {
+    simulate(1, |world| async move {
+        create_sole_voter(&world).await;
+        world.node(1).peers.incarnations.mark_old().unwrap();
+        let applied = world.node(2).status().applied;
+        wait_secs(15).await;
+        assert_eq!(world.node(2).status().applied, applied);
+        assert!(world.node(2).status().ready.is_err());
+    });
+}
+
+/// Its machine has resumed from a snapshot of its memory, so the followers know its incarnation.
+#[test]
+fn a_leader_commits_nothing_by_the_answer_that_shows_what_it_has_forgotten() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        let leader = world.leader().await;
+        world.converged().await;
+        let acknowledged = Acknowledged::new(Some(Vote::new(99, NodeId(leader))), None);
+        let record = PeerRecord { incarnation: world.last_start(leader), acknowledged };
+        for other in others(leader) {
+            world.node(other).peers.incarnations.update(NodeId(leader), record);
+        }
+        let ledger = world.node(leader);
+        let write = timeout(Duration::from_secs(1), ledger.raft.client_write(Entry::default()));
+        assert!(!matches!(write.await, Ok(Ok(_))));
+    });
+}
+
 /// Of two disks of a node, a peer accepts the first that it hears from.
 #[test]
 fn the_newest_disk_is_refused_after_another_node_has_accepted_an_older_one() {
@@ -185,8 +334,12 @@ fn the_newest_disk_is_refused_after_another_node_has_accepted_an_older_one() {
         world.crash(follower).await;
         let newest = world.copy_disks(follower);
         world.heal();
-        assert_refused_on(&world, follower, old).await;
+        world.isolate(leader);
+        world.replace_disks(follower, old);
+        world.start(follower).await;
+        sleep(Duration::from_millis(100)).await;
         world.crash(follower).await;
+        world.heal();
         world.replace_disks(follower, newest);
         let ledger = world.start(follower).await;
         sleep(Duration::from_secs(2)).await;

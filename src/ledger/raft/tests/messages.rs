@@ -52,8 +52,9 @@ fn a_second_copy_of_a_refused_forward_is_never_carried_out() {
 }
 
 #[test]
-fn a_node_believes_members_but_not_removed_nodes_that_it_has_forgotten_something() {
-    for (claims, believed) in [(4, false), (2, true)] {
+fn a_node_believes_any_other_that_it_has_forgotten_something() {
+    // A member, and a node that is none by its log.
+    for claims in [2, 4] {
         simulate(1, |world| async move {
             world.create_cluster(3).await;
             world.add_learner(4).await;
@@ -64,17 +65,19 @@ fn a_node_believes_members_but_not_removed_nodes_that_it_has_forgotten_something
             // It names a start that this node does not remember.
             let known = PeerRecord { incarnation: 99, ..head.known_receiver.unwrap() };
             let head = Envelope { known_receiver: Some(known), ..head };
+            deliver(&world, &Envelope { ledger_id: [0; 16], ..head.clone() }, &Request::Members)
+                .await;
+            assert!(!world.node(1).peers.is_old(), "by a node of another ledger");
             deliver(&world, &head, &Request::Members).await;
-            assert_eq!(world.node(1).peers.is_old(), believed, "by node {claims}");
-            assert_eq!(world.node(1).status().ready.is_err(), believed, "by node {claims}");
+            assert!(world.node(1).peers.is_old(), "by node {claims}");
+            assert!(world.node(1).status().ready.is_err(), "by node {claims}");
 
             // One that has forgotten something neither leads nor votes.
-            assert_eq!(world.node(1).peers.why_not_lead().is_some(), believed);
+            assert!(world.node(1).peers.why_not_lead().is_some());
             let vote = Request::Vote(VoteRequest::new(Vote::new(99, NodeId(2)), None));
             let to = PeerAddress { node_id: NodeId(1), address: "node-1".to_owned() };
             let answer = world.node(2).peers.ask(&to, &vote, Duration::from_secs(1)).await;
-            let voted = matches!(answer, Ok(Response::Vote(_)));
-            assert_eq!(voted, !believed, "after the claim of node {claims}");
+            assert!(!matches!(answer, Ok(Response::Vote(_))), "after the claim of node {claims}");
         });
     }
 }

@@ -79,7 +79,8 @@ struct Durable {
 
 impl Trace {
     fn check(&mut self, node: NodeId, step: Step) {
-        if self.old.contains(&node) && !matches!(step, Step::Start { .. }) {
+        let has_other_disk = matches!(step, Step::Start { .. }) && self.replaced.contains(&node);
+        if self.old.contains(&node) && !has_other_disk {
             return;
         }
         match step {
@@ -148,7 +149,7 @@ impl Trace {
         let acknowledged = Acknowledged::new(vote, last);
         let (disk, before) =
             (Durable { vote, last: last.map(place), acknowledged }, *self.disk(node));
-        let is_replaced = self.replaced.contains(&node);
+        let is_replaced = self.replaced.remove(&node);
         if is_replaced && disk.acknowledged < before.acknowledged {
             self.old.insert(node);
             return;
@@ -156,7 +157,6 @@ impl Trace {
         let mut indexes = (purged.map_or(0, |upto| upto.index + 1)..).zip(entries);
         assert!(indexes.all(|(index, entry)| entry.id.index == index), "node {node} has a gap");
         assert!(disk.vote >= before.vote, "node {node} has lost its vote");
-        self.replaced.remove(&node);
         self.old.remove(&node);
         self.disks.insert(node, disk);
         if self.protocol.is_none() {
