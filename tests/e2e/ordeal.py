@@ -52,8 +52,8 @@ class Machines(Nemesis):
         self.clocks = [Clock(world) for world in worlds]
         self.counts = collections.Counter()
         self.is_a_clock_wrong = False
-        self.library = logs / "short_writes.so"
-        must(["cc", "-shared", "-fPIC", "-o", self.library, HERE / "short_writes.c"])
+        self.library = logs / "ordeal.so"
+        must(["cc", "-shared", "-fPIC", "-o", self.library, HERE / "ordeal.c"])
         for node, world in enumerate(worlds):
             world.node.kill()
             world.log = world.log.replace(logs / f"{world.id}.log")
