@@ -252,9 +252,7 @@ impl FaultInjector {
             FaultKind::Move => {
                 let node = *self.mover.get_or_insert(node);
                 role = self.role(node);
-                world.crash(node).await;
-                world.move_machine(node, &format!("node-{node}-{}", self.count(kind)));
-                world.start(node).await;
+                has_effect = self.move_node(node).await;
             }
             FaultKind::Snapshot => {
                 let trigger =
@@ -325,6 +323,18 @@ impl FaultInjector {
             sleep(duration).await;
             world.resume(node);
         });
+    }
+
+    /// Restarts a node at a new address. Returns `false` if its log does not list it yet: it could
+    /// tell nobody, and would have to join again.
+    async fn move_node(&self, node: u64) -> bool {
+        let is_listed = self.world.read(node, |ledger| ledger.view.is_member()) == Some(true);
+        if is_listed {
+            self.world.stop(node).await;
+            self.world.move_machine(node, &format!("node-{node}-{}", self.count(FaultKind::Move)));
+            self.world.start(node).await;
+        }
+        is_listed
     }
 
     /// Crashes and restarts a node, after an optional fault of one of its disks.
