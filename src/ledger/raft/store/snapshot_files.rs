@@ -316,4 +316,15 @@ mod tests {
         assert!(read(file(usize::MAX).chain(&mut rest), |_| ()).unwrap().is_none());
         assert!(rest.limit() > 0);
     }
+
+    #[test]
+    fn lists_snapshots_by_their_names_in_any_order_of_the_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        let name = |number| format!("{number}{SUFFIX}");
+        for number in [3, 7, 0, 5, 2, 6, 1, 4] {
+            fs::write(dir.path().join(name(number)), "").unwrap();
+        }
+        let listed = names(&FileDisk::new(dir.path())).unwrap();
+        assert_eq!(listed, Vec::from_iter((0..8).map(name)));
+    }
 }

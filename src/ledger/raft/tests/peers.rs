@@ -34,6 +34,9 @@ fn a_node_moves_although_the_majority_needs_it() {
         // Without this entry, it cannot be elected and record its address as the leader.
         assert!(world.node(1).spend(spend(2, 1, 2)).await.unwrap().is_ok());
         world.crash(2).await;
+        // No leader is left to append the new address.
+        world.crash(1).await;
+        world.start(1).await;
         world.move_machine(3, "elsewhere");
         world.start(3).await;
         wait_secs(10).await;
