@@ -142,6 +142,13 @@ impl MaintenanceLoop {
         self.node.compactor.make_snapshot_if_due().await;
         let forwarder = Arc::clone(&self.node.forwarder);
         if self.node.view.is_leader() {
+            // One that has handed over sends no heartbeats, and its successor may lack its address.
+            if self.node.changes.moved_to().is_some()
+                && let Some(request) = self.request_for_leader()
+            {
+                let forwarder = Arc::clone(&forwarder);
+                spawn(async move { forwarder.ask_leader(&request).await });
+            }
             let changes = Arc::clone(&self.node.changes);
             self.run_in_background(async move {
                 changes.tidy().await;

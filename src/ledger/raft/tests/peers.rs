@@ -1,11 +1,12 @@
 //! What nodes send each other, what they learn from it, and what they report.
 
+use openraft::ChangeMembers;
 use openraft::vote::RaftLeaderId as _;
 use tokio::time::sleep;
 
 use super::super::peers::{Envelope, PeerAddress, PeerRefusal, Request, Response};
 use super::super::store::{Acknowledged, PeerRecord};
-use super::super::types::{Vote, VoteRequest};
+use super::super::types::{Member, Vote, VoteRequest};
 use super::messages::deliver;
 use super::world::{World, simulate};
 use super::*;
@@ -66,6 +67,27 @@ fn a_node_that_has_just_started_reaches_a_member_that_moved_after_its_snapshot()
         assert_eq!(ledger.applied.member(NodeId(2)).unwrap().address, "node-2");
         wait_secs(10).await;
         assert!(ledger.spend(spend(1, 1, 1)).await.unwrap().is_ok());
+    });
+}
+
+/// It sends no more heartbeats, whose answers would tell it of its successor.
+#[test]
+fn a_leader_that_hands_over_before_its_new_address_is_recorded_finds_its_successor() {
+    simulate(1, |world| async move {
+        create_cluster(&world).await;
+        let raft = world.node(1).raft.clone();
+        let earlier = [(NodeId(1), Member { address: "earlier".to_owned() })];
+        raft.change_membership(ChangeMembers::SetNodes(earlier.into()), false).await.unwrap();
+        raft.trigger().transfer_leader(NodeId(2)).await.unwrap();
+        // The entries that are under way get no such answer either.
+        while world.node(2).view.leader().is_some_and(|leader| leader.node_id == NodeId(1)) {
+            sleep(Duration::from_micros(100)).await;
+        }
+        world.isolate(1);
+        wait_secs(5).await;
+        world.heal();
+        wait_secs(15).await;
+        assert_eq!(world.node(1).status().leader, Some(NodeId(2)));
     });
 }
 
