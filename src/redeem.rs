@@ -61,7 +61,7 @@ pub struct Attempt<'a> {
 pub enum Intent {
     /// Decides as [`Intent::Spend`] would, but spends nothing.
     Look,
-    /// Spends one use. A repeated attempt with the same id spends it only once.
+    /// Spends one use. A repeated attempt with the same id, for the same profile, spends no other.
     Spend(RequestId),
 }
 
@@ -337,7 +337,7 @@ impl Redeemer {
                 // Boxed, because every redemption would have the size of this future.
                 Box::pin(self.spend_and_issue(attempt, token, record, id, (now, until))).await?
             }
-            Intent::Spend(id) => self.spend(token, id).await?,
+            Intent::Spend(id) => self.spend(token, id.for_content(profile.text())).await?,
         };
 
         let TokenId { key_id, nonce } = token.id();
@@ -631,6 +631,17 @@ mod tests {
         }
         assert_ne!(names[0], names[1]);
         assert_eq!(names[1], names[2]);
+    }
+
+    #[actix_web::test]
+    async fn a_repeated_download_does_not_get_a_renewed_key_for_the_same_use() {
+        let world = world();
+        let token = text(&Claims { uses: UseLimit::ONCE, ..claims(1) });
+        let begun = Intent::Spend(RequestId([1; 16]).repeatable(UnixSeconds::new(NOW)));
+        for (key, is_delivered) in [("old", true), ("old", true), ("renewed", false)] {
+            world.redeemer.replace_profiles(Box::new(FakeProfiles { key, ..Default::default() }));
+            assert_eq!(world.attempt(&token, begun).await.is_ok(), is_delivered, "{key}");
+        }
     }
 
     #[actix_web::test]

@@ -5,6 +5,7 @@ use std::fmt;
 use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 use super::{DownloadRule, NodeId, Note, PublicKeyHash, StateVersion, TokenRecord};
 use crate::token::{
@@ -165,6 +166,15 @@ impl RequestId {
             *byte = new;
         }
         Self(id)
+    }
+
+    /// Returns the id of this request for `content`. A repeatable one gives another id for each
+    /// content, so that a repetition cannot fetch something new with the first verdict.
+    #[must_use]
+    pub fn for_content(self, content: &str) -> Self {
+        let Some(made_at) = self.made_at() else { return self };
+        let digest = Sha256::new().chain_update(self.0).chain_update(content).finalize();
+        Self(digest.first_chunk().copied().unwrap_or_default()).repeatable(made_at)
     }
 
     /// Returns when a repeatable id was made; `None` for others.

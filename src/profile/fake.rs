@@ -16,6 +16,8 @@ pub(crate) struct FakeProfiles {
     pub(crate) not_after: Option<UnixSeconds>,
     /// The files that a profile is made from.
     pub(crate) files: Vec<PathBuf>,
+    /// The end of each profile's text.
+    pub(crate) key: &'static str,
 }
 
 impl ProfileSource for FakeProfiles {
@@ -33,7 +35,7 @@ impl ProfileSource for FakeProfiles {
         if user.as_str() == "absent" {
             return Err(ProfileError::NotFound { user: user.clone(), kind });
         }
-        Ok(Profile::new(format!("profile of {user}").into(), self.not_after))
+        Ok(Profile::new(format!("profile of {user}{}", self.key).into(), self.not_after))
     }
 
     fn files(&self, _user: &UserName, _kind: ProfileKind) -> Vec<PathBuf> {
