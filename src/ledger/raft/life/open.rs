@@ -278,7 +278,7 @@ fn remembered(
     (clock, boot_id): (Arc<dyn Clock>, String),
 ) -> Result<(Incarnations, ClockWatch), OpenError> {
     let incarnations = Incarnations::open(runs, incarnation, acknowledged)
-        .map_err(OpenError::io("read", &dir.join("runs")))?;
+        .map_err(OpenError::io("update", &dir.join("runs")))?;
     let clock = ClockWatch::open(clock, boot_id, clock_file)
         .map_err(OpenError::io("read", &dir.join("clock")))?;
     Ok((incarnations, clock))

@@ -59,7 +59,7 @@ impl RaftLedger {
         self.log.fault().or_else(|| self.compactor.snapshots.fault())
     }
 
-    /// Returns how old the applied state is. That of a state which may be wrong is not known.
+    /// Returns how old the applied state is. The age is unknown if the state may be wrong.
     pub(crate) fn staleness(&self) -> Staleness {
         let age = if self.decides_alone() { Some(Duration::ZERO) } else { self.peers.fresh_for() };
         Staleness { age: age.filter(|_| self.vouch().is_ok()), max: self.max_staleness }

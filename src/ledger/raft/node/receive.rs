@@ -21,19 +21,19 @@ impl RaftLedger {
     /// or put back are refused and change nothing.
     pub async fn receive(&self, from: NodeId, message: &[u8]) -> Vec<u8> {
         let formats = &self.peers.formats;
-        let (format, number, checked) = match decode_head(message, formats.spoken()) {
+        let (format, number, recorded, checked) = match decode_head(message, formats.spoken()) {
             Ok((format, head, body)) => {
                 formats.receive(from, format);
-                (format, Some(head.number), self.check(from, head, body))
+                (format, Some(head.number), head.known_receiver, self.check(from, head, body))
             }
-            Err(refusal) => (formats.newest(), None, Err(Response::Refused(refusal))),
+            Err(refusal) => (formats.newest(), None, None, Err(Response::Refused(refusal))),
         };
         let answer = match checked {
             Ok(request) => self.answer(from, request).await,
             Err(answer) => answer,
         };
         let is_introduction = matches!(answer, Response::Introduce);
-        let introduction = is_introduction.then(|| self.peers.incarnations.history());
+        let introduction = is_introduction.then(|| self.peers.incarnations.history(recorded));
         let head = introduction.transpose().and_then(|shown| self.peers.head(from, shown));
         // Without a header there is no answer: the disk failed.
         let head = head.map(|head| Envelope { answers: number, ..head });

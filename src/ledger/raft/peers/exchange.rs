@@ -94,6 +94,8 @@ pub(crate) enum NoAnswer {
     NotUnderstood(PeerRefusal),
     #[error("the response belongs to another request")]
     OtherQuestion,
+    #[error("the response is from a start of that node that this one has not recorded")]
+    OtherIncarnation,
     #[error("its directory or this node's is an old disk put back, or a copy")]
     OldDirectory,
 }
@@ -146,32 +148,28 @@ impl Peers {
                 self.errors.note(to.node_id, error.to_string());
             });
             let (format, head, response) = answer?;
-            let sender = head.sender_record();
-            let shown = head.introduction.as_ref();
-            let verdict = matches!(response, Response::Introduce)
-                .then(|| self.incarnations.check(to.node_id, sender, shown));
-            let verdict = verdict.transpose().map_err(NotDone::Disk)?;
-            self.check_own_record(&head);
-            match (response, verdict) {
-                (Response::Refused(refusal), _) => {
-                    if refusal == PeerRefusal::Format
-                        && self.formats.refuse(to.node_id, sent, format)
-                    {
-                        continue;
-                    }
-                    self.note_refusal(to.node_id, &refusal);
-                    return Err(NotDone::Refused(refusal).into());
+            if let Response::Refused(refusal) = response {
+                self.check_own_record(&head);
+                if refusal == PeerRefusal::Format && self.formats.refuse(to.node_id, sent, format) {
+                    continue;
                 }
-                (_, Some(Verdict::HistoryNeeded | Verdict::OldCopy)) if introduction.is_some() => {
-                    self.note_old(to.node_id);
-                    return Err(NotDone::OldDirectory.into());
-                }
-                // Also to an old directory, which believes that it is one only from a known node.
-                (_, Some(_)) => {
-                    introduction = Some(self.incarnations.history().map_err(NotDone::Disk)?);
-                }
-                (response, None) => return self.accept(head).map(|()| response),
+                self.note_refusal(to.node_id, &refusal);
+                return Err(NotDone::Refused(refusal).into());
             }
+            if !matches!(response, Response::Introduce) {
+                return self.accept(head).map(|()| response);
+            }
+            let (sender, shown) = (head.sender_record(), head.introduction.as_ref());
+            let verdict =
+                self.incarnations.check(to.node_id, sender, shown).map_err(NotDone::Disk)?;
+            self.check_own_record(&head);
+            if verdict != Verdict::Known && introduction.is_some() {
+                self.note_old(to.node_id);
+                return Err(NotDone::OldDirectory.into());
+            }
+            // An old directory gets the history, too: until then, it does not believe this node.
+            let history = self.incarnations.history(head.known_receiver);
+            introduction = Some(history.map_err(NotDone::Disk)?);
         }
         Err(NotDone::NotIntroduced.into())
     }
@@ -179,6 +177,7 @@ impl Peers {
     /// Notes what the header of a response says, unless either node has an old directory. This very
     /// response may have shown that, and nothing must be committed by it.
     fn accept(&self, head: Envelope) -> Result<(), CallError> {
+        self.check_own_record(&head);
         let from = head.from;
         if head.introduction.as_ref().is_some_and(History::is_old) {
             self.note_old(from);
@@ -187,7 +186,10 @@ impl Peers {
         if self.is_old() {
             return Err(NoAnswer::OldDirectory.into());
         }
-        self.incarnations.update(from, head.sender_record());
+        // The next incarnation was not checked for what this response acknowledges.
+        if !self.incarnations.update(from, head.sender_record()) {
+            return Err(NoAnswer::OtherIncarnation.into());
+        }
         self.note_head(from, &head).map_err(NotDone::Disk)?;
         self.reports.note(head, self.clock.now());
         self.errors.end(from);
@@ -233,9 +235,8 @@ impl Peers {
     /// Makes the header of a message to `to`.
     pub(crate) fn head(&self, to: NodeId, introduction: Option<History>) -> io::Result<Envelope> {
         let now = self.reading();
-        // An old directory shows its history to everyone, so that no node accepts it.
-        let introduction =
-            if self.is_old() { Some(self.incarnations.history()?) } else { introduction };
+        // An old directory says so in every message, so that no node accepts it.
+        let introduction = self.is_old().then(History::old).or(introduction);
         Ok(Envelope {
             ledger_id: self.identity.ledger_id,
             from: self.identity.node_id,
@@ -293,9 +294,10 @@ impl Peers {
         self.log.acknowledged()
     }
 
-    /// Compares what the sender of `head` knows of this node with this node's disk. The sender need not
-    /// be a member: an old log may lack those that can tell. But it must not be a copy, which may
-    /// know a copy of this node.
+    /// Marks this node's directory as old if it lacks what the sender of `head` has recorded of it.
+    ///
+    /// A non-member is believed, because an old log may lack the members that can tell. An unknown
+    /// incarnation of a known node is not: it may be a copy that has met a copy of this node.
     fn check_own_record(&self, head: &Envelope) {
         let known = self.incarnations.peer(head.from);
         let is_believed = head.ledger_id == self.identity.ledger_id
@@ -371,6 +373,7 @@ impl Peers {
 
     /// Notes that an entry is committed which this node proposed after `before`.
     pub(crate) fn note_committed(&self, index: u64, before: (LastReceived, ClockReading)) {
+        self.note_membership();
         self.echoes.confirm(index, before.0);
         self.applied.freshness().confirm(index, before.1);
     }
@@ -437,7 +440,7 @@ impl Peers {
         self.is_old().then_some(PeerRefusal::OldDirectory).or_else(other)
     }
 
-    /// Notes that a leader replicates to this node: it is a member (again).
+    /// Notes that this node is a member (again): a leader replicates to it, or it commits as one.
     pub(crate) fn note_membership(&self) {
         let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         if refused.as_ref() == Some(&PeerRefusal::NotMember) {
@@ -487,9 +490,13 @@ mod tests {
     use crate::clock::ManualClock;
     use crate::ledger::log::{FileDisk, LedgerId, Log, LogState, SegmentLen, Writer};
     use crate::ledger::raft::peers::{MESSAGE_FORMATS, Reply};
+    use crate::ledger::raft::store::PeerRecord;
     use crate::ledger::raft::types::SnapshotMeta;
     use crate::ledger::{State, StateVersion};
     use crate::token::UnixSeconds;
+
+    /// Of both nodes.
+    const INCARNATION: u64 = 5;
 
     /// Answers with the request, in the next message format.
     #[derive(Debug)]
@@ -515,8 +522,10 @@ mod tests {
         }
     }
 
-    /// Has node 1 ask node 2. Returns the result, and the errors that node 1 reports then.
+    /// Has node 1 ask node 2, which it knows in incarnation `known`. Returns the result, and the
+    /// errors that node 1 reports then.
     async fn ask(
+        known: u64,
         transport: impl Transport + 'static,
     ) -> (Result<Response, CallError>, Vec<(NodeId, String)>) {
         let home = tempfile::tempdir().unwrap();
@@ -531,12 +540,18 @@ mod tests {
                 Box::new(FileDisk::new(home.path())),
             )
             .unwrap(),
-            Incarnations::open(Box::new(FileDisk::new(home.path())), 5, Acknowledged::default())
-                .unwrap(),
+            Incarnations::open(
+                Box::new(FileDisk::new(home.path())),
+                INCARNATION,
+                Acknowledged::default(),
+            )
+            .unwrap(),
             Applied::new(State::new(now), SnapshotMeta::default(), StateVersion::NEWEST).unwrap(),
             LogStore::new(Arc::new(Writer::start(log, LogState::default()).unwrap())).unwrap(),
             (Arc::new(transport), MESSAGE_FORMATS),
         );
+        let known = PeerRecord { incarnation: known, acknowledged: Acknowledged::default() };
+        peers.incarnations.check(NodeId(2), known, None).unwrap();
         let to = PeerAddress { node_id: NodeId(2), address: "there".to_owned() };
         let asked = peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
         (asked, peers.errors.list())
@@ -545,14 +560,20 @@ mod tests {
     #[tokio::test]
     async fn believes_only_an_answer_of_the_asked_node_to_this_one() {
         for (from, to, is_believed) in [(2, 1, true), (3, 1, false), (2, 3, false)] {
-            let (asked, _) = ask(Between(from, to)).await;
+            let (asked, _) = ask(INCARNATION, Between(from, to)).await;
             assert_eq!(asked.is_ok(), is_believed, "{from} to {to}: {asked:?}");
         }
     }
 
     #[tokio::test]
+    async fn an_answer_from_before_a_known_restart_leaves_the_outcome_unknown() {
+        let (asked, _) = ask(INCARNATION + 1, Between(2, 1)).await;
+        assert!(matches!(asked, Err(CallError::Unknown(NoAnswer::OtherIncarnation))), "{asked:?}");
+    }
+
+    #[tokio::test]
     async fn an_answer_in_another_format_is_reported_and_leaves_the_outcome_unknown() {
-        let (asked, errors) = ask(NextFormat).await;
+        let (asked, errors) = ask(INCARNATION, NextFormat).await;
         assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
         assert!(matches!(&errors[..], [(NodeId(2), why)] if why.contains("different versions")));
     }

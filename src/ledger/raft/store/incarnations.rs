@@ -37,8 +37,8 @@ const FIRST_LINE: &[u8] = b"jeton runs 4\n";
 /// line into the other.
 const FIRST_LINE_2: &[u8] = b"jeton runs 2\n";
 
-/// How many incarnations a directory stores. A peer that heard from none of this many in a row
-/// takes the directory for an old one, and so does the node then.
+/// How many incarnations a directory stores. After this many starts that a peer has not heard of,
+/// the peer's record is of a forgotten one, and the directory counts as old.
 const STORED_MAX: usize = 10_000;
 
 /// The incarnations of this node, and the last ones of its peers.
@@ -65,7 +65,7 @@ struct IncarnationFile {
     /// The incarnations of this node, newest last.
     own: Vec<u64>,
     peers: BTreeMap<NodeId, PeerRecord>,
-    /// By incarnation of this node: what the log held at the next start.
+    /// By incarnation of this node: the least that the log held at any later start.
     left: BTreeMap<u64, Acknowledged>,
     /// Whether a peer has shown that this directory lacks something.
     is_old: bool,
@@ -85,8 +85,11 @@ pub(crate) struct PeerRecord {
 pub(crate) struct History {
     /// Its stored incarnations, newest last.
     incarnations: Vec<u64>,
-    /// What its log held when it started.
-    at_start: Acknowledged,
+    /// The least that its log held at any start after the incarnation that the receiver knows.
+    ///
+    /// The last start alone would hide a loss. At each one, a sole voter elects itself in a higher
+    /// term, which compares as more than all that it has lost.
+    held: Acknowledged,
 }
 
 /// The result of checking a peer's incarnation.
@@ -101,8 +104,8 @@ pub(crate) enum Verdict {
 }
 
 impl Incarnations {
-    /// Reads the file. `current` is the incarnation that starts now, and `at_start` what its log
-    /// holds.
+    /// Reads the file, and records `at_start` in it: what the log holds as the incarnation
+    /// `current` starts.
     ///
     /// # Errors
     ///
@@ -119,12 +122,13 @@ impl Incarnations {
             Err(error) if error.kind() == io::ErrorKind::NotFound => IncarnationFile::default(),
             Err(error) => return Err(error),
         };
-        let ended = known.own.last().filter(|last| !known.left.contains_key(last)).copied();
-        known.left.extend(ended.map(|ended| (ended, at_start)));
-        let inner = Mutex::new(Inner { known, is_ahead: ended.is_some() });
+        let left = |ended: &u64| known.left.get(ended).map_or(at_start, |left| at_start.min(*left));
+        let left = known.own.iter().map(|ended| (*ended, left(ended))).collect();
+        let is_ahead = mem::replace(&mut known.left, left) != known.left;
+        let inner = Mutex::new(Inner { known, is_ahead });
         let incarnations = Self { current, at_start, disk: Mutex::new(disk), inner };
-        // Before the log changes. If this fails, the node sends no message until a write succeeds.
-        let _ = incarnations.persist();
+        // Before the log changes: afterwards, no start could tell what it held.
+        incarnations.persist()?;
         Ok(incarnations)
     }
 
@@ -147,11 +151,13 @@ impl Incarnations {
         Ok(self.current)
     }
 
-    /// Returns the history of this directory. That of an old one is empty, and continues nothing.
-    pub(crate) fn history(&self) -> io::Result<History> {
+    /// Returns this directory's history for a peer whose record of it is `recorded`.
+    pub(crate) fn history(&self, recorded: Option<PeerRecord>) -> io::Result<History> {
         self.current()?;
-        let incarnations = if self.is_old() { Vec::new() } else { self.inner().known.own.clone() };
-        Ok(History { incarnations, at_start: self.at_start })
+        let IncarnationFile { own, left, is_old, .. } = &self.inner().known;
+        let held = recorded.and_then(|recorded| left.get(&recorded.incarnation));
+        let held = held.copied().unwrap_or(self.at_start);
+        Ok(if *is_old { History::old() } else { History { incarnations: own.clone(), held } })
     }
 
     /// Returns `true` if this directory was marked as old, in this incarnation or in an earlier one.
@@ -181,29 +187,23 @@ impl Incarnations {
         if history.is_some_and(History::is_old) {
             return Ok(Verdict::OldCopy);
         }
-        if self.inner().update(node_id, sent) {
+        if self.update(node_id, sent) {
             return Ok(Verdict::Known);
         }
         // One at a time, so that the later of two incarnations is stored in the end.
         let disk = self.disk();
         // Another message may have introduced it meanwhile, with more than it had at its start.
-        if self.inner().update(node_id, sent) {
+        if self.update(node_id, sent) {
             return Ok(Verdict::Known);
         }
-        let mut record = sent;
-        if let Some(stored) = self.peer(node_id) {
-            match history {
-                None => return Ok(Verdict::HistoryNeeded),
-                Some(history) if !history.continues(stored, sent.incarnation) => {
-                    return Ok(Verdict::OldCopy);
-                }
-                Some(_) => record.acknowledged = stored.acknowledged.max(sent.acknowledged),
-            }
+        let admit = |known: &mut IncarnationFile| known.admit(node_id, sent, history);
+        let mut verdict = admit(&mut self.inner().known.clone());
+        if verdict == Verdict::Known {
+            // During the write, a late message of the stored incarnation may acknowledge more.
+            verdict = self.change(&**disk, admit)?;
+            self.inner().is_ahead |= verdict != Verdict::Known;
         }
-        self.change(&**disk, |known| {
-            known.peers.insert(node_id, record);
-        })?;
-        Ok(Verdict::Known)
+        Ok(verdict)
     }
 
     /// Returns `true` if this node, which has acknowledged `now`, lacks what a peer has recorded of
@@ -212,17 +212,21 @@ impl Incarnations {
         if recorded.incarnation == self.current {
             return now < recorded.acknowledged;
         }
-        let IncarnationFile { own, left, .. } = &self.inner().known;
-        // This start alone cannot tell. At each one, a sole voter elects itself in a higher term,
-        // which compares as more than all that it has lost.
-        let held =
-            left.get(&recorded.incarnation).map_or(self.at_start, |left| self.at_start.min(*left));
-        !own.contains(&recorded.incarnation) || held < recorded.acknowledged
+        let held = self.inner().known.left.get(&recorded.incarnation).copied();
+        held.is_none_or(|held| held < recorded.acknowledged)
     }
 
-    /// Updates what a peer has acknowledged, if its incarnation is the stored one.
-    pub(crate) fn update(&self, node_id: NodeId, sent: PeerRecord) {
-        self.inner().update(node_id, sent);
+    /// Updates what a peer has acknowledged. Returns `false` if `sent` has another incarnation than
+    /// the stored one.
+    pub(crate) fn update(&self, node_id: NodeId, sent: PeerRecord) -> bool {
+        let Inner { known, is_ahead } = &mut *self.inner();
+        let stored = known.peers.get_mut(&node_id);
+        let Some(stored) = stored.filter(|stored| stored.incarnation == sent.incarnation) else {
+            return false;
+        };
+        *is_ahead |= sent.acknowledged > stored.acknowledged;
+        stored.acknowledged = stored.acknowledged.max(sent.acknowledged);
+        true
     }
 
     /// Writes what is only in memory, such as what the peers have acknowledged.
@@ -236,15 +240,18 @@ impl Incarnations {
         persisted
     }
 
-    /// Makes a change on the disk, then in memory.
-    fn change(&self, disk: &dyn Disk, change: impl Fn(&mut IncarnationFile)) -> io::Result<()> {
+    /// Makes a change on the disk, then in memory. Returns the result of the second.
+    fn change<T>(
+        &self,
+        disk: &dyn Disk,
+        change: impl Fn(&mut IncarnationFile) -> T,
+    ) -> io::Result<T> {
         let mut known = self.inner().known.clone();
         change(&mut known);
         let bytes = checksummed::encode(FIRST_LINE, &known).map_err(io::Error::other)?;
         disk.replace(FILE, UNFINISHED, &bytes)?;
         // Peers may have acknowledged more meanwhile.
-        change(&mut self.inner().known);
-        Ok(())
+        Ok(change(&mut self.inner().known))
     }
 
     fn disk(&self) -> MutexGuard<'_, Box<dyn Disk>> {
@@ -259,6 +266,22 @@ impl Incarnations {
 }
 
 impl IncarnationFile {
+    /// Stores a new incarnation of a peer, if it continues the stored one.
+    fn admit(&mut self, node_id: NodeId, sent: PeerRecord, history: Option<&History>) -> Verdict {
+        let mut record = sent;
+        if let Some(&stored) = self.peers.get(&node_id) {
+            match history {
+                None => return Verdict::HistoryNeeded,
+                Some(history) if !history.continues(stored, sent.incarnation) => {
+                    return Verdict::OldCopy;
+                }
+                Some(_) => record.acknowledged = stored.acknowledged.max(sent.acknowledged),
+            }
+        }
+        self.peers.insert(node_id, record);
+        Verdict::Known
+    }
+
     fn decode(bytes: &[u8]) -> Option<Self> {
         let format_2 = || {
             let (own, peers): (_, BTreeMap<NodeId, (u64, u64)>) =
@@ -277,11 +300,16 @@ impl IncarnationFile {
 
 impl History {
     #[cfg(test)]
-    pub(crate) const fn new(incarnations: Vec<u64>, at_start: Acknowledged) -> Self {
-        Self { incarnations, at_start }
+    pub(crate) const fn new(incarnations: Vec<u64>, held: Acknowledged) -> Self {
+        Self { incarnations, held }
     }
 
-    /// Returns `true` if it is that of a directory that is marked as old.
+    /// Returns the history that an old directory shows: it continues nothing.
+    pub(crate) fn old() -> Self {
+        Self { incarnations: Vec::new(), held: Acknowledged::default() }
+    }
+
+    /// Returns `true` if it is [`History::old`].
     pub(crate) const fn is_old(&self) -> bool {
         self.incarnations.is_empty()
     }
@@ -290,21 +318,7 @@ impl History {
     pub(crate) fn continues(&self, stored: PeerRecord, current: u64) -> bool {
         self.incarnations.contains(&stored.incarnation)
             && self.incarnations.last() == Some(&current)
-            && self.at_start >= stored.acknowledged
-    }
-}
-
-impl Inner {
-    /// Updates what a peer has acknowledged. Returns `false` if `sent` has another incarnation than
-    /// the stored one.
-    fn update(&mut self, node_id: NodeId, sent: PeerRecord) -> bool {
-        let stored = self.known.peers.get_mut(&node_id);
-        let Some(stored) = stored.filter(|stored| stored.incarnation == sent.incarnation) else {
-            return false;
-        };
-        self.is_ahead |= sent.acknowledged > stored.acknowledged;
-        stored.acknowledged = stored.acknowledged.max(sent.acknowledged);
-        true
+            && self.held >= stored.acknowledged
     }
 }
 
@@ -345,9 +359,9 @@ mod tests {
     fn check_at(peer: &Incarnations, node: &Incarnations, index: u64) -> Verdict {
         let sent = record(node.current().unwrap(), index);
         match peer.check(NodeId(1), sent, None).unwrap() {
-            Verdict::HistoryNeeded => {
-                peer.check(NodeId(1), sent, Some(&node.history().unwrap())).unwrap()
-            }
+            Verdict::HistoryNeeded => peer
+                .check(NodeId(1), sent, Some(&node.history(peer.peer(NodeId(1))).unwrap()))
+                .unwrap(),
             verdict @ (Verdict::Known | Verdict::OldCopy) => verdict,
         }
     }
@@ -386,10 +400,15 @@ mod tests {
             assert_eq!(check_at(&peer, &node, sent), Verdict::Known);
             assert_eq!(peer.peer(NodeId(1)), Some(record(1, stored)));
         }
+        let set_back_to = |index| {
+            let copy = tempfile::tempdir().unwrap();
+            std::fs::copy(dir.path().join(FILE), copy.path().join(FILE)).unwrap();
+            (open_at(copy.path(), 99, index), copy)
+        };
         // A log may hold more than was acknowledged, never less.
         assert_eq!(check(&peer, &open_at(dir.path(), 2, 25)), Verdict::Known);
         assert_eq!(peer.peer(NodeId(1)), Some(record(2, 25)));
-        assert_eq!(check(&peer, &open_at(dir.path(), 3, 24)), Verdict::OldCopy);
+        assert_eq!(check(&peer, &set_back_to(24).0), Verdict::OldCopy);
         // The peer remembers after its own restart what it has persisted.
         let node = open_at(dir.path(), 4, 30);
         assert_eq!(check_at(&peer, &node, 30), Verdict::Known);
@@ -397,7 +416,7 @@ mod tests {
         assert_eq!(open(peer_dir.path(), 1).peer(NodeId(1)), Some(record(4, 30)));
         peer.persist().unwrap();
         let peer = open(peer_dir.path(), 2);
-        assert_eq!(check(&peer, &open_at(dir.path(), 5, 39)), Verdict::OldCopy);
+        assert_eq!(check(&peer, &set_back_to(39).0), Verdict::OldCopy);
         assert_eq!(check(&peer, &open_at(dir.path(), 6, 40)), Verdict::Known);
     }
 
@@ -449,6 +468,28 @@ mod tests {
         }
     }
 
+    /// The log is on a volume of its own, so `runs` is not set back with it.
+    #[test]
+    fn a_later_start_with_more_does_not_hide_that_only_the_log_was_set_back() {
+        let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let peer = open(peer_dir.path(), 0);
+        assert_eq!(check_at(&peer, &open(dir.path(), 1), 50), Verdict::Known);
+        for (incarnation, held) in [(2, 50), (3, 30)] {
+            open_at(dir.path(), incarnation, held).current().unwrap();
+        }
+        let node = open_at(dir.path(), 4, 60);
+        assert!(node.lacks(record(1, 50), up_to(60)));
+        assert_eq!(check_at(&peer, &node, 60), Verdict::OldCopy);
+    }
+
+    #[test]
+    fn a_start_fails_if_it_cannot_write_what_the_last_incarnation_has_left() {
+        let dir = tempfile::tempdir().unwrap();
+        open(dir.path(), 1).current().unwrap();
+        std::fs::create_dir(dir.path().join(UNFINISHED)).unwrap();
+        Incarnations::open(Box::new(FileDisk::new(dir.path())), 2, up_to(0)).unwrap_err();
+    }
+
     #[test]
     fn a_directory_that_is_marked_as_old_stays_so_and_continues_nothing() {
         let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -458,7 +499,7 @@ mod tests {
         let node = open(dir.path(), 2);
         assert!(node.is_old());
         assert_eq!(check(&peer, &node), Verdict::OldCopy);
-        let shown = node.history().unwrap();
+        let shown = node.history(None).unwrap();
         let without_record = peer.check(NodeId(5), record(2, 0), Some(&shown)).unwrap();
         assert_eq!(without_record, Verdict::OldCopy);
     }
@@ -468,7 +509,7 @@ mod tests {
         let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let peer = open(peer_dir.path(), 0);
         assert_eq!(check(&peer, &open(dir.path(), 1)), Verdict::Known);
-        let history = open_at(dir.path(), 2, 10).history().unwrap();
+        let history = open_at(dir.path(), 2, 10).history(None).unwrap();
         let introduce = || peer.check(NodeId(1), record(2, 11), Some(&history)).unwrap();
         std::thread::scope(|scope| {
             let disk = peer.disk();
@@ -502,7 +543,7 @@ mod tests {
         let node = open(dir.path(), 8);
         let known = PeerRecord { incarnation: 5, acknowledged: Acknowledged::default() };
         assert_eq!(node.peer(NodeId(2)), Some(known));
-        assert_eq!(node.history().unwrap().incarnations, [3, 7, 8]);
+        assert_eq!(node.history(None).unwrap().incarnations, [3, 7, 8]);
     }
 
     #[test]
@@ -528,7 +569,7 @@ mod tests {
         let node = open(dir.path(), stored);
         node.inner().known.own = (0..stored).collect();
         node.inner().known.left = [(0, up_to(0)), (1, up_to(0))].into();
-        assert!(node.history().unwrap().incarnations.into_iter().eq(1..=stored));
+        assert!(node.history(None).unwrap().incarnations.into_iter().eq(1..=stored));
         assert!(node.inner().known.left.keys().eq(&[1]));
     }
 }

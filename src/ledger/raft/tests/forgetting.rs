@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::super::peers::{CallError, Envelope, PeerAddress, Request};
-use super::super::store::{Acknowledged, History, PeerRecord};
+use super::super::store::{Acknowledged, History, Incarnations, PeerRecord, Verdict};
 use super::super::types::Vote;
 use super::messages::deliver;
 use super::network::NetworkFaults;
@@ -275,6 +275,25 @@ fn a_second_start_does_not_hide_that_the_disk_of_a_sole_voter_is_old() {
     });
 }
 
+/// The voter believes the learner only after its introduction, which follows that of the voter.
+#[test]
+fn a_restarted_learner_that_speaks_first_does_not_accept_the_old_disk_of_a_sole_voter() {
+    simulate(1, |world| async move {
+        let old = create_sole_voter(&world).await;
+        set_back(&world, old).await;
+        world.stop(2).await;
+        world.start(2).await;
+        world.crash(1).await;
+        world.start(1).await;
+        wait_secs(5).await;
+        world.heal();
+        let to = PeerAddress { node_id: NodeId(1), address: "node-1".to_owned() };
+        let asked = world.node(2).peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
+        asked.unwrap_err();
+        assert_stopped(&world).await;
+    });
+}
+
 #[test]
 fn a_sole_voter_that_knows_of_its_old_disk_grants_nothing_after_a_restart() {
     simulate(1, |world| async move {
@@ -318,6 +337,28 @@ fn a_leader_commits_nothing_by_the_answer_that_shows_what_it_has_forgotten() {
         let write = timeout(Duration::from_secs(1), ledger.raft.client_write(Entry::default()));
         assert!(!matches!(write.await, Ok(Ok(_))));
     });
+}
+
+#[test]
+fn keeps_a_late_acknowledgment_that_arrives_while_the_next_start_is_stored() {
+    let disk = SimDisk::new();
+    let peer = Incarnations::open(Box::new(disk.handle()), 1, Acknowledged::default()).unwrap();
+    let vote = |term| Acknowledged::new(Some(Vote::new(term, NodeId(1))), None);
+    let record = |incarnation, term| PeerRecord { incarnation, acknowledged: vote(term) };
+    peer.check(NodeId(2), record(7, 1), None).unwrap();
+    let history = History::new(vec![7, 8], vote(1));
+    std::thread::scope(|scope| {
+        let hung = disk.hang();
+        let introduction = scope.spawn(|| peer.check(NodeId(2), record(8, 1), Some(&history)));
+        // It waits for the disk by then.
+        std::thread::sleep(Duration::from_millis(100));
+        assert!(peer.update(NodeId(2), record(7, 2)));
+        drop(hung);
+        assert_eq!(introduction.join().unwrap().unwrap(), Verdict::OldCopy);
+    });
+    peer.persist().unwrap();
+    let restarted = Incarnations::open(Box::new(disk), 2, Acknowledged::default()).unwrap();
+    assert_eq!(restarted.peer(NodeId(2)), Some(record(7, 2)));
 }
 
 /// Of two disks of a node, a peer accepts the first that it hears from.

@@ -592,3 +592,24 @@ fn a_sole_voter_grants_nothing_once_it_is_replaced() {
         assert_eq!(granted(&world.node(2), 1, 1, 2).await, Some(1));
     });
 }
+
+#[test]
+fn a_leader_stays_ready_although_a_former_one_does_not_know_it_as_a_member() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        world.node(1).transfer_leader(Some(NodeId(3))).await.unwrap();
+        world.converged().await;
+        world.isolate(3);
+        wait_secs(5).await;
+        let new = world.add_learner(4).await;
+        world.isolate(3);
+        new.replace(NodeId(3), NodeId(4)).await.unwrap();
+        new.transfer_leader(Some(NodeId(4))).await.unwrap();
+        world.heal();
+        let former = PeerAddress { node_id: NodeId(3), address: "node-3".to_owned() };
+        new.peers.ask(&former, &Request::Members, Duration::from_secs(1)).await.unwrap_err();
+        assert_eq!(new.peers.refusal(), Some(PeerRefusal::NotMember));
+        wait_secs(2).await;
+        assert_eq!((new.is_leader(), new.status().ready), (true, Ok(())));
+    });
+}

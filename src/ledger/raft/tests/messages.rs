@@ -52,7 +52,7 @@ fn a_second_copy_of_a_refused_forward_is_never_carried_out() {
 }
 
 #[test]
-fn a_node_believes_any_other_that_it_has_forgotten_something() {
+fn a_node_believes_a_member_or_a_removed_node_that_it_has_forgotten_something() {
     // A member, and a node that is none by its log.
     for claims in [2, 4] {
         simulate(1, |world| async move {
