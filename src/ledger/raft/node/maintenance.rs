@@ -140,23 +140,19 @@ impl MaintenanceLoop {
         self.check_candidacy();
         self.check_reachability();
         self.node.compactor.make_snapshot_if_due().await;
-        let forwarder = Arc::clone(&self.node.forwarder);
+        // A leader asks, too: it may have a successor of which it has not heard.
+        if let Some(request) = self.request_for_leader() {
+            let forwarder = Arc::clone(&self.node.forwarder);
+            spawn(async move { forwarder.ask_leader(&request).await });
+        }
         if self.node.view.is_leader() {
-            // One that has handed over sends no heartbeats, and its successor may lack its address.
-            if self.node.changes.moved_to().is_some()
-                && let Some(request) = self.request_for_leader()
-            {
-                let forwarder = Arc::clone(&forwarder);
-                spawn(async move { forwarder.ask_leader(&request).await });
-            }
+            let forwarder = Arc::clone(&self.node.forwarder);
             let changes = Arc::clone(&self.node.changes);
             self.run_in_background(async move {
                 changes.tidy().await;
                 forwarder.upgrade(JOB_MAX).await;
                 forwarder.write_if_quiet(QUIET_MAX, JOB_MAX).await;
             });
-        } else if let Some(request) = self.request_for_leader() {
-            self.run_in_background(async move { forwarder.ask_leader(&request).await });
         }
         self.keep_warm();
         self.persist_records().await;
