@@ -27,6 +27,7 @@ mod seeds;
 )]
 mod sim_disk;
 mod simulation;
+mod sole_voter;
 mod story;
 pub(super) mod trace;
 mod upgrade;

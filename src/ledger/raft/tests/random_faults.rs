@@ -61,6 +61,8 @@ pub(super) enum FaultKind {
     Crash,
     /// So it does after a failure of one of its disks.
     DiskFailure,
+    /// All machines lose their power together, and start in any order.
+    Blackout,
     /// A node starts from an old copy of its disks.
     OldDisk,
     /// A disk reports syncs that it does not do, and a power failure shows it: the log loses what
@@ -96,7 +98,7 @@ pub(super) enum FaultKind {
 }
 
 impl FaultKind {
-    pub(super) const ALL: [Self; 21] = [
+    pub(super) const ALL: [Self; 22] = [
         Self::Isolation,
         Self::Cut,
         Self::Partition,
@@ -104,6 +106,7 @@ impl FaultKind {
         Self::LateMessages,
         Self::Crash,
         Self::DiskFailure,
+        Self::Blackout,
         Self::OldDisk,
         Self::LyingDisk,
         Self::FlippedBit,
@@ -145,6 +148,7 @@ impl FaultKind {
             | Self::Move
             | Self::Snapshot => true,
             Self::Partition
+            | Self::Blackout
             | Self::LossyNetwork
             | Self::LateMessages
             | Self::CommonSuspension
@@ -206,7 +210,7 @@ impl FaultInjector {
     pub(super) async fn inject(&mut self, kind: FaultKind) {
         note!("{kind:?}:");
         let world = self.world.clone();
-        let (node, other) = (self.random_node(), self.random_node());
+        let (node, other) = (self.victim(), self.random_node());
         let mut role = self.role(node);
         let mut has_effect = true;
         match kind {
@@ -226,6 +230,7 @@ impl FaultInjector {
                 let failure = if world.chance(50) { DiskFailure::PowerFailure } else { full };
                 self.crash_and_restart(node, Some(failure)).await;
             }
+            FaultKind::Blackout => self.black_out().await,
             FaultKind::OldDisk | FaultKind::LyingDisk => {
                 has_effect = self.start_old_disk(node, kind).await;
             }
@@ -299,6 +304,12 @@ impl FaultInjector {
         ids[self.world.roll(ids.len())]
     }
 
+    /// Returns a random node for a fault. Prefers a non-member, because few runs have one.
+    fn victim(&self) -> u64 {
+        let non_member = self.world.non_members().first().copied();
+        non_member.filter(|_| self.world.chance(30)).unwrap_or_else(|| self.random_node())
+    }
+
     fn random_member(&self) -> u64 {
         let members = Vec::from_iter(self.world.members());
         members[self.world.roll(members.len())]
@@ -349,6 +360,19 @@ impl FaultInjector {
         world.start(node).await;
     }
 
+    async fn black_out(&self) {
+        let (world, mut down) = (&self.world, self.world.ids());
+        for node in &down {
+            world.crash(*node).await;
+        }
+        while !down.is_empty() {
+            // Often a node starts while the one before it still announces its start.
+            let pause_max_ms = [10, 2_000][world.roll(2)];
+            sleep(Duration::from_millis(world.roll(pause_max_ms) as u64)).await;
+            world.start(down.swap_remove(world.roll(down.len()))).await;
+        }
+    }
+
     /// Sets one clock so far off that the other nodes reject it. Only one clock is wrong at a time,
     /// and it is ahead and behind in turns; otherwise wrong clocks could agree. Returns the role of
     /// its node.
@@ -357,7 +381,7 @@ impl FaultInjector {
             self.world.set_clock(node, 0);
         }
         let offset = 61 + self.world.roll(4_000).cast_signed() as i64;
-        let node = if self.world.chance(50) { self.leader() } else { self.random_node() };
+        let node = if self.world.chance(50) { self.leader() } else { self.victim() };
         let is_ahead = self.count(FaultKind::WrongClock).is_multiple_of(2);
         self.world.set_clock(node, if is_ahead { offset } else { -offset });
         self.role(node)
@@ -452,10 +476,10 @@ impl FaultInjector {
             self.end_faults().await;
             world.leader().await;
         }
-        let lies = kind == FaultKind::LyingDisk && world.members().contains(&node);
-        let Some(mut backup) = self.back_up(node, lies || world.chance(50)).await else {
-            return false;
-        };
+        let is_member = world.members().contains(&node);
+        let lies = is_member && kind == FaultKind::LyingDisk;
+        let keeps_running = lies || is_member && world.chance(50);
+        let Some(mut backup) = self.back_up(node, keeps_running).await else { return false };
         sleep(Duration::from_millis(world.roll(6_000) as u64)).await;
         // Only nodes that know what the backup lacks can refuse it.
         // Another one would accept it, and refuse the newest disk afterwards.
@@ -545,7 +569,7 @@ impl FaultInjector {
 
     /// Copies the disks of a node, either while it runs or while it is stopped.
     async fn back_up(&self, node: u64, keeps_running: bool) -> Option<Backup> {
-        // No other node can detect that a lone voter has lost data.
+        // A sole voter grants from an old disk for a while: see `sole_voter`.
         let (has_other_voters, run, acknowledged) = self.world.read(node, |ledger| {
             let has_other_voters = ledger.view.metrics(|metrics| {
                 let config = metrics.membership_config.membership().get_joint_config();

@@ -10,6 +10,7 @@ use super::history::{ClientHistory, ResponseCounts};
 use super::link::{CLIENTS, Link};
 use super::random_faults::{FaultInjector, FaultKind, Role};
 use super::seeds::{self, Faults, print_line};
+use super::sole_voter;
 use super::story::note;
 use super::world::{LogRetention, World, simulate};
 use crate::ledger::{Ledger as _, StateVersion};
@@ -23,6 +24,9 @@ const FAULTS: usize = 12;
 /// How many kinds of faults a run has. A few kinds that occur often find more than all kinds that
 /// occur once. Source: Groce et al., "Swarm Testing", ISSTA 2012.
 const KINDS: usize = 6;
+
+/// One of this many seeds gives a run of [`sole_voter`].
+const SOLE_VOTER_EVERY: u64 = 10;
 
 /// How many runs cover all cases.
 const COVERING: usize = 1_000;
@@ -128,12 +132,18 @@ async fn check_non_members(world: &World) {
 
 #[test]
 fn simulated_faults_never_add_uses_or_lose_grants() {
-    let runs =
-        seeds::run_seeds(30, FAULTS, |seed, faults| simulate(seed, |world| run(world, faults)));
+    let runs = seeds::run_seeds(30, FAULTS, |seed, faults| {
+        if (seed + 1).is_multiple_of(SOLE_VOTER_EVERY) {
+            simulate(seed, async |world| sole_voter::run(&world, faults).await);
+            return None;
+        }
+        Some(simulate(seed, |world| run(world, faults)))
+    });
     // A few runs may lack any of these by chance.
     if runs.len() < COVERING {
         return;
     }
+    let runs: Vec<_> = runs.into_iter().flatten().collect();
     let some = |count: &dyn Fn(&Coverage) -> usize| runs.iter().map(count).sum::<usize>() > 0;
     assert!(runs.iter().any(|run| run.responses.granted > 20));
     assert!(some(&|run| run.responses.revoked));

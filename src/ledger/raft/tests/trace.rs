@@ -46,6 +46,11 @@ pub(crate) fn report(step: impl FnOnce() -> Step) {
     });
 }
 
+/// Checks no more steps: a fault follows that Raft does not tolerate.
+pub(super) fn end() {
+    TRACE.take();
+}
+
 /// Notes that a node starts from another disk: it may lack what it had.
 pub(super) fn disk_replaced(node: u64) {
     TRACE.with_borrow_mut(|trace| trace.as_mut().unwrap().replaced.insert(NodeId(node)));
