@@ -92,6 +92,11 @@ def leader(worlds):
     return wait_until("the nodes to agree on a leader", agreed)
 
 
+def take_the_lead(world):
+    """Makes a voter the leader. One that lags behind loses the first election."""
+    wait_until("the lead", lambda: world.jeton("cluster", "lead", world.id).returncode == 0)
+
+
 def wait_for_catch_up(first, *others):
     """Waits until the leader sees each of these nodes less than 10 entries behind."""
 

@@ -168,4 +168,7 @@ class ClockTest(Case):
             clocks.append(Clock(other))
             other.serve(environment=clocks[-1].environment)
         promote(first, *others)
+        for other in others:
+            # By itself, a new member believes its clock only up to 250 ms later.
+            other.must("ledger", "trust-clock")
         return [first, *others], clocks

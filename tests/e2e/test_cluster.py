@@ -56,8 +56,10 @@ class Operation(ClusterCase):
         worlds = [first, second, third]
         for world in worlds:
             wait_for_voters(world, worlds)
-        again = second.must("cluster", "promote", third.id, third.id)
-        self.assertEqual(again, f"nothing changed: {third.id} is a voter already\n")
+        again = "cluster", "promote", third.id, third.id
+        unchanged = f"nothing changed: {third.id} is a voter already\n"
+        # It can tell only if the leader answers within a second.
+        wait_until("no change", lambda: second.must(*again) == unchanged)
         itself = first.jeton("cluster", "replace", third.id, "--by", third.id)
         self.assert_failed(itself, "cannot replace itself")
         for world in worlds[1:]:
@@ -212,14 +214,16 @@ class Operation(ClusterCase):
 
     def test_metrics_report_the_leader_and_an_unreachable_member(self):
         worlds = self.three_voters()
-        current = wait_until("metrics that agree", lambda: self.agreed_leader(worlds))
-        rest = [world for world in worlds if world is not current]
-        self.in_one_term(current, lambda: self.assert_forwarded_once(current, rest[0]))
-        lost, other = rest[1], rest[0]
-        reachable = f'jeton_cluster_member_reachable{{node="{lost.id}"}}'
-        self.in_one_term(current, lambda: self.assertEqual(
-            [metric(world, reachable) for world in (current, other)], [1, None]
-        ))
+
+        def check():
+            current = wait_until("metrics that agree", lambda: self.agreed_leader(worlds))
+            other, lost = (world for world in worlds if world is not current)
+            self.assert_forwarded_once(current, other)
+            reachable = f'jeton_cluster_member_reachable{{node="{lost.id}"}}'
+            self.assertEqual([metric(world, reachable) for world in (current, other)], [1, None])
+            return current, other, lost, reachable
+
+        current, other, lost, reachable = self.in_one_term(worlds, check)
         lost.node.kill()
         wait_until(
             "the lost node to be reported",
@@ -240,15 +244,19 @@ class Operation(ClusterCase):
                 return None
         return current if all(same == [1, 3, 0, reported[0][3]] for same in reported) else None
 
-    def in_one_term(self, world, check):
+    def in_one_term(self, worlds, check):
         """Runs a check that holds only while the leader stays the same. Retries it
         after an election, which a stall of half a second causes."""
+
+        def term():
+            return max(metric(world, "jeton_cluster_term") for world in worlds)
+
         for tries_left in range(9, -1, -1):
-            term = metric(world, "jeton_cluster_term")
+            before = term()
             try:
                 return check()
             except AssertionError:
-                if metric(world, "jeton_cluster_term") == term or not tries_left:
+                if term() == before or not tries_left:
                     raise
 
     def assert_forwarded_once(self, current, other):
@@ -348,7 +356,7 @@ class Joining(Case):
             self.world.must("cluster", "remove", lost.id)
         with Member(self.world) as member:
             member.serve()
-            self.assertEqual(alarms(member), [])
+            wait_for_no_alarms(member)
 
     def test_commands_print_json(self):
         invite = json.loads(self.world.must("cluster", "invite", "--format", "json"))

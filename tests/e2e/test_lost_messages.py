@@ -65,13 +65,15 @@ class LostEntry(ClusterCase):
         def contents():
             return [segment.read_bytes() for segment in segments]
 
+        token = first.mint().token
         # A node writes about once a second. Afterwards there is time for one download.
         before = contents()
         wait_until("a write", lambda: contents() != before)
         time.sleep(0.1)
         before = contents()
-        self.assert_profile(first.download(first.mint().token))
-        wait_until("the entry", lambda: contents() != before)
+        # Without the third node, the use is granted only once the victim has acknowledged it.
+        with other.node.paused():
+            self.assert_profile(first.download(token))
         victim.node.kill()
         for segment, older in zip(segments, before):
             segment.write_bytes(older)

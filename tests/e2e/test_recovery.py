@@ -23,6 +23,7 @@ from cluster import (
     own_id,
     promote,
     status,
+    take_the_lead,
     unverified_context,
     wait_for_catch_up,
     wait_for_no_alarms,
@@ -428,7 +429,7 @@ class Theft(ClusterCase):
         first, remaining, third = worlds = self.three_voters()
         token = first.mint(uses=2).token
         self.assert_profile(third.download(token))
-        remaining.must("cluster", "lead", remaining.id)
+        take_the_lead(remaining)
         self.assert_failed(remaining.jeton("cluster", "remove", first.id, third.id), "is a voter")
         remaining.must("cluster", "demote", first.id, third.id)
         remaining.must("cluster", "remove", first.id, third.id)
@@ -455,7 +456,7 @@ class Theft(ClusterCase):
         for world in (first, second, third):
             self.assert_profile(world.download(token))
         first.must("cluster", "remove", stolen.id)
-        first.must("cluster", "lead", first.id)
+        take_the_lead(first)
         first.must("cluster", "demote", second.id, third.id)
         first.must("cluster", "remove", second.id, third.id)
         self.assertEqual(list(status(first)), [first.id])
@@ -575,10 +576,9 @@ class Impostors(ClusterCase):
             copy_directory(ledger, volume)
         token = rest[0].mint(uses=4).token
         self.assert_profile(rest[0].download(token))
-        wait_for_same_index(worlds)
-        # With these requests, the other nodes learn its durable index.
         for _ in range(3):
             self.assert_profile(old.download(token))
+        wait_until("its acknowledgment", lambda: status(rest[0])[old.id]["lag"] == 0)
         old.node.kill()
         roll_back(ledger, volume)
         old.start()
