@@ -522,12 +522,26 @@ mod tests {
         }
     }
 
+    /// Answers as node 2, which has recorded an incarnation that node 1 does not remember.
+    #[derive(Debug)]
+    struct KnowsMore(fn() -> Response);
+
+    impl Transport for KnowsMore {
+        fn call(&self, _: &PeerAddress, message: Vec<u8>, _: Duration) -> Reply<'_> {
+            let (format, head, _) = decode_head(&message, &MESSAGE_FORMATS).unwrap();
+            let known_receiver = Some(PeerRecord { incarnation: 99, ..head.sender_record() });
+            let (from, to, answers) = (head.to, head.from, Some(head.number));
+            let head = Envelope { from, to, answers, known_receiver, ..head };
+            Box::pin(std::future::ready(Ok(encode(format, &head, &self.0()).unwrap())))
+        }
+    }
+
     /// Has node 1 ask node 2, which it knows in incarnation `known`. Returns the result, and the
-    /// errors that node 1 reports then.
+    /// peers of node 1.
     async fn ask(
         known: u64,
         transport: impl Transport + 'static,
-    ) -> (Result<Response, CallError>, Vec<(NodeId, String)>) {
+    ) -> (Result<Response, CallError>, Peers) {
         let home = tempfile::tempdir().unwrap();
         let (now, ledger_id) = (UnixSeconds::new(1_790_000_000), [7; 16]);
         let disk = Box::new(FileDisk::new(home.path()));
@@ -554,7 +568,7 @@ mod tests {
         peers.incarnations.check(NodeId(2), known, None).unwrap();
         let to = PeerAddress { node_id: NodeId(2), address: "there".to_owned() };
         let asked = peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
-        (asked, peers.errors.list())
+        (asked, peers)
     }
 
     #[tokio::test]
@@ -572,8 +586,18 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn detects_an_old_disk_by_an_answer_of_any_kind() {
+        let refused = || Response::Refused(PeerRefusal::NotMember);
+        for response in [|| Response::NotLeader, || Response::Introduce, refused] {
+            let (asked, peers) = ask(INCARNATION, KnowsMore(response)).await;
+            assert!(asked.is_err() && peers.is_old(), "{:?}", response());
+        }
+    }
+
+    #[tokio::test]
     async fn an_answer_in_another_format_is_reported_and_leaves_the_outcome_unknown() {
-        let (asked, errors) = ask(INCARNATION, NextFormat).await;
+        let (asked, peers) = ask(INCARNATION, NextFormat).await;
+        let errors = peers.errors.list();
         assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
         assert!(matches!(&errors[..], [(NodeId(2), why)] if why.contains("different versions")));
     }

@@ -201,7 +201,6 @@ impl Incarnations {
         if verdict == Verdict::Known {
             // During the write, a late message of the stored incarnation may acknowledge more.
             verdict = self.change(&**disk, admit)?;
-            self.inner().is_ahead |= verdict != Verdict::Known;
         }
         Ok(verdict)
     }
