@@ -107,6 +107,10 @@ async fn check_liveness(world: &World) {
 
 /// Returns once a node has granted a use of a link that was just minted.
 async fn grant(world: &World, node: u64) {
+    // A stale node refuses downloads. Its commands may be too old to be repeated.
+    while world.read(node, |ledger| ledger.staleness().is_stale()) != Some(false) {
+        sleep(Duration::from_millis(50)).await;
+    }
     let link = Link::fresh(world, node);
     for request in 0.. {
         let spend = link.spend(request);
