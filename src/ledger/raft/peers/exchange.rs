@@ -148,47 +148,45 @@ impl Peers {
                 self.errors.note(to.node_id, error.to_string());
             });
             let (format, head, response) = answer?;
-            if let Response::Refused(refusal) = response {
-                self.check_own_record(&head);
-                if refusal == PeerRefusal::Format && self.formats.refuse(to.node_id, sent, format) {
-                    continue;
-                }
-                self.note_refusal(to.node_id, &refusal);
-                return Err(NotDone::Refused(refusal).into());
-            }
-            if !matches!(response, Response::Introduce) {
-                return self.accept(head).map(|()| response);
-            }
-            let (sender, shown) = (head.sender_record(), head.introduction.as_ref());
-            let verdict =
-                self.incarnations.check(to.node_id, sender, shown).map_err(NotDone::Disk)?;
+            // A refusal may come from any node, also of another ledger: it is not recorded.
+            let is_refused = matches!(response, Response::Refused(_));
+            let verdict = if is_refused { Ok(Verdict::HistoryNeeded) } else { self.judge(&head) };
             self.check_own_record(&head);
-            if verdict != Verdict::Known && introduction.is_some() {
-                self.note_old(to.node_id);
-                return Err(NotDone::OldDirectory.into());
+            match response {
+                Response::Refused(PeerRefusal::Format)
+                    if self.formats.refuse(to.node_id, sent, format) => {}
+                Response::Refused(refusal) => {
+                    self.note_refusal(to.node_id, &refusal);
+                    return Err(NotDone::Refused(refusal).into());
+                }
+                Response::Introduce => {
+                    if verdict.map_err(NotDone::Disk)? != Verdict::Known && introduction.is_some() {
+                        self.note_old(to.node_id);
+                        return Err(NotDone::OldDirectory.into());
+                    }
+                    // An old directory gets it, too: until then, it does not believe this node.
+                    let history = self.incarnations.history(head.known_receiver);
+                    introduction = Some(history.map_err(NotDone::Disk)?);
+                }
+                response => return self.accept(head, &verdict).map(|()| response),
             }
-            // An old directory gets the history, too: until then, it does not believe this node.
-            let history = self.incarnations.history(head.known_receiver);
-            introduction = Some(history.map_err(NotDone::Disk)?);
         }
         Err(NotDone::NotIntroduced.into())
     }
 
     /// Notes what the header of a response says, unless either node has an old directory. This very
     /// response may have shown that, and nothing must be committed by it.
-    fn accept(&self, head: Envelope) -> Result<(), CallError> {
-        self.check_own_record(&head);
+    fn accept(&self, head: Envelope, verdict: &io::Result<Verdict>) -> Result<(), CallError> {
         let from = head.from;
-        if head.introduction.as_ref().is_some_and(History::is_old) {
-            self.note_old(from);
-            return Err(NoAnswer::OldDirectory.into());
-        }
-        if self.is_old() {
-            return Err(NoAnswer::OldDirectory.into());
-        }
-        // The next incarnation was not checked for what this response acknowledges.
-        if !self.incarnations.update(from, head.sender_record()) {
-            return Err(NoAnswer::OtherIncarnation.into());
+        match verdict {
+            Ok(Verdict::Known) if self.is_old() => return Err(NoAnswer::OldDirectory.into()),
+            Ok(Verdict::Known) => {}
+            Ok(Verdict::OldCopy) => {
+                self.note_old(from);
+                return Err(NoAnswer::OldDirectory.into());
+            }
+            // The next incarnation was not checked for what this response acknowledges.
+            Ok(Verdict::HistoryNeeded) | Err(_) => return Err(NoAnswer::OtherIncarnation.into()),
         }
         self.note_head(from, &head).map_err(NotDone::Disk)?;
         self.reports.note(head, self.clock.now());
@@ -271,8 +269,7 @@ impl Peers {
         let is_known = self.applied.version().check(head.newest_version);
         is_known.map_err(|unknown| Response::Refused(PeerRefusal::StateVersion(unknown)))?;
         let failed = |error: io::Error| Response::Failed(error.to_string());
-        let (sender, introduction) = (head.sender_record(), head.introduction.as_ref());
-        let verdict = self.incarnations.check(from, sender, introduction).map_err(failed)?;
+        let verdict = self.judge(head).map_err(failed)?;
         let own = self.incarnations.current().map_err(failed)?;
         let knows_this_start = head.known_receiver.is_some_and(|known| known.incarnation == own);
         self.check_own_record(head);
@@ -294,17 +291,18 @@ impl Peers {
         self.log.acknowledged()
     }
 
+    /// Checks the incarnation of the sender of `head`, and records it if it is known.
+    fn judge(&self, head: &Envelope) -> io::Result<Verdict> {
+        self.incarnations.check(head.from, head.sender_record(), head.introduction.as_ref())
+    }
+
     /// Marks this node's directory as old if it lacks what the sender of `head` has recorded of it.
-    ///
-    /// A non-member is believed, because an old log may lack the members that can tell. An unknown
-    /// incarnation of a known node is not: it may be a copy that has met a copy of this node.
     fn check_own_record(&self, head: &Envelope) {
-        let known = self.incarnations.peer(head.from);
-        let is_believed = head.ledger_id == self.identity.ledger_id
-            && known.is_none_or(|known| known.incarnation == head.incarnation);
-        let lacks = |recorded| self.incarnations.lacks(recorded, self.acknowledged());
-        if is_believed && head.known_receiver.is_some_and(lacks) && !self.is_old() {
-            let by = head.from;
+        let (by, recorded, now) = (head.from, head.known_receiver, self.acknowledged());
+        if head.ledger_id == self.identity.ledger_id
+            && self.incarnations.is_shown_old((by, head.incarnation), recorded, now)
+            && !self.is_old()
+        {
             tracing::error!(%by, "the cluster refuses this node: {}", PeerRefusal::OldDirectory);
             if let Err(error) = self.incarnations.mark_old() {
                 tracing::warn!(%error, "the file `runs` cannot be written");

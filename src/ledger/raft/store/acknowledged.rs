@@ -15,7 +15,9 @@ use crate::ledger::raft::types::{LogId, Vote};
 /// The last vote on a node's disk, and the last entry there of the leader that it voted for.
 ///
 /// They compare as votes and log ids do in Raft: by term before index.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(
+    Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
+)]
 pub(crate) struct Acknowledged {
     term: u64,
     candidate: NodeId,

@@ -52,7 +52,7 @@ pub(crate) struct Incarnations {
     inner: Mutex<Inner>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 struct Inner {
     known: IncarnationFile,
     /// Whether `known` says more than the file.
@@ -60,7 +60,7 @@ struct Inner {
 }
 
 /// Earlier versions of jeton write only the first two fields, and ignore the others.
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 struct IncarnationFile {
     /// The incarnations of this node, newest last.
     own: Vec<u64>,
@@ -72,7 +72,7 @@ struct IncarnationFile {
 }
 
 /// What is known of a peer.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct PeerRecord {
     /// Its last incarnation.
     pub(crate) incarnation: u64,
@@ -81,11 +81,12 @@ pub(crate) struct PeerRecord {
 }
 
 /// What a node shows of its directory after a start.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct History {
-    /// Its stored incarnations, newest last.
+    /// Its incarnations, newest last: from the one that the receiver had recorded, or all.
     incarnations: Vec<u64>,
-    /// The least that its log held at any start after the incarnation that the receiver knows.
+    /// The least that its log held at any start after the first of them. So it holds for each one,
+    /// also if the receiver has recorded another one meanwhile.
     ///
     /// The last start alone would hide a loss. At each one, a sole voter elects itself in a higher
     /// term, which compares as more than all that it has lost.
@@ -155,9 +156,11 @@ impl Incarnations {
     pub(crate) fn history(&self, recorded: Option<PeerRecord>) -> io::Result<History> {
         self.current()?;
         let IncarnationFile { own, left, is_old, .. } = &self.inner().known;
-        let held = recorded.and_then(|recorded| left.get(&recorded.incarnation));
+        let is_recorded = |one: &u64| recorded.is_some_and(|recorded| recorded.incarnation == *one);
+        let incarnations = own[own.iter().position(is_recorded).unwrap_or(0)..].to_vec();
+        let held = incarnations.first().and_then(|first| left.get(first));
         let held = held.copied().unwrap_or(self.at_start);
-        Ok(if *is_old { History::old() } else { History { incarnations: own.clone(), held } })
+        Ok(if *is_old { History::old() } else { History { incarnations, held } })
     }
 
     /// Returns `true` if this directory was marked as old, in this incarnation or in an earlier one.
@@ -184,30 +187,37 @@ impl Incarnations {
         sent: PeerRecord,
         history: Option<&History>,
     ) -> io::Result<Verdict> {
-        if history.is_some_and(History::is_old) {
-            return Ok(Verdict::OldCopy);
+        let without_write = || {
+            let verdict = self.inner().known.judge(node_id, sent, history);
+            (verdict != Verdict::Known || self.update(node_id, sent)).then_some(verdict)
+        };
+        if let Some(verdict) = without_write() {
+            return Ok(verdict);
         }
-        if self.update(node_id, sent) {
-            return Ok(Verdict::Known);
-        }
-        // One at a time, so that the later of two incarnations is stored in the end.
+        // Other messages may arrive while this one waits for the disk, and during the write.
         let disk = self.disk();
-        // Another message may have introduced it meanwhile, with more than it had at its start.
-        if self.update(node_id, sent) {
-            return Ok(Verdict::Known);
-        }
-        let admit = |known: &mut IncarnationFile| known.admit(node_id, sent, history);
-        let mut verdict = admit(&mut self.inner().known.clone());
-        if verdict == Verdict::Known {
-            // During the write, a late message of the stored incarnation may acknowledge more.
-            verdict = self.change(&**disk, admit)?;
-        }
-        Ok(verdict)
+        let write = || self.change(&**disk, |known| known.admit(node_id, sent, history));
+        without_write().map_or_else(write, Ok)
+    }
+
+    /// Returns `true` if the record of this node that the peer `by` has sent in `incarnation` shows
+    /// that this directory is old. This node has acknowledged `now`.
+    ///
+    /// A node without a record is believed, because an old log may lack the members that can tell. An
+    /// unknown incarnation of a known node is not: it may be a copy that has met a copy of this node.
+    pub(crate) fn is_shown_old(
+        &self,
+        (by, incarnation): (NodeId, u64),
+        recorded: Option<PeerRecord>,
+        now: Acknowledged,
+    ) -> bool {
+        let is_believed = self.peer(by).is_none_or(|known| known.incarnation == incarnation);
+        is_believed && recorded.is_some_and(|recorded| self.lacks(recorded, now))
     }
 
     /// Returns `true` if this node, which has acknowledged `now`, lacks what a peer has recorded of
     /// it: an incarnation, or what it acknowledged.
-    pub(crate) fn lacks(&self, recorded: PeerRecord, now: Acknowledged) -> bool {
+    fn lacks(&self, recorded: PeerRecord, now: Acknowledged) -> bool {
         if recorded.incarnation == self.current {
             return now < recorded.acknowledged;
         }
@@ -265,20 +275,28 @@ impl Incarnations {
 }
 
 impl IncarnationFile {
-    /// Stores a new incarnation of a peer, if it continues the stored one.
-    fn admit(&mut self, node_id: NodeId, sent: PeerRecord, history: Option<&History>) -> Verdict {
-        let mut record = sent;
-        if let Some(&stored) = self.peers.get(&node_id) {
-            match history {
-                None => return Verdict::HistoryNeeded,
-                Some(history) if !history.continues(stored, sent.incarnation) => {
-                    return Verdict::OldCopy;
-                }
-                Some(_) => record.acknowledged = stored.acknowledged.max(sent.acknowledged),
+    fn judge(&self, node_id: NodeId, sent: PeerRecord, history: Option<&History>) -> Verdict {
+        match (self.peers.get(&node_id), history) {
+            (_, Some(history)) if history.is_old() => Verdict::OldCopy,
+            (None, _) => Verdict::Known,
+            (Some(stored), _) if stored.incarnation == sent.incarnation => Verdict::Known,
+            (Some(_), None) => Verdict::HistoryNeeded,
+            (Some(stored), Some(history)) if history.continues(*stored, sent.incarnation) => {
+                Verdict::Known
             }
+            (Some(_), Some(_)) => Verdict::OldCopy,
         }
-        self.peers.insert(node_id, record);
-        Verdict::Known
+    }
+
+    /// Stores what a peer sent of itself, if it is [`Verdict::Known`].
+    fn admit(&mut self, node_id: NodeId, sent: PeerRecord, history: Option<&History>) -> Verdict {
+        let verdict = self.judge(node_id, sent, history);
+        if verdict == Verdict::Known {
+            let stored = self.peers.entry(node_id).or_insert(sent);
+            stored.incarnation = sent.incarnation;
+            stored.acknowledged = stored.acknowledged.max(sent.acknowledged);
+        }
+        verdict
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -323,6 +341,8 @@ impl History {
 
 #[cfg(test)]
 mod tests {
+    mod model;
+
     use std::path::Path;
 
     use openraft::vote::RaftLeaderId as _;
@@ -479,6 +499,17 @@ mod tests {
         let node = open_at(dir.path(), 4, 60);
         assert!(node.lacks(record(1, 50), up_to(60)));
         assert_eq!(check_at(&peer, &node, 60), Verdict::OldCopy);
+    }
+
+    #[test]
+    fn a_history_for_a_peer_without_a_record_hides_nothing_from_one_that_it_gets_meanwhile() {
+        let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        open(dir.path(), 1).current().unwrap();
+        open_at(dir.path(), 2, 30).current().unwrap();
+        let history = open_at(dir.path(), 3, 60).history(None).unwrap();
+        let peer = open(peer_dir.path(), 0);
+        assert_eq!(peer.check(NodeId(1), record(1, 50), None).unwrap(), Verdict::Known);
+        assert_eq!(peer.check(NodeId(1), record(3, 60), Some(&history)).unwrap(), Verdict::OldCopy);
     }
 
     #[test]
