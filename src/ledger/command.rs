@@ -168,8 +168,8 @@ impl RequestId {
         Self(id)
     }
 
-    /// Returns the id of this request for `content`. A repeatable one gives another id for each
-    /// content, so that a repetition cannot fetch something new with the first verdict.
+    /// Binds a repeatable id to the profile that it downloads, by hashing both into a new id. If the
+    /// profile changes, a repetition is a new request and costs a use. Other ids stay as they are.
     #[must_use]
     pub fn for_content(self, content: &str) -> Self {
         let Some(made_at) = self.made_at() else { return self };

@@ -1,5 +1,7 @@
 //! The server side of [`RaftLedger`]: what it does with a message of another node.
 
+use std::io;
+
 use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 
 use super::RaftLedger;
@@ -21,23 +23,23 @@ impl RaftLedger {
     /// or put back are refused and change nothing.
     pub async fn receive(&self, from: NodeId, message: &[u8]) -> Vec<u8> {
         let formats = &self.peers.formats;
-        let (format, number, recorded, checked) = match decode_head(message, formats.spoken()) {
-            Ok((format, head, body)) => {
-                formats.receive(from, format);
-                (format, Some(head.number), head.known_receiver, self.check(from, head, body))
+        let (format, head, body) = match decode_head(message, formats.spoken()) {
+            Ok(decoded) => decoded,
+            Err(refusal) => {
+                let head = self.peers.head(from, None);
+                return reply(formats.newest(), head, &Response::Refused(refusal));
             }
-            Err(refusal) => (formats.newest(), None, None, Err(Response::Refused(refusal))),
         };
-        let answer = match checked {
+        formats.receive(from, format);
+        let (answers, recorded) = (Some(head.number), head.known_receiver);
+        let answer = match self.check(from, head, body) {
             Ok(request) => self.answer(from, request).await,
             Err(answer) => answer,
         };
         let is_introduction = matches!(answer, Response::Introduce);
         let introduction = is_introduction.then(|| self.peers.incarnations.history(recorded));
         let head = introduction.transpose().and_then(|shown| self.peers.head(from, shown));
-        // Without a header there is no answer: the disk failed.
-        let head = head.map(|head| Envelope { answers: number, ..head });
-        head.ok().and_then(|head| encode(format, &head, &answer).ok()).unwrap_or_default()
+        reply(format, head.map(|head| Envelope { answers, ..head }), &answer)
     }
 
     /// Checks the header of a message, and then whether its sender may make the request.
@@ -163,6 +165,11 @@ impl RaftLedger {
         let outcomes = futures_util::future::join_all(outcomes).await;
         Response::Forward(outcomes.into_iter().map(|one| one.map_err(Into::into)).collect())
     }
+}
+
+/// Encodes an answer. It is empty if there is no header, because the disk has failed.
+fn reply(format: u16, head: io::Result<Envelope>, answer: &Response) -> Vec<u8> {
+    head.ok().and_then(|head| encode(format, &head, answer).ok()).unwrap_or_default()
 }
 
 /// Rejects a request in the name of a leader or candidate other than its sender.
