@@ -71,14 +71,19 @@ impl Issuers {
             .iter()
             .map(|to| async move { (to, self.ask_one(to, &IssuingQuestion::Ready).await) });
         let mut answers: FuturesUnordered<_> = asked.collect();
+        let mut error = IssuingError::NoIssuer;
         while let Some((from, answer)) = answers.next().await {
-            if matches!(answer, Ok(IssuingAnswer::Ready)) {
-                *self.last() = Some((from.clone(), Instant::now()));
-                return Ok(from.clone());
+            match answer {
+                Ok(IssuingAnswer::Ready) => {
+                    *self.last() = Some((from.clone(), Instant::now()));
+                    return Ok(from.clone());
+                }
+                Ok(IssuingAnswer::Failed(why)) => error = IssuingError::Peer(why),
+                Ok(_) | Err(_) => {}
             }
         }
         *self.last() = None;
-        Err(IssuingError::NoIssuer)
+        Err(error)
     }
 
     /// Returns a node that can sign: the last one if it has said so within this time, or else the

@@ -26,7 +26,7 @@ pub enum IssuingError {
     /// The authority cannot sign.
     #[error("the authority cannot sign")]
     Authority(#[from] CaError),
-    /// This node may not know which downloads are ended.
+    /// This node may not know which downloads were made or ended.
     #[error("this node is cut off from the others")]
     Stale,
     /// Another node could not answer.

@@ -348,11 +348,14 @@ impl Issuing {
         token: Option<&VerifiedToken>,
     ) -> IssuingAnswer {
         let answer = match (question, token) {
-            (IssuingQuestion::Ready, _) if self.issuer.load().is_some() => Ok(IssuingAnswer::Ready),
-            (IssuingQuestion::Ready, _) => Ok(IssuingAnswer::NotAnIssuer),
-            (IssuingQuestion::Crl, _) if self.issuer.load().is_none() => {
+            (IssuingQuestion::Ready | IssuingQuestion::Crl, _) if self.issuer.load().is_none() => {
                 Ok(IssuingAnswer::NotAnIssuer)
             }
+            // It would not learn of the use, which would be spent without a certificate.
+            (IssuingQuestion::Ready, _) if self.ledger.status().staleness.is_stale() => {
+                Err(IssuingError::Stale)
+            }
+            (IssuingQuestion::Ready, _) => Ok(IssuingAnswer::Ready),
             (IssuingQuestion::Crl, _) => {
                 self.crl().await.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }

@@ -259,6 +259,15 @@ async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
 }
 
 #[actix_web::test]
+async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
+    let world = world();
+    for (seconds, is_ready) in [(60, false), (0, true)] {
+        *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(seconds);
+        assert_eq!(world.nodes[1].issuing().ready().await.is_ok(), is_ready, "{seconds} s");
+    }
+}
+
+#[actix_web::test]
 async fn the_list_of_revoked_certificates_has_what_is_ended() {
     let world = world();
     let token = token(1, 2);
