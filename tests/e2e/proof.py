@@ -41,6 +41,8 @@ def executions(output):
 PARTS = {
     "model": ("make model PART=every_scope", printed_table),
     "protocol": ("make model PART=entries_in_each_scope", printed_table),
+    "refinement": ("make model PART=each_step_of_the_model", printed_table),
+    "old disks": ("make model PART=within_each_scope", printed_table),
     "simulation": ("make simulate SEEDS=1000", printed_table),
     "planted": ("make planted", printed_table),
     "mutants": ("make mutants", printed_table),

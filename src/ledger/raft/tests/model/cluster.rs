@@ -34,7 +34,7 @@ pub(super) type NodeSet = u8;
 /// All nodes and their messages.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub(super) struct Cluster {
-    nodes: [Node; NODES],
+    pub(super) nodes: [Node; NODES],
     /// What the leader of each ballot has sent, and what the nodes have acknowledged to it.
     leaders: [Leader; TERMS_MAX * NODES],
     /// The longest log that a leader has considered committed.
@@ -53,13 +53,13 @@ pub(super) struct Cluster {
 }
 
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-struct Node {
-    log: Log,
+pub(super) struct Node {
+    pub(super) log: Log,
     /// How many entries are certainly on the disk.
-    synced: u8,
+    pub(super) synced: u8,
     /// The highest one that it has voted for, or heard of from a leader; 0 if there is none.
-    ballot: u8,
-    is_leader: bool,
+    pub(super) ballot: u8,
+    pub(super) is_leader: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
@@ -410,7 +410,7 @@ const fn ballot(term: u8, candidate: u8) -> u8 {
 }
 
 /// Returns the term of a ballot.
-const fn term(ballot: u8) -> u8 {
+pub(super) const fn term(ballot: u8) -> u8 {
     ballot.div_ceil(NODES as u8)
 }
 

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `cluster` | a small Raft: the state, and each step that it can make |
 //! | `log` | the logs of that Raft |
+//! | `refinement` | the check that this Raft is that of the [`protocol`](super::protocol) |
 //! | `verdicts` | what a log means, by jeton's own [`State`](crate::ledger::State) |
 //!
 //! The model uses the real state machine, the real timestamps and the real check for old disks. Its
@@ -14,6 +15,7 @@
 
 mod cluster;
 mod log;
+mod refinement;
 mod verdicts;
 
 use std::fmt;
@@ -276,11 +278,14 @@ struct Exploration {
     broken: Option<(&'static str, Vec<Action>)>,
 }
 
+/// One thread explores in order, so it finds the shortest way to a fault.
+fn threads(scope: &Scope) -> usize {
+    if scope.fault.is_some() { 1 } else { available_parallelism().unwrap().get() }
+}
+
 /// Explores all states within a scope, or those up to the first broken promise.
 fn explore(scope: Scope) -> Exploration {
-    // One thread explores in order, so it finds the shortest way.
-    let threads = if scope.fault.is_some() { 1 } else { available_parallelism().unwrap().get() };
-    let checker = scope.checker().threads(threads).finish_when(HasDiscoveries::AnyFailures);
+    let checker = scope.checker().threads(threads(&scope)).finish_when(HasDiscoveries::AnyFailures);
     let checker = checker.spawn_bfs().join();
     let discoveries = checker.discoveries().into_iter();
     Exploration {
