@@ -20,9 +20,9 @@ use crate::token::UnixSeconds;
 /// How many commands may wait before more are rejected.
 const QUEUE_MAX: usize = 16_384;
 
-/// How many commands one entry may carry. At some 100 bytes each, they stay far below the limit of
-/// a frame of the log.
-const ENTRY_MAX: usize = 2_048;
+/// How many commands one entry may carry. The longest has less than 1 KiB, and the log takes
+/// records of up to 1 MiB.
+const ENTRY_MAX: usize = 1_024;
 
 /// How long a caller waits for an outcome.
 const DEADLINE: Duration = Duration::from_secs(5);
