@@ -158,6 +158,27 @@ pub(super) fn read(input: NextBytes<'_>) -> Result<State, SnapshotError> {
     })
 }
 
+/// Returns `true` if `bytes` are a whole snapshot with the right checksums. Unlike [`decode`], this
+/// needs no memory.
+#[must_use]
+pub fn is_intact(bytes: &[u8]) -> bool {
+    let after_end = || {
+        let mut rest = bytes.strip_prefix(MAGIC)?;
+        loop {
+            let head = rest.split_off(..HEAD_LEN)?;
+            let (tag, length) = head.split_first()?;
+            let length = usize::try_from(u64::from_le_bytes(*length.first_chunk()?)).ok()?;
+            if head != head_of(*tag, rest.split_off(..length)?) {
+                return None;
+            }
+            if *tag == TAG_END {
+                return Some(rest);
+            }
+        }
+    };
+    after_end().is_some_and(<[u8]>::is_empty)
+}
+
 /// Returns the SHA-256 of the snapshot of `state`, without holding the snapshot in memory.
 #[must_use]
 pub fn state_hash(state: &State) -> [u8; 32] {

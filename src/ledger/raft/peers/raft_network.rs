@@ -103,9 +103,18 @@ impl RaftConnection {
         Snapshot { meta, snapshot }: Snapshot,
         within: Duration,
     ) -> RpcResult<Vote> {
-        let read = off_thread(move || snapshot.read(meta)).await;
-        let snapshot = read.map_err(Unreachable::from_string)?;
-        let crc = crc32fast::hash(&snapshot.1);
+        // openraft tries five times a second, and a snapshot may be large. A node that is down answers
+        // no heartbeat, nor does one that waits for space to install another snapshot.
+        let heartbeat = AppendEntriesRequest {
+            vote,
+            prev_log_id: None,
+            entries: Vec::new(),
+            leader_commit: None,
+        };
+        let answer = self.ask(&Request::Append(heartbeat), APPEND_WITHIN).await?;
+        let Response::Append(_) = answer else { return Err(unexpected(answer)) };
+        let read = move || snapshot.read(meta).map(|read| (crc32fast::hash(&read.1), read));
+        let (crc, snapshot) = off_thread(read).await.map_err(Unreachable::from_string)?;
         let mut offset = 0;
         loop {
             let piece = SnapshotPiece::of(vote, &snapshot, crc, offset);

@@ -9,11 +9,8 @@ use super::error::OpenError;
 use super::machine::Raft;
 use super::snapshot_files::SnapshotFiles;
 use crate::ledger::log::Writer;
-use crate::ledger::raft::runtime::{sleep, timeout};
+use crate::ledger::raft::runtime::{Instant, sleep, timeout};
 use crate::ledger::raft::types::LogId;
-
-/// How long to wait after a snapshot that could not be written.
-const AGAIN_AFTER: Duration = Duration::from_secs(10);
 
 /// A snapshot that is so many times as long as the log after it is due. With less, more log is in
 /// memory, and a start applies more of it; with more, the disk writes more snapshots.
@@ -48,14 +45,14 @@ impl Compactor {
         Self { raft, snapshots, log, snapshot_every }
     }
 
-    /// Triggers a snapshot if the log has grown enough since the last one, unless one has just
-    /// failed.
+    /// Triggers a snapshot if the log has grown enough since the last one, or if that one has failed.
     pub(crate) async fn make_snapshot_if_due(&self) {
-        let failed_at = self.snapshots.failure().as_ref().map(|(_, at)| *at);
-        if failed_at.is_some_and(|at| at.elapsed() < AGAIN_AFTER) {
-            return;
-        }
-        if self.is_longer_than(SNAPSHOT_SHARE) && self.shortens_log() {
+        let again_at = self.snapshots.failure().as_ref().map(|(_, at)| *at);
+        let is_due = match again_at {
+            Some(at) => at <= Instant::now(),
+            None => self.is_longer_than(SNAPSHOT_SHARE) && self.shortens_log(),
+        };
+        if is_due {
             // Has no effect while one is being taken.
             let _ = self.raft.trigger().snapshot().await;
         }

@@ -319,9 +319,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
-        let newest = self.files.newest_meta().map_err(io::Error::other)?;
         let snapshot = || SnapshotSource::Newest(self.files.clone());
-        Ok(newest.map(|meta| Snapshot { meta, snapshot: snapshot() }))
+        Ok(self.files.newest_meta().map(|meta| Snapshot { meta, snapshot: snapshot() }))
     }
 }
 

@@ -15,6 +15,7 @@ use std::io::{self, BufReader, Read as _};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use thiserror::Error;
 
@@ -24,11 +25,14 @@ use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{SnapshotMeta, TypeConfig};
 use crate::ledger::snapshot::NextBytes;
 use crate::ledger::{State, snapshot};
+use crate::plain_text::error_chain;
 
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
 const SUFFIX: &str = ".snapshot";
 const UNFINISHED: &str = "unfinished";
-const KEPT: usize = 2;
+
+/// How long to wait after a snapshot that could not be written.
+const AGAIN_AFTER: Duration = Duration::from_secs(10);
 
 /// The bytes of a snapshot that are written and synced at once. The log is on the same disk, and
 /// its syncs would wait for more.
@@ -74,10 +78,7 @@ impl SnapshotSource {
     pub(crate) fn read(self, meta: SnapshotMeta) -> io::Result<(SnapshotMeta, Vec<u8>)> {
         match self {
             Self::Received(bytes) => Ok((meta, bytes)),
-            Self::Newest(files) => {
-                let newest = files.newest(|input| input(usize::MAX)).map_err(io::Error::other)?;
-                newest.ok_or_else(|| io::Error::other("the snapshot is gone"))
-            }
+            Self::Newest(files) => files.read_to_send(&meta),
         }
     }
 }
@@ -90,8 +91,10 @@ pub(crate) struct SnapshotFiles(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     disk: Mutex<Box<dyn Disk>>,
+    /// Of the newest durable snapshot. It is in memory, because a write holds `disk` for long.
+    newest_meta: Mutex<Option<SnapshotMeta>>,
     newest_len: AtomicU64,
-    /// Why the last snapshot was not written, and when that was tried.
+    /// Why the last snapshot was not written or cannot be read, and when the next one is due.
     failure: Mutex<Option<(Arc<io::Error>, Instant)>>,
     is_closed: AtomicBool,
 }
@@ -101,13 +104,14 @@ impl SnapshotFiles {
         Self(Arc::new(Inner {
             dir: disk.path(""),
             disk: Mutex::new(disk),
+            newest_meta: Mutex::default(),
             newest_len: AtomicU64::new(0),
             failure: Mutex::default(),
             is_closed: AtomicBool::new(false),
         }))
     }
 
-    /// Returns the length in bytes of the snapshot last read or written.
+    /// Returns the length in bytes of the newest snapshot.
     pub(crate) fn newest_len(&self) -> u64 {
         self.0.newest_len.load(Ordering::Relaxed)
     }
@@ -125,7 +129,8 @@ impl SnapshotFiles {
         {
             tracing::error!(%error, "no snapshot of the ledger can be written; it is tried again");
         }
-        *failure = saved.as_ref().err().map(|error| (Arc::clone(error), Instant::now()));
+        *failure =
+            saved.as_ref().err().map(|error| (Arc::clone(error), Instant::now() + AGAIN_AFTER));
         saved
     }
 
@@ -137,25 +142,35 @@ impl SnapshotFiles {
         let write = || {
             let file = disk.create(UNFINISHED)?;
             let (meta, state) = copy()?;
-            let index = meta.last_log_id.map_or(0, |last| last.index());
             let len = write(&*file, &meta, state)?;
-            disk.publish(&format!("{index:020}{SUFFIX}"), UNFINISHED, &*file)?;
+            disk.publish(&name(&meta), UNFINISHED, &*file)?;
             Ok((meta, len))
         };
         // What was written of it may take the last space.
         let write = || write().inspect_err(|_: &io::Error| drop(disk.remove(UNFINISHED)));
-        let (meta, len) = write().or_else(|_| keep(&**disk, 1).and_then(|()| write()))?;
-        self.0.newest_len.store(len, Ordering::Relaxed);
-        keep(&**disk, KEPT)?;
+        // Not the last that is listed: the name of a later one may not be synced.
+        let last = self.newest_meta().as_ref().map(name).unwrap_or_default();
+        let (meta, len) = write().or_else(|_| keep(&**disk, &[&last]).and_then(|()| write()))?;
+        self.note_newest(&meta, len);
+        keep(&**disk, &[&last, &name(&meta)])?;
         Ok(meta)
     }
 
-    /// Returns why the last snapshot could not be written, and when that was tried.
-    pub(crate) fn failure(&self) -> MutexGuard<'_, Option<(Arc<io::Error>, Instant)>> {
-        self.0.failure.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Notes a durable snapshot. One that was built while a later one was installed does not count.
+    fn note_newest(&self, meta: &SnapshotMeta, len: u64) {
+        let mut newest = lock(&self.0.newest_meta);
+        if newest.as_ref().is_none_or(|newest| newest.last_log_id <= meta.last_log_id) {
+            *newest = Some(meta.clone());
+            self.0.newest_len.store(len, Ordering::Relaxed);
+        }
     }
 
-    /// Returns what is wrong with the disk, if the last snapshot could not be written.
+    /// Returns why the last snapshot was not written or cannot be read, and when the next is due.
+    pub(crate) fn failure(&self) -> MutexGuard<'_, Option<(Arc<io::Error>, Instant)>> {
+        lock(&self.0.failure)
+    }
+
+    /// Returns what is wrong with the disk, if the last snapshot could not be written or read.
     pub(crate) fn fault(&self) -> Option<DiskFault> {
         let error = self.failure().as_ref().map(|(error, _)| Arc::clone(error))?;
         Some(DiskFault::behind(&*error).unwrap_or(DiskFault::Failed).at(&self.0.dir))
@@ -175,45 +190,69 @@ impl SnapshotFiles {
         &self,
         decode: impl FnOnce(NextBytes<'_>) -> T,
     ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
-        let mut len = 0;
-        let newest = self.read_newest(|input| {
+        let disk = self.disk();
+        let io = |path: PathBuf| move |source| SnapshotFileError::Io { path, source };
+        let names = names(&**disk).map_err(io(disk.path("")))?;
+        let Some(name) = names.last() else { return Ok(None) };
+        let (path, mut len) = (disk.path(name), 0);
+        let counting = |input: NextBytes<'_>| {
             decode(&mut |len_max| {
                 let bytes = input(len_max);
                 len += bytes.len() as u64;
                 bytes
             })
-        })?;
-        self.0.newest_len.store(len, Ordering::Relaxed);
-        Ok(newest)
+        };
+        let newest = disk.reader(name).and_then(|file| read(file, counting));
+        let newest = newest.map_err(io(path.clone()))?.ok_or(SnapshotFileError::Damaged(path))?;
+        // Later, the newest file may be one whose name could not be synced.
+        if self.newest_meta().is_none() {
+            self.note_newest(&newest.0, len);
+        }
+        Ok(Some(newest))
     }
 
-    /// Reads only the metadata of the newest snapshot.
-    pub(crate) fn newest_meta(&self) -> Result<Option<SnapshotMeta>, SnapshotFileError> {
-        Ok(self.read_newest(|_| ())?.map(|(meta, ())| meta))
+    /// Returns the metadata of the newest snapshot, without waiting for the disk.
+    pub(crate) fn newest_meta(&self) -> Option<SnapshotMeta> {
+        lock(&self.0.newest_meta).clone()
     }
 
-    fn read_newest<T>(
-        &self,
-        decode: impl FnOnce(NextBytes<'_>) -> T,
-    ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
-        let disk = self.disk();
-        let io = |path: PathBuf| move |source| SnapshotFileError::Io { path, source };
-        let names = names(&**disk).map_err(io(disk.path("")))?;
-        let Some(name) = names.last() else { return Ok(None) };
-        let path = disk.path(name);
-        let newest = disk.reader(name).and_then(|file| read(file, decode));
-        newest.map_err(io(path.clone()))?.map(Some).ok_or(SnapshotFileError::Damaged(path))
+    /// Reads the newest snapshot, which has at least the entries of `meta`, and checks it: a damaged
+    /// one would stop the node that installs it. After a failure, the compactor writes a new one.
+    fn read_to_send(&self, meta: &SnapshotMeta) -> io::Result<(SnapshotMeta, Vec<u8>)> {
+        let error = match self.newest(|input| input(usize::MAX)) {
+            Ok(Some((newest, bytes)))
+                if newest.last_log_id >= meta.last_log_id && snapshot::is_intact(&bytes) =>
+            {
+                return Ok((newest, bytes));
+            }
+            Ok(_) => SnapshotFileError::Damaged(self.0.dir.join(name(meta))),
+            Err(error) => error,
+        };
+        let why = error_chain(&error);
+        self.failure().get_or_insert_with(|| {
+            tracing::error!("{why}; a new snapshot is written");
+            (Arc::new(io::Error::other(error)), Instant::now())
+        });
+        Err(io::Error::other(why))
     }
 
     fn disk(&self) -> MutexGuard<'_, Box<dyn Disk>> {
-        // A panic leaves nothing half changed in memory.
-        self.0.disk.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0.disk)
     }
 }
 
-/// Removes all but the newest `count` snapshots.
-fn keep(disk: &dyn Disk, count: usize) -> io::Result<()> {
-    names(disk)?.iter().rev().skip(count).try_for_each(|old| disk.remove(old))
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // A panic leaves nothing half changed in memory.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn name(meta: &SnapshotMeta) -> String {
+    format!("{:020}{SUFFIX}", meta.last_log_id.map_or(0, |last| last.index()))
+}
+
+/// Removes all snapshots but those with these names.
+fn keep(disk: &dyn Disk, kept: &[&String]) -> io::Result<()> {
+    names(disk)?.iter().filter(|name| !kept.contains(name)).try_for_each(|old| disk.remove(old))
 }
 
 /// Returns the names of the snapshots, oldest first.

@@ -4,6 +4,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use futures_util::future::try_join_all;
 use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
 use openraft::vote::RaftLeaderId as _;
 use tokio::time::{Instant, sleep};
@@ -12,9 +13,10 @@ use super::sim_disk::{DiskFailure, Survivors};
 use super::world::{LogRetention, World, simulate};
 use super::*;
 use crate::disk_fault::DiskFault;
+use crate::ledger::log::Disk as _;
 use crate::ledger::raft::store::{Acknowledged, SnapshotSource};
 use crate::ledger::raft::types::{LogId, Vote};
-use crate::ledger::{Command, Entry, Membership as _, Unavailable, Unready};
+use crate::ledger::{Command, Entry, Membership as _, Note, TokenRecord, Unavailable, Unready};
 
 const MIB: usize = 1024 * 1024;
 
@@ -91,15 +93,21 @@ fn a_full_disk_refuses_spends_unspent_takes_revocations_and_recovers_without_a_r
     });
 }
 
+/// Returns the leader of three nodes, and a follower that is cut off and needs a snapshot.
+async fn lagging_follower(world: &World) -> (u64, u64) {
+    world.set_log_retention(LOG_RETENTION);
+    world.create_cluster(3).await;
+    let leader = world.leader().await;
+    let follower = 1 + leader % 3;
+    world.isolate(follower);
+    spend_many(world, leader, 0, 300).await;
+    (leader, follower)
+}
+
 #[test]
-fn a_follower_without_space_for_a_snapshot_waits_and_then_catches_up() {
+fn a_follower_without_space_for_a_snapshot_takes_no_other_and_then_catches_up() {
     simulate(3, |world| async move {
-        world.set_log_retention(LOG_RETENTION);
-        world.create_cluster(3).await;
-        let leader = world.leader().await;
-        let follower = 1 + leader % 3;
-        world.isolate(follower);
-        spend_many(&world, leader, 0, 300).await;
+        let (leader, follower) = lagging_follower(&world).await;
         let [_, snapshots, _] = world.disks(follower);
         snapshots.fill(100);
         world.heal();
@@ -107,9 +115,32 @@ fn a_follower_without_space_for_a_snapshot_waits_and_then_catches_up() {
         let status = world.node(follower).status();
         assert!(status.ready.is_err() && world.node(follower).view.runs(), "{status:?}");
         assert_eq!(status.disk, Some(DiskFault::Full));
+        let pieces = world.pieces();
+        spend_many(&world, leader, 300, 300).await;
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(world.pieces(), pieces);
 
         snapshots.fill(MIB);
         world.converged().await;
+    });
+}
+
+#[test]
+fn a_leader_reads_its_snapshot_only_for_a_node_that_answers_and_replaces_a_damaged_one() {
+    simulate(3, |world| async move {
+        let (leader, follower) = lagging_follower(&world).await;
+        sleep(Duration::from_secs(5)).await;
+        let [_, snapshots, _] = world.disks(leader);
+        let (name, bytes) = snapshots.files().pop_last().unwrap();
+        let file = snapshots.open(&name, u64::MAX).unwrap();
+        file.write_all_at(&[!bytes[bytes.len() - 1]], bytes.len() as u64 - 1).unwrap();
+        let damaged = snapshots.files();
+        sleep(Duration::from_secs(5)).await;
+        assert!(snapshots.files() == damaged, "it was read");
+        world.heal();
+        world.converged().await;
+        assert!(world.node(follower).view.runs());
+        assert_eq!(world.node(leader).status().disk, None);
     });
 }
 
@@ -189,34 +220,84 @@ async fn a_hung_disk_is_sent_nothing_more_after_the_first_deadline() {
     Arc::into_inner(ledger).unwrap().close().await;
 }
 
+fn meta(index: u64) -> SnapshotMeta {
+    let leader = Vote::new(1, NodeId(1)).leader_id.to_committed();
+    SnapshotMeta { last_log_id: Some(LogId::new(leader, index)), ..SnapshotMeta::default() }
+}
+
+/// Writes an empty state as the snapshot with this index. Returns `true` if that succeeds.
+fn save(files: &SnapshotFiles, index: u64) -> bool {
+    files.save(&|| Ok((meta(index), State::new(UnixSeconds::new(NOW))))).is_ok()
+}
+
+/// Returns a disk with the snapshots 1 and 2.
+fn two_snapshots() -> (SimDisk, SnapshotFiles) {
+    let disk = SimDisk::new();
+    let files = SnapshotFiles::new(Box::new(disk.handle()));
+    assert!(save(&files, 1) && save(&files, 2));
+    (disk, files)
+}
+
 /// Also if there is space for it only once the oldest is removed.
 #[test]
 fn a_power_failure_while_a_snapshot_is_written_leaves_an_earlier_one() {
-    let leader = Vote::new(1, NodeId(1)).leader_id.to_committed();
-    let last = |index| Some(LogId::new(leader, index));
-    let meta = |index| SnapshotMeta { last_log_id: last(index), ..SnapshotMeta::default() };
-    let state = State::new(UnixSeconds::new(NOW));
     let fail_at = |operation, is_full: bool| {
-        let disk = SimDisk::new();
-        let files = SnapshotFiles::new(Box::new(disk.handle()));
-        let save = |index| files.save(&|| Ok((meta(index), state.clone())));
-        (1..3).for_each(|index| drop(save(index).unwrap()));
+        let (disk, files) = two_snapshots();
         if is_full {
             disk.fill(10);
         }
         disk.plan(operation, DiskFailure::PowerFailure);
-        let least = if save(3).is_ok() { 3 } else { 2 };
+        let least = if save(&files, 3) { 3 } else { 2 };
         for survivors in [Survivors::Nothing, Survivors::Everything, Survivors::Sectors(operation)]
         {
             let left = SnapshotFiles::new(Box::new(disk.reboot(survivors)));
-            let newest = left.newest_meta().unwrap().and_then(|meta| meta.last_log_id);
-            assert!(newest >= last(least), "{is_full} {operation} {survivors:?}");
+            let newest = left.newest(|_| ()).unwrap().and_then(|(meta, ())| meta.last_log_id);
+            assert!(newest >= meta(least).last_log_id, "{is_full} {operation} {survivors:?}");
         }
     };
     for operation in 0..30 {
         fail_at(operation, false);
         fail_at(operation, true);
     }
+}
+
+/// After a failed sync of the directory, the new snapshot is listed but may not last.
+#[test]
+fn no_disk_error_removes_the_last_durable_snapshot() {
+    for operation in 0..30 {
+        let (disk, files) = two_snapshots();
+        disk.plan(operation, DiskFailure::Error(io::ErrorKind::Other));
+        save(&files, 3);
+        assert!(disk.files().contains_key("00000000000000000002.snapshot"), "{operation}");
+    }
+}
+
+/// openraft asks for it in the task that applies the entries.
+#[test]
+fn the_current_snapshot_is_known_while_the_next_is_written() {
+    let (_disk, files) = two_snapshots();
+    let copy = || {
+        assert_eq!(files.newest_meta(), Some(meta(2)));
+        Ok((meta(3), State::new(UnixSeconds::new(NOW))))
+    };
+    files.save(&copy).unwrap();
+    // This one was begun before the last was installed.
+    assert!(save(&files, 2));
+    assert_eq!(files.newest_meta(), Some(meta(3)));
+}
+
+#[tokio::test]
+async fn a_burst_of_the_longest_commands_fits_into_the_log() {
+    let (_parent, dir) = created().await;
+    let ledger = open(&dir).await.unwrap();
+    let Spend { token, kind, .. } = spend(1, 1, 1);
+    let (user, uses) = ("u".repeat(128).parse().unwrap(), UseLimit::Limited(NonZeroU32::MAX));
+    let (issued_at, expires_at) = (UnixSeconds::MAX, UnixSeconds::MAX);
+    let record = TokenRecord { token, user, kind, uses, issued_at, expires_at };
+    let note: Note = "\u{1f511}".repeat(Note::LEN_MAX).parse().unwrap();
+    let records = (0..4_000).map(|_| ledger.record(record.clone(), note.clone()));
+    try_join_all(records.map(tokio::task::coop::unconstrained)).await.unwrap();
+    ledger.close().await;
 }
 
 #[tokio::test]
@@ -260,6 +341,25 @@ fn a_snapshot_of_megabytes_is_synced_in_parts_and_read_whole() {
     let restarted = files();
     assert!(restarted.newest(|input| input(usize::MAX)).unwrap().unwrap().1 == bytes);
     assert_eq!(restarted.newest_len(), bytes.len() as u64);
+}
+
+#[test]
+fn a_snapshot_with_any_byte_changed_added_or_cut_off_is_not_intact() {
+    let bytes = snapshot::encode(&State::new(UnixSeconds::new(NOW)));
+    assert!(snapshot::is_intact(&bytes) && !snapshot::is_intact(&[&bytes[..], &[0]].concat()));
+    for at in 0..bytes.len() {
+        let mut changed = bytes.clone();
+        changed[at] ^= 1;
+        assert!(!snapshot::is_intact(&changed) && !snapshot::is_intact(&bytes[..at]), "{at}");
+    }
+}
+
+#[test]
+fn an_older_snapshot_is_not_sent_in_place_of_one_that_is_gone() {
+    let (disk, files) = two_snapshots();
+    disk.remove("00000000000000000002.snapshot").unwrap();
+    SnapshotSource::Newest(files.clone()).read(meta(2)).unwrap_err();
+    assert_eq!(files.fault(), Some(DiskFault::Failed));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -340,7 +340,7 @@ async fn a_stop_makes_a_snapshot_if_the_next_start_would_apply_much_log() {
         }
         let (applied, files) = (ledger.applied.last(), ledger.compactor.snapshots.clone());
         ledger.close().await;
-        let newest = files.newest_meta().unwrap().unwrap();
+        let newest = files.newest(|_| ()).unwrap().unwrap().0;
         assert_eq!(newest.last_log_id == applied, has_snapshot, "after {spends} uses");
     }
 }
