@@ -21,9 +21,9 @@ impl State {
     /// Sets the log's time back to `to`, but not to before the settled time: the counter of a token
     /// that expired before that may be forgotten.
     ///
-    /// All counts stay, and so do all revocations. Those of users end at `to`, or new links for
-    /// these users would be refused until the old time has come; known tokens that were issued
-    /// later are then revoked one by one.
+    /// All counts stay. Revocations of users end at `to`, or new links for these users would be
+    /// refused until the old time has come. Known tokens that were issued later are then revoked
+    /// one by one; unknown ones are no longer revoked.
     pub(in crate::ledger) fn set_time_back(&mut self, to: UnixSeconds) {
         let to = to.max(self.parts.settled.at);
         if self.log_time() <= to {
