@@ -152,24 +152,23 @@ impl Peers {
             let is_refused = matches!(response, Response::Refused(_));
             let verdict = if is_refused { Ok(Verdict::HistoryNeeded) } else { self.judge(&head) };
             self.check_own_record(&head);
-            match response {
-                Response::Refused(PeerRefusal::Format)
-                    if self.formats.refuse(to.node_id, sent, format) => {}
-                Response::Refused(refusal) => {
-                    self.note_refusal(to.node_id, &refusal);
-                    return Err(NotDone::Refused(refusal).into());
+            if let Response::Refused(refusal) = response {
+                if refusal == PeerRefusal::Format && self.formats.refuse(to.node_id, sent, format) {
+                    continue;
                 }
-                Response::Introduce => {
-                    if verdict.map_err(NotDone::Disk)? != Verdict::Known && introduction.is_some() {
-                        self.note_old(to.node_id);
-                        return Err(NotDone::OldDirectory.into());
-                    }
-                    // An old directory gets it, too: until then, it does not believe this node.
-                    let history = self.incarnations.history(head.known_receiver);
-                    introduction = Some(history.map_err(NotDone::Disk)?);
-                }
-                response => return self.accept(head, &verdict).map(|()| response),
+                self.note_refusal(to.node_id, &refusal);
+                return Err(NotDone::Refused(refusal).into());
             }
+            if !matches!(response, Response::Introduce) {
+                return self.accept(head, &verdict).map(|()| response);
+            }
+            if verdict.map_err(NotDone::Disk)? != Verdict::Known && introduction.is_some() {
+                self.note_old(to.node_id);
+                return Err(NotDone::OldDirectory.into());
+            }
+            // An old directory gets the history, too: until then, it does not believe this node.
+            let history = self.incarnations.history(head.known_receiver);
+            introduction = Some(history.map_err(NotDone::Disk)?);
         }
         Err(NotDone::NotIntroduced.into())
     }

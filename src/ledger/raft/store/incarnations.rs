@@ -157,7 +157,8 @@ impl Incarnations {
         self.current()?;
         let IncarnationFile { own, left, is_old, .. } = &self.inner().known;
         let is_recorded = |one: &u64| recorded.is_some_and(|recorded| recorded.incarnation == *one);
-        let incarnations = own[own.iter().position(is_recorded).unwrap_or(0)..].to_vec();
+        let earlier = own.iter().position(is_recorded).unwrap_or(0);
+        let incarnations: Vec<_> = own.iter().skip(earlier).copied().collect();
         let held = incarnations.first().and_then(|first| left.get(first));
         let held = held.copied().unwrap_or(self.at_start);
         Ok(if *is_old { History::old() } else { History { incarnations, held } })
