@@ -203,8 +203,14 @@ impl ClusterDoor {
                 return Err(rejection);
             }
         };
-        if let Err(error) = self.membership.add_learner(request.node_id, address.to_string()).await
-        {
+        // Adding a member again succeeds. The caller would get the key, and no list would show it.
+        let members = self.membership.members().await.members;
+        let added = if members.iter().any(|member| member.node_id == request.node_id) {
+            Err(MembershipError::IsMember(request.node_id))
+        } else {
+            self.membership.add_learner(request.node_id, address.to_string()).await
+        };
+        if let Err(error) = added {
             let is_unknown = matches!(error, MembershipError::OutcomeUnknown(_));
             let hint = if is_unknown {
                 "if `jeton cluster status` lists a node that was never started, remove it; then \

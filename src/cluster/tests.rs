@@ -398,6 +398,14 @@ async fn an_invited_node_is_admitted_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_invitation_gives_no_key_to_a_caller_that_names_a_member() {
+    let node = TestNode::new();
+    join(&node.invite(1), NodeId(2), &own_address(), "1.2.3").await.unwrap();
+    let refused = join(&node.invite(2), NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
+    assert!(matches!(refused, JoinError::Refused { .. }), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_invitation_stays_valid_if_the_membership_cannot_change() {
     let node = TestNode::new();
     let line = node.invite(1);
