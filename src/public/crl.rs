@@ -3,6 +3,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use actix_web::body::{MessageBody, SizedStream};
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -35,8 +36,12 @@ async fn crl(request: HttpRequest, door: web::Data<PublicDoor>) -> HttpResponse 
     match door.crl().await {
         Ok(pem) => HttpResponse::Ok().content_type("application/x-pem-file").body(in_pieces(pem)),
         Err(error) => {
-            let error = error_chain(&error);
-            tracing::warn!(error, "cannot sign the list of revoked certificates");
+            // Anyone can cause this line.
+            let minute = door.now().get() / 60;
+            if door.crl_failed_in.swap(minute, Ordering::Relaxed) != minute {
+                let error = error_chain(&error);
+                tracing::warn!(error, "cannot sign the list of revoked certificates");
+            }
             response::unavailable(&request)
         }
     }

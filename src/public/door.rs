@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
 use actix_web::HttpRequest;
@@ -34,6 +35,8 @@ pub struct PublicDoor {
     public_url: PublicUrl,
     pub(super) proxies: TrustedProxies,
     pub(super) qr_codes: QrCodes,
+    /// The minute since 1970 in which the list of revoked certificates last failed.
+    pub(super) crl_failed_in: AtomicU64,
     rate: SubnetRates,
     connection_rate: SubnetRates,
     opened: Instant,
@@ -60,6 +63,7 @@ impl PublicDoor {
             public_url,
             proxies,
             qr_codes: QrCodes::new(),
+            crl_failed_in: AtomicU64::new(0),
             rate: SubnetRates::new(limits.rate, limits.rate_clients),
             connection_rate: SubnetRates::new(limits.connection_rate(), limits.rate_clients),
             opened: Instant::now(),

@@ -155,7 +155,10 @@ pub(super) async fn sign_out(
     if same_origin::sender(request.headers()) != Sender::Own {
         return Err(AdminError::CrossSite.into());
     }
-    if let Ok(viewer) = door.enter_to_look(&request) {
+    // A bearer token has no session to end, and could fill the audit log.
+    if door.sessions.find(&request, door.now()).is_some()
+        && let Ok(viewer) = door.enter_to_look(&request)
+    {
         viewer.did("signed out");
     }
     let removal = door.sessions.end(&request);

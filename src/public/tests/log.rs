@@ -183,6 +183,12 @@ fn what_a_client_repeats_is_counted_and_not_written() {
 }
 
 #[test]
+fn requests_for_a_list_that_cannot_be_signed_log_one_warning() {
+    let log = log_of(&Fixture::new(), &vec![(Method::GET, "/crl.pem".to_owned()); 3]);
+    assert_eq!(log.lines("cannot sign").len(), 1);
+}
+
+#[test]
 fn each_request_is_one_line_without_its_path() {
     let fixture = Fixture::new();
     let requests =

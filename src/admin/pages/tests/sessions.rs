@@ -34,6 +34,19 @@ async fn a_sign_in_opens_a_session_and_a_sign_out_ends_it() {
 }
 
 #[actix_web::test]
+async fn a_sign_out_is_logged_only_if_it_ends_a_session() {
+    let (world, cookie) = signed_in(AdminRole::Viewer).await;
+    let bearer = format!("Bearer {}", admin(AdminRole::Viewer));
+    for (header, lines) in [(("Authorization", &*bearer), 0), (("Cookie", &*cookie), 1)] {
+        let own = [header, ("Sec-Fetch-Site", "same-origin")];
+        world.request(Method::POST, "/sign-out", &own, None).await;
+        let events = [("Authorization", &*bearer)];
+        let events = world.request(Method::GET, "/api/v1/activity", &events, None).await;
+        assert_eq!(events.body.matches("signed out").count(), lines, "{}", events.body);
+    }
+}
+
+#[actix_web::test]
 async fn a_failed_sign_in_says_why() {
     let world = world();
     let profile = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));
