@@ -22,23 +22,31 @@ pub(super) async fn redeem(
     intent: Intent,
     token: Result<&str, Denial>,
 ) -> Result<Delivery, Denial> {
-    redeem_for_key(request, door, request_id, intent, token.map(|token| (token, None))).await
+    redeem_for_key(request, door, request_id, intent, || Ok((token?, None))).await
 }
 
 /// Redeems a token as [`redeem`] does. If the client has sent its own public key, the certificate
-/// is for that one.
-pub(super) async fn redeem_for_key(
+/// is for that one, and the key identifies the request.
+///
+/// `asked` runs only for a client within its rate, because it may check a signature.
+pub(super) async fn redeem_for_key<'a>(
     request: &HttpRequest,
     door: &PublicDoor,
     request_id: RequestId,
     intent: Intent,
-    asked: Result<(&str, Option<ClientPublicKey>), Denial>,
+    asked: impl FnOnce() -> Result<(&'a str, Option<ClientPublicKey>), Denial>,
 ) -> Result<Delivery, Denial> {
     let client = door.client(request);
-    let context = RequestContext { client: client.ok(), request_id, intent };
+    let mut context = RequestContext { client: client.ok(), request_id, intent };
     let admitted = admit(request, door, client, intent);
-    match admitted.and_then(|client| Ok((asked?, client))) {
-        Ok(((token, key), client)) => door.redeem(token, client, key, context).await,
+    match admitted.and_then(|client| Ok((asked()?, client))) {
+        Ok(((token, key), client)) => {
+            if let Some(key) = &key {
+                let id = key.hash().0.first_chunk().copied().unwrap_or_default();
+                context.intent = Intent::Spend(RequestId(id));
+            }
+            door.redeem(token, client, key, context).await
+        }
         Err(denial) => {
             door.log.refused(&denial, context, door.now());
             Err(denial)

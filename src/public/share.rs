@@ -121,17 +121,12 @@ async fn sign(
     door: &PublicDoor,
     id: RequestId,
 ) -> HttpResponse {
-    let key = read_body(body, REQUEST_LEN_MAX)
-        .await
-        .and_then(|body| ClientPublicKey::from_request(&body).map_err(Denial::CertificateRequest));
-    let (asked, key_id) = match key {
-        Ok(key) => {
-            let key_id = RequestId(key.hash().0.first_chunk().copied().unwrap_or_default());
-            (parts(request).0.map(|token| (token, Some(key))), key_id)
-        }
-        Err(denial) => (Err(denial), id),
+    let body = read_body(body, REQUEST_LEN_MAX).await;
+    let asked = || {
+        let key = ClientPublicKey::from_request(&body?).map_err(Denial::CertificateRequest)?;
+        Ok((parts(request).0?, Some(key)))
     };
-    match admission::redeem_for_key(request, door, id, Intent::Spend(key_id), asked).await {
+    match admission::redeem_for_key(request, door, id, Intent::Spend(id), asked).await {
         Ok(delivery) => attachment::profile(delivery),
         Err(denial) => response::refusal(request, door, &denial),
     }
