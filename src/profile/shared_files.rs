@@ -44,6 +44,7 @@ impl SharedFiles {
     /// Returns `true` if each download has a TLS key of its own.
     pub(super) fn has_download_keys(&self) -> bool {
         matches!(self.read_tls_key(), Ok(Some(TlsKey::OfServer(_))))
+            && !Template::load(&self.template).is_ok_and(|template| has_tls_key(&template))
     }
 
     /// Renders and lints the profile of `kind` for `user`, with the blocks `own`.
@@ -70,10 +71,8 @@ impl SharedFiles {
         let materials: Vec<_> = own.iter().copied().chain(shared).collect();
         let text = render(kind, passwords, user, host.as_deref(), &document, &materials);
         let profile = linted_profile(text, user, kind, passwords, &self.template, not_after)?;
-        // A key in the template takes precedence.
-        let has_key = TLS_KEYS.iter().any(|name| document.block(name).is_some());
         Ok(match tls_key {
-            Some(TlsKey::OfServer(key)) if !has_key => profile.with_server_key(key),
+            Some(TlsKey::OfServer(key)) if !has_tls_key(&template) => profile.with_server_key(key),
             _ => profile,
         })
     }
@@ -92,5 +91,28 @@ impl SharedFiles {
         };
         let missing = || ProfileError::NoPem { path: path.clone(), what: kind.label() };
         key.map(Some).ok_or_else(missing)
+    }
+}
+
+/// Returns `true` if the template has a TLS key. That one takes precedence.
+fn has_tls_key(template: &Template) -> bool {
+    let document = template.document();
+    TLS_KEYS.iter().any(|name| document.block(name).is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn downloads_have_no_keys_of_their_own_if_the_template_has_one() {
+        let template = tempfile::NamedTempFile::new().unwrap();
+        let path = "tests/data/unsafe-test-tls-crypt-v2-server.key".into();
+        let tls_key = Some(TlsKeyFile { kind: TlsKeyKind::CryptV2Server, path });
+        let files = SharedFiles { template: template.path().to_owned(), tls_key };
+        for (block, has_own) in [("", true), ("<tls-crypt-v2>\nAAAA\n</tls-crypt-v2>\n", false)] {
+            std::fs::write(&template, format!("client\nremote h 1\ndev tun\n{block}")).unwrap();
+            assert_eq!(files.has_download_keys(), has_own);
+        }
     }
 }
