@@ -53,7 +53,8 @@ impl Index {
 
     fn insert(&mut self, entry: IndexEntry<'_>) {
         if entry.status == CertificateStatus::Revoked {
-            self.revoked_names.push(entry.common_name.to_owned());
+            // OpenSSL 3 escapes a plus sign; earlier versions do not.
+            self.revoked_names.push(entry.common_name.replace("\\+", "+"));
         }
         // If a serial occurs twice, the worse status wins.
         let status = self.by_serial.entry(entry.serial).or_insert(entry.status);
@@ -162,6 +163,14 @@ mod tests {
         assert_eq!(status(&index, "99"), None);
         assert!(index.has_revoked(&UserName::new("carol").unwrap()));
         assert!(!index.has_revoked(&UserName::new("alice").unwrap()));
+    }
+
+    #[test]
+    fn finds_a_revoked_name_with_a_plus_sign_in_both_spellings() {
+        for name in ["al+vpn", "al\\+vpn"] {
+            let line = format!("R\t290225122213Z\t261123122213Z\t2AA9\tunknown\t/CN={name}\n");
+            assert!(Index::parse(&line).unwrap().has_revoked(&UserName::new("al+vpn").unwrap()));
+        }
     }
 
     #[test]

@@ -39,10 +39,13 @@ pub(super) fn is_revoked(path: &Path, serial: &Serial) -> Result<bool, ProfileEr
     Ok(revoked.any(|list| list.iter().any(is_it)))
 }
 
-/// Parses the lists in a text. Returns `None` if one is damaged.
+/// Parses the lists in a text. Returns `None` if one is damaged or cut off, or if the text is empty,
+/// as it is while `cp` replaces a file.
 fn lists(text: &str) -> Option<Vec<CertificateList>> {
     let lists = pem::blocks(text).into_iter().filter(|pem| pem.label == "X509 CRL");
-    lists.map(|list| CertificateList::from_pem(list.text).ok()).collect()
+    let lists: Vec<_> =
+        lists.map(|list| CertificateList::from_pem(list.text).ok()).collect::<Option<_>>()?;
+    (!text.is_empty() && text.matches("BEGIN X509 CRL").count() == lists.len()).then_some(lists)
 }
 
 #[cfg(test)]
@@ -95,7 +98,10 @@ mod tests {
         let is_revoked = |serial| is_revoked(file.path(), &Serial::from_bytes(&[serial]));
         assert_eq!([5, 6, 7].map(|serial| is_revoked(serial).unwrap()), [true, true, false]);
         assert_eq!(next_update(file.path()), Some(UnixSeconds::new(800)));
-        fs::write(file.path(), lists.replacen("MI", "xx", 1)).unwrap();
-        assert!(is_revoked(7).is_err());
+        let changed = ["xx", "M!"].map(|new| lists.replacen("MI", new, 1));
+        for damaged in [&changed[0], &changed[1], &lists[..lists.len() - 30], &lists[..30], ""] {
+            fs::write(file.path(), damaged).unwrap();
+            assert!(is_revoked(7).is_err(), "{damaged}");
+        }
     }
 }
