@@ -158,7 +158,9 @@ fn each_kind_has_its_own_lines_and_no_others() {
     ] {
         let profile = pki.load("alice", kind).unwrap();
         assert_eq!(lines.map(|line| line_count(&profile, line)), counts, "{kind}");
-        assert_eq!(profile.not_after().is_some(), kind != ProfileKind::ServerLocked, "{kind}");
+        // Otherwise a cache would deliver it after the user's certificate has expired.
+        let with_certificate = pki.load("alice", ProfileKind::UserLocked).unwrap();
+        assert_eq!(profile.not_after(), Some(with_certificate.not_after().unwrap()), "{kind}");
     }
 }
 

@@ -65,7 +65,8 @@ fn readiness(redeemer: &Redeemer, user: &UserInfo) -> ProfileReadiness {
             Ok(_) if kind == ProfileKind::Autologin && !user.autologin => {}
             Ok(profile) => {
                 ready.kinds.push(kind);
-                ready.expires_at = ready.expires_at.or_else(|| profile.not_after());
+                let not_after = profile.not_after().filter(|_| kind != ProfileKind::ServerLocked);
+                ready.expires_at = ready.expires_at.or(not_after);
                 ready.needs = ready.needs.take().or_else(|| profile.needs());
             }
             Err(error) => problem = problem.or_else(|| Some(error_chain(&error))),

@@ -11,7 +11,7 @@ use super::document::OvpnDocument;
 use super::file::file_stems;
 use super::lint::{Subject, lint_document, linted_profile};
 use super::render::render;
-use super::{Passwords, Profile, ProfileError, ProfileSource, file, kind, revoked};
+use super::{Passwords, Profile, ProfileError, ProfileSource, file, revoked};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 const SUFFIX: &str = ".ovpn";
@@ -147,7 +147,6 @@ impl ProfileSource for Directory {
         // even for a kind that leaves it out.
         let not_after = self.validate_certificate(&text, user, &shared, now)?;
         let text = self.transform(&text, user, kind, &shared)?;
-        let not_after = not_after.filter(|_| kind::has_certificate(kind));
         linted_profile(text, user, kind, self.passwords, &shared, not_after)
     }
 

@@ -163,10 +163,10 @@ pub struct EasyRsa {
 /// A list of valid certificates, and the fingerprint of its file.
 type KnownClients = (Fingerprint, Arc<ClientList>);
 
-/// A user's valid certificate with its private key.
+/// A user's valid certificate, with its private key if the profile contains them.
 struct ClientIdentity {
     certificate: Zeroizing<String>,
-    key: Zeroizing<String>,
+    key: Option<Zeroizing<String>>,
     not_after: UnixSeconds,
 }
 
@@ -243,9 +243,8 @@ impl EasyRsa {
         }
     }
 
-    /// Returns the user's certificate and key, or `None` for a kind without a certificate. Users
-    /// who never had a certificate can get such a kind. A user whose certificate is not valid gets
-    /// no profile of any kind.
+    /// Returns the user's identity. Users who never had a certificate can get a kind without one,
+    /// and have none. A user whose certificate is not valid gets no profile of any kind.
     fn identity(
         &self,
         user: &UserName,
@@ -258,11 +257,8 @@ impl EasyRsa {
             other => other?,
         };
         certificate.validate_time(user, now)?;
-        if !kind::has_certificate(kind) {
-            return Ok(None);
-        }
-        let key = self.read_key(user)?;
-        if !certificate.may_be_of(&key) {
+        let key = kind::has_certificate(kind).then(|| self.read_key(user)).transpose()?;
+        if key.as_ref().is_some_and(|key| !certificate.may_be_of(key)) {
             return Err(ProfileError::WrongKey { user: user.clone(), path: self.files.key(user) });
         }
         Ok(Some(ClientIdentity { certificate: text, key, not_after: certificate.not_after() }))
@@ -320,13 +316,12 @@ impl ProfileSource for EasyRsa {
             return Err(ProfileError::AuthorityExpired { path: self.files.ca(), at });
         }
         let mut materials = vec![Material { name: server.name, body: &server.body }];
-        if let Some(identity) = &identity {
-            materials.push(Material { name: "cert", body: &identity.certificate });
-            materials.push(Material { name: "key", body: &identity.key });
+        if let Some(ClientIdentity { certificate, key: Some(key), .. }) = &identity {
+            materials.push(Material { name: "cert", body: certificate });
+            materials.push(Material { name: "key", body: key });
         }
-        let not_after = identity.as_ref().map(|identity| {
-            server.not_after.map_or(identity.not_after, |at| at.min(identity.not_after))
-        });
+        let ends = identity.iter().map(|identity| identity.not_after).chain(server.not_after);
+        let not_after = ends.min();
         self.files.shared.profile(user, kind, self.passwords, &materials, not_after)
     }
 

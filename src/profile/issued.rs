@@ -96,7 +96,7 @@ impl ProfileSource for IssuedProfiles {
         }
         let ca = Material { name: "ca", body: &roots };
         if !kind::has_certificate(kind) {
-            return self.shared.profile(user, kind, self.passwords, &[ca], None);
+            return self.shared.profile(user, kind, self.passwords, &[ca], Some(until));
         }
         if user.as_str().len() > USER_LEN_MAX {
             return Err(ProfileError::NameTooLong { user: user.clone(), len_max: USER_LEN_MAX });
