@@ -413,6 +413,7 @@ impl Redeemer {
         let (public_key, node) = (key.hash(), self.ledger.status().node_id);
         let issuance = Issuance { token: record, request_id, public_key, made_at, not_after, node };
         let grant = self.ledger.issue(issuance).await?;
+        let grant = grant.inspect_err(|_| self.issuing.drop_key(token.id(), request_id));
         let grant = grant.map_err(|refusal| Refusal::of_spend(refusal, token.claims()))?;
         let certifying =
             self.issuing.certify((attempt.token, token), request_id, grant.used(), key);

@@ -160,6 +160,12 @@ impl Issuing {
             .map_err(|_| IssuingError::NoKey)
     }
 
+    /// Drops the key of a request that the ledger has refused. Requests for a link that is used up
+    /// would otherwise push out the keys that other clients may still ask for again.
+    pub fn drop_key(&self, token: TokenId, request_id: RequestId) {
+        self.keys.remove(KeyDigest::of((request_id, token)));
+    }
+
     /// Gets the certificate of a download whose use was spent for `key`. If an earlier request with
     /// the same id had another key, returns that one.
     ///

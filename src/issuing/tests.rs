@@ -153,6 +153,17 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
 }
 
 #[actix_web::test]
+async fn only_a_granted_request_keeps_its_key() {
+    let world = world();
+    let (node, text) = (&world.nodes[0], token(1, 1));
+    for (id, is_granted) in [(request(1), true), (request(2), false)] {
+        assert_eq!(redeem(node, &text, id).await.is_ok(), is_granted);
+        let digest = KeyDigest::of((id, node.verify(&text).unwrap().id()));
+        assert_eq!(node.issuing().keys.get(digest).is_some(), is_granted);
+    }
+}
+
+#[actix_web::test]
 async fn without_an_issuer_nothing_is_spent() {
     let world = world();
     world.nodes[0].issuing().replace_issuer(None);
