@@ -3,13 +3,13 @@
 
 use std::future::pending;
 use std::io;
-use std::path::PathBuf;
+use std::path::Path;
 use std::time::Duration;
 
 use tokio::time::sleep;
 
 use super::{Services, gate_crl, gate_rules, minter, opening, user_certificates, vpn_status};
-use crate::config::Config;
+use crate::config::{Config, ProfilesConfig};
 use crate::keyring::Keyring;
 use crate::plain_text::error_chain;
 
@@ -87,26 +87,7 @@ impl Services {
                 tracing::error!(error, "new keys rejected, the old ones stay in use");
             }
         }
-        match opening::issuer(&config) {
-            Ok(issuer) => self.redeemer.issuing().replace_issuer(issuer),
-            Err(failure) => {
-                let error = failure.reason();
-                tracing::error!(
-                    error,
-                    "new certificate authority rejected, the old one stays in use"
-                );
-            }
-        }
-        match opening::profiles(&config) {
-            Ok(profiles) => {
-                tracing::info!("profiles reloaded");
-                self.redeemer.replace_profiles(profiles);
-            }
-            Err(failure) => {
-                let error = failure.reason();
-                tracing::error!(error, "new profiles rejected, the old ones stay in use");
-            }
-        }
+        self.reload_profiles(&config);
         self.log.activity.reopen_audit_log();
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {
             let error = error_chain(&error);
@@ -143,11 +124,42 @@ impl Services {
         config
     }
 
+    /// Reloads the profiles and the authority together, so that no profile has the chain of one
+    /// authority and a certificate of another. The node no longer signs if the key's file is gone.
+    fn reload_profiles(&self, config: &Config) {
+        match (opening::issuer(config), opening::profiles(config)) {
+            (Ok(issuer), Ok(profiles)) => {
+                self.redeemer.issuing().replace_issuer(issuer);
+                self.redeemer.replace_profiles(profiles);
+                tracing::info!("profiles reloaded");
+            }
+            (Err(failure), _) => {
+                let error = failure.reason();
+                if let Some(ProfilesConfig::Issue { ca_key: Some(key), .. }) = &config.profiles
+                    && is_gone(key)
+                {
+                    tracing::error!(
+                        error,
+                        "the authority's key is gone, this node no longer signs"
+                    );
+                    return self.redeemer.issuing().replace_issuer(None);
+                }
+                tracing::error!(
+                    error,
+                    "new certificate authority rejected, the old one and its profiles stay in use"
+                );
+            }
+            (Ok(_), Err(failure)) => {
+                let error = failure.reason();
+                tracing::error!(error, "new profiles rejected, the old ones stay in use");
+            }
+        }
+    }
+
     /// Reloads the signing key, if it is good and `trusted`. The node no longer mints if the setting
     /// or the file is gone, as after `jeton key retire`. An old key that is no longer trusted stays
     /// as well, but its tokens are rejected before they leave the node.
     fn reload_minter(&self, config: &Config, trusted: &Keyring) {
-        let is_gone = |path: &PathBuf| matches!(path.try_exists(), Ok(false));
         match minter::open(config, trusted, &self.public_url) {
             Ok(Some(minter)) => {
                 tracing::info!(key_id = %minter.key_id(), "signing key reloaded");
@@ -159,7 +171,7 @@ impl Services {
                 }
                 self.admin_door.mint_with(None);
             }
-            Err(failure) if config.admin.signing_key.as_ref().is_some_and(is_gone) => {
+            Err(failure) if config.admin.signing_key.as_deref().is_some_and(is_gone) => {
                 let error = failure.reason();
                 tracing::error!(error, "the signing key is gone, this node no longer mints");
                 self.admin_door.mint_with(None);
@@ -170,4 +182,8 @@ impl Services {
             }
         }
     }
+}
+
+fn is_gone(path: &Path) -> bool {
+    matches!(path.try_exists(), Ok(false))
 }

@@ -181,7 +181,7 @@ class Devices(Beside):
         bare = run([JETON, "fetch", "-"], input=world.mint().token, **self.trust)
         self.assert_failed(bare, "that is no link to a profile")
 
-    def test_a_damaged_authority_at_a_reload_leaves_the_old_one_in_use(self):
+    def test_a_damaged_authority_at_a_reload_leaves_the_old_one_in_use_until_its_key_is_gone(self):
         world = self.world
         node, token = world.serve(), world.mint(uses=2)
         key = world.dir / tomllib.loads(world.config.read_text())["profiles"]["ca_key"]
@@ -190,6 +190,11 @@ class Devices(Beside):
         rejected = "new certificate authority rejected"
         wait_until("the reload", lambda: rejected in world.log.read_text())
         self.press(token)
+        self.assertNotIn("profiles reloaded", world.log.read_text())
+        key.unlink()
+        node.send_sighup()
+        wait_until("the reload", lambda: "no longer signs" in world.log.read_text())
+        self.assertEqual(world.get(token).status, 503)
 
     def ask(self, token, body):
         """Sends a certificate request."""
