@@ -291,8 +291,8 @@ impl Profile {
         &self.text.0
     }
 
-    /// Returns the first moment at which the user's certificate or the authority's is no longer
-    /// valid, also for a kind that leaves the user's out. `None` if neither is known.
+    /// Returns the first moment at which a certificate that it was made from is no longer valid. The
+    /// user's counts also for a kind that leaves it out.
     #[must_use]
     pub const fn not_after(&self) -> Option<UnixSeconds> {
         self.not_after

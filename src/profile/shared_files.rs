@@ -110,7 +110,9 @@ mod tests {
         let path = "tests/data/unsafe-test-tls-crypt-v2-server.key".into();
         let tls_key = Some(TlsKeyFile { kind: TlsKeyKind::CryptV2Server, path });
         let files = SharedFiles { template: template.path().to_owned(), tls_key };
-        for (block, has_own) in [("", true), ("<tls-crypt-v2>\nAAAA\n</tls-crypt-v2>\n", false)] {
+        let key = std::fs::read_to_string("tests/data/unsafe-test-tls-crypt.key").unwrap();
+        for (block, has_own) in [("", true), (&format!("<tls-crypt>\n{key}</tls-crypt>\n"), false)]
+        {
             std::fs::write(&template, format!("client\nremote h 1\ndev tun\n{block}")).unwrap();
             assert_eq!(files.has_download_keys(), has_own);
         }
