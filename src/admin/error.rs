@@ -119,7 +119,7 @@ impl AdminError {
             Self::SharedTlsKey => (
                 "shared_tls_key",
                 "revoke the user's certificate, or use tls-crypt-v2 and set \
-                 `profiles.tls_crypt_v2_server`",
+                 `profiles.tls_crypt_v2_server`, without a TLS key in the template",
             ),
             Self::TooManyRevocations => ("too_many_revocations", "ask an admin"),
             Self::Host => ("host", "use an IP address, or add the name to `hosts` in [admin]"),

@@ -85,6 +85,9 @@ impl Services {
             Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(error, "new keys rejected, the old ones stay in use");
+                if config.admin.signing_key.as_deref().is_none_or(is_gone) {
+                    self.admin_door.mint_with(None);
+                }
             }
         }
         self.reload_profiles(&config);
@@ -124,32 +127,39 @@ impl Services {
         config
     }
 
-    /// Reloads the profiles and the authority together, so that no profile has the chain of one
-    /// authority and a certificate of another. The node no longer signs if the key's file is gone.
+    /// Reloads the profiles and the authority together: the chain in the new profiles may not fit
+    /// the old key. The node no longer signs if the setting or the key's file is gone.
     fn reload_profiles(&self, config: &Config) {
-        match (opening::issuer(config), opening::profiles(config)) {
-            (Ok(issuer), Ok(profiles)) => {
-                self.redeemer.issuing().replace_issuer(issuer);
-                self.redeemer.replace_profiles(profiles);
-                tracing::info!("profiles reloaded");
-            }
-            (Err(failure), _) => {
+        let is_key_gone = matches!(
+            &config.profiles,
+            Some(ProfilesConfig::Issue { ca_key: Some(key), .. }) if is_gone(key)
+        );
+        let issuer = match opening::issuer(config) {
+            Ok(issuer) => issuer,
+            Err(failure) if is_key_gone => {
                 let error = failure.reason();
-                if let Some(ProfilesConfig::Issue { ca_key: Some(key), .. }) = &config.profiles
-                    && is_gone(key)
-                {
-                    tracing::error!(
-                        error,
-                        "the authority's key is gone, this node no longer signs"
-                    );
-                    return self.redeemer.issuing().replace_issuer(None);
-                }
+                tracing::error!(error, "the authority's key is gone, this node no longer signs");
+                None
+            }
+            Err(failure) => {
+                let error = failure.reason();
                 tracing::error!(
                     error,
                     "new certificate authority rejected, the old one and its profiles stay in use"
                 );
+                return;
             }
-            (Ok(_), Err(failure)) => {
+        };
+        let profiles = opening::profiles(config);
+        if profiles.is_ok() || issuer.is_none() {
+            self.redeemer.issuing().replace_issuer(issuer);
+        }
+        match profiles {
+            Ok(profiles) => {
+                tracing::info!("profiles reloaded");
+                self.redeemer.replace_profiles(profiles);
+            }
+            Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(error, "new profiles rejected, the old ones stay in use");
             }

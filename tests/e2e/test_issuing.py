@@ -193,8 +193,8 @@ class Devices(Beside):
         self.assertNotIn("profiles reloaded", world.log.read_text())
         key.unlink()
         node.send_sighup()
-        wait_until("the reload", lambda: "no longer signs" in world.log.read_text())
-        self.assertEqual(world.get(token).status, 503)
+        wait_until("the reload", lambda: "profiles reloaded" in world.log.read_text())
+        self.assertEqual(world.download(token.token).status, 503)
 
     def ask(self, token, body):
         """Sends a certificate request."""
