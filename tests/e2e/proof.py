@@ -62,8 +62,8 @@ def prove(name):
             lines.append(line)
     if process.returncode:
         sys.exit(f"error: `{command}` has failed")
-    minutes = (time.monotonic() - began) / 60
-    part = f"{show(''.join(lines))}\n\n`{command}`: {minutes:.0f} minutes, {here_and_now()}."
+    minutes = round((time.monotonic() - began) / 60)
+    part = f"{show(''.join(lines))}\n\n`{command}`: {minutes} minute{'s' * (minutes != 1)}, {here_and_now()}."
     PAGE.write_text(filled(PAGE, {name: part}))
 
 

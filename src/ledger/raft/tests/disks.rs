@@ -135,7 +135,8 @@ fn a_leader_reads_its_snapshot_only_for_a_node_that_answers_and_replaces_a_damag
         let file = snapshots.open(&name, u64::MAX).unwrap();
         file.write_all_at(&[!bytes[bytes.len() - 1]], bytes.len() as u64 - 1).unwrap();
         let damaged = snapshots.files();
-        sleep(Duration::from_secs(5)).await;
+        // Longer than a piece may take.
+        sleep(Duration::from_secs(60)).await;
         assert!(snapshots.files() == damaged, "it was read");
         world.heal();
         world.converged().await;

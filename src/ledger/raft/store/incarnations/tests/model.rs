@@ -408,7 +408,7 @@ const SMALL: Scope = Scope { starts: [3, 1], writes: [1, 0], losses: [1, 0], lat
 
 #[test]
 fn an_old_disk_is_detected_in_every_order_of_a_few_restarts_and_messages() {
-    explore(SMALL);
+    explore(Scope { writes: [2, 0], ..SMALL });
     explore(Scope { starts: [2, 2], ..SMALL });
 }
 
