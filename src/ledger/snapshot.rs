@@ -137,16 +137,13 @@ fn write_lists(tokens: &TokenTable, mut sink: impl FnMut(&[u8])) {
 ///
 /// [`SnapshotError`] for bytes that [`encode`] cannot have written.
 pub fn decode(mut bytes: &[u8]) -> Result<State, SnapshotError> {
-    read(&mut |len| bytes.split_off(..len.min(bytes.len())).unwrap_or_default().to_vec())
+    read(&mut |len| next_bytes(&mut bytes, len))
 }
 
 /// Decodes a state section by section, as [`decode`] does. The sections of the token table become
 /// its chunks, without a copy.
 pub(super) fn read(input: NextBytes<'_>) -> Result<State, SnapshotError> {
-    if input(MAGIC.len()) != MAGIC {
-        return Err(SnapshotError::Magic);
-    }
-    let mut reader = Reader { offset: MAGIC.len(), head: input(HEAD_LEN), input };
+    let mut reader = Reader::new(input)?;
     let version = match reader.next_tag() {
         Some(TAG_VERSION) => reader.section(TAG_VERSION)?,
         Some(_) | None => StateVersion::FIRST,
@@ -159,24 +156,24 @@ pub(super) fn read(input: NextBytes<'_>) -> Result<State, SnapshotError> {
 }
 
 /// Returns `true` if `bytes` are a whole snapshot with the right checksums. Unlike [`decode`], this
-/// needs no memory.
+/// copies only one section at a time.
 #[must_use]
-pub fn is_intact(bytes: &[u8]) -> bool {
-    let after_end = || {
-        let mut rest = bytes.strip_prefix(MAGIC)?;
-        loop {
-            let head = rest.split_off(..HEAD_LEN)?;
-            let (tag, length) = head.split_first()?;
-            let length = usize::try_from(u64::from_le_bytes(*length.first_chunk()?)).ok()?;
-            if head != head_of(*tag, rest.split_off(..length)?) {
-                return None;
-            }
-            if *tag == TAG_END {
-                return Some(rest);
-            }
+pub fn is_intact(mut bytes: &[u8]) -> bool {
+    let input = &mut |len| next_bytes(&mut bytes, len);
+    let Ok(mut reader) = Reader::new(input) else { return false };
+    while let Some(tag) = reader.next_tag()
+        && reader.body(tag).is_ok()
+    {
+        if tag == TAG_END {
+            return reader.next_tag().is_none();
         }
-    };
-    after_end().is_some_and(<[u8]>::is_empty)
+    }
+    false
+}
+
+/// Takes the first `len` bytes, or all if there are fewer.
+fn next_bytes(bytes: &mut &[u8], len: usize) -> Vec<u8> {
+    bytes.split_off(..len.min(bytes.len())).unwrap_or_default().to_vec()
 }
 
 /// Returns the SHA-256 of the snapshot of `state`, without holding the snapshot in memory.
@@ -267,7 +264,15 @@ struct Reader<'a> {
     input: NextBytes<'a>,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    /// Reads the magic, and the head of the first section.
+    fn new(input: NextBytes<'a>) -> Result<Self, SnapshotError> {
+        if input(MAGIC.len()) != MAGIC {
+            return Err(SnapshotError::Magic);
+        }
+        Ok(Self { offset: MAGIC.len(), head: input(HEAD_LEN), input })
+    }
+
     /// Reads all sections after the version.
     fn state(&mut self, version: StateVersion) -> Result<State, SnapshotError> {
         let mut parts: Parts = self.section(TAG_PARTS)?;
