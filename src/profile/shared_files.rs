@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use zeroize::Zeroizing;
 
+use super::document::OvpnDocument;
 use super::lint::linted_profile;
 use super::render::{Material, TLS_KEYS, render};
 use super::template::Template;
@@ -44,7 +45,8 @@ impl SharedFiles {
     /// Returns `true` if each download has a TLS key of its own.
     pub(super) fn has_download_keys(&self) -> bool {
         matches!(self.read_tls_key(), Ok(Some(TlsKey::OfServer(_))))
-            && !Template::load(&self.template).is_ok_and(|template| has_tls_key(&template))
+            && !Template::load(&self.template)
+                .is_ok_and(|template| has_tls_key(&template.document()))
     }
 
     /// Renders and lints the profile of `kind` for `user`, with the blocks `own`.
@@ -72,7 +74,7 @@ impl SharedFiles {
         let text = render(kind, passwords, user, host.as_deref(), &document, &materials);
         let profile = linted_profile(text, user, kind, passwords, &self.template, not_after)?;
         Ok(match tls_key {
-            Some(TlsKey::OfServer(key)) if !has_tls_key(&template) => profile.with_server_key(key),
+            Some(TlsKey::OfServer(key)) if !has_tls_key(&document) => profile.with_server_key(key),
             _ => profile,
         })
     }
@@ -95,9 +97,8 @@ impl SharedFiles {
 }
 
 /// Returns `true` if the template has a TLS key. That one takes precedence.
-fn has_tls_key(template: &Template) -> bool {
-    let document = template.document();
-    TLS_KEYS.iter().any(|name| document.block(name).is_some())
+fn has_tls_key(template: &OvpnDocument<'_>) -> bool {
+    TLS_KEYS.iter().any(|name| template.block(name).is_some())
 }
 
 #[cfg(test)]
