@@ -243,8 +243,8 @@ impl EasyRsa {
         }
     }
 
-    /// Returns the user's identity. Users who never had a certificate can get a kind without one,
-    /// and have none. A user whose certificate is not valid gets no profile of any kind.
+    /// Returns the user's identity, or `None` if the user never had a certificate and the kind needs
+    /// none. A user whose certificate is not valid gets no profile of any kind.
     fn identity(
         &self,
         user: &UserName,

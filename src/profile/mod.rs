@@ -291,8 +291,8 @@ impl Profile {
         &self.text.0
     }
 
-    /// Returns the first moment at which a certificate that it was made from is no longer valid. The
-    /// user's counts also for a kind that leaves it out.
+    /// Returns the first moment at which one of its certificates is no longer valid. The user's
+    /// certificate counts even if this kind of profile does not contain it.
     #[must_use]
     pub const fn not_after(&self) -> Option<UnixSeconds> {
         self.not_after

@@ -16,10 +16,10 @@ Examples:
 
 A node refuses links while its clock may be wrong: the clock was set, the machine was
 paused, or the ledger has followed a clock that was ahead for more than an hour. All uses are
-kept. A link that was minted by a clock that was ahead works once its time has come, even if
-its user was revoked, unless `jeton list` knows it: revoke it by its id or batch. If you have
-ended the downloads of a user while the ledger was ahead, end those of their unlimited links
-again, by id or batch.
+kept. A link that was minted by a clock that was ahead works once its time has come. An
+earlier revocation of its user stops it only if `jeton list` knows the link, so revoke it by
+its id or batch. If you have ended the downloads of a user while the ledger was ahead, end
+those of their unlimited links again, by id or batch.
 
 The ledger cannot go back to before a time that it passed more than a day ago. If that is
 needed, all links must be replaced: run `jeton key new` and `jeton ledger new`, and remove

@@ -85,8 +85,8 @@ pub(crate) struct PeerRecord {
 pub(crate) struct History {
     /// Its incarnations, newest last: from the one that the receiver had recorded, or all.
     incarnations: Vec<u64>,
-    /// The least that its log held at any start after the first of them. So it holds for each one,
-    /// also if the receiver has recorded another one meanwhile.
+    /// The least that its log held at any start after the first of them. This lower bound is valid
+    /// for each of them, even if the receiver's record has changed meanwhile.
     ///
     /// The last start alone would hide a loss. At each one, a sole voter elects itself in a higher
     /// term, which compares as more than all that it has lost.

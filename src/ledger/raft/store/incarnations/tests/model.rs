@@ -68,7 +68,7 @@ enum Loss {
     Directory,
 }
 
-/// Starts that sent or received a message, and writes: one bit for each.
+/// Starts that sent a message, and writes: one bit for each.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 struct Facts {
     starts: u8,
@@ -426,7 +426,10 @@ fn an_old_disk_is_detected_in_every_order_within_each_scope() {
         ("two late messages", Scope { late: 2, ..SMALL }),
         ("both nodes restart, and a message is late", Scope { starts: [3, 2], late: 1, ..SMALL }),
         ("both disks are put back", both),
-        ("so they are, and a message is late", Scope { starts: [2, 2], late: 1, ..both }),
+        (
+            "both disks are put back, and a message is late",
+            Scope { starts: [2, 2], late: 1, ..both },
+        ),
     ] {
         let began = Instant::now();
         let [states, steps, depth] = explore(scope);
