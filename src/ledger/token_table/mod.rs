@@ -1,6 +1,8 @@
 //! The tokens that the ledger knows, packed. Pure.
 //!
-//! They are sorted as lists show them. Snapshots contain these bytes as they are.
+//! They are sorted as lists show them. Snapshots contain these bytes. In memory, a chunk whose tokens
+//! are all of one batch and expire together omits that part of their keys, a third of its bytes. One
+//! that was read from a snapshot keeps it until the chunk outgrows its length.
 //!
 //! ```text
 //! table  = record | record ...
@@ -9,13 +11,19 @@
 //! rest   = postcard of lifetime, kind, use limit, uses, user, note
 //! ```
 
+mod key;
+
 use std::cmp::Ordering;
+use std::ops::Range;
 use std::sync::Arc;
 
+use serde::Serialize;
+
+use self::key::{Key, PREFIX_LEN, Place};
 use super::shared_map::SharedMap;
 use super::{Note, TokenRecord, TokenUse};
 use crate::processors;
-use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use crate::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
 const CHUNK_LEN_MAX: usize = 8 * 1024;
@@ -23,11 +31,11 @@ const CHUNK_LEN_MAX: usize = 8 * 1024;
 /// How many bytes a chunk grows by. Doubling its capacity would waste a third of the memory.
 const GROWTH: usize = 512;
 
+/// Most records have fewer bytes.
+const RECORD_LEN_USUAL: usize = 128;
+
 /// The fewest parts of a snapshot that are worth a thread: some 100,000 tokens. Tests have fewer.
 const SHARE_MIN: usize = if cfg!(test) { 1 } else { 1_000 };
-
-/// The last time that a key can hold. No token expires later.
-const TIME_MAX: u64 = (1 << 40) - 1;
 
 /// Tokens with their uses, by expiry and by id. A clone copies none of them.
 #[derive(Clone, Debug, Default)]
@@ -46,6 +54,8 @@ pub(super) struct TokenTable {
 struct Chunk {
     /// The first key. A search looks at these, and then into one chunk.
     start: Key,
+    /// Whether all keys have the prefix of `start`. The records then omit it.
+    is_one_batch: bool,
     records: Arc<Vec<u8>>,
 }
 
@@ -63,16 +73,10 @@ struct Share {
 
 /// A token of the table. A list looks at most of them without unpacking them.
 #[derive(Clone, Copy)]
-pub(super) struct PackedToken<'a>(&'a [u8]);
-
-/// The bytes by which records are sorted.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct Key([u8; 25]);
-
-/// The last 4 bytes of a nonce, which are random, and the time in a [`Key`]. In this type, they
-/// take 9 bytes.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct Place([u8; 4], [u8; 5]);
+pub(super) struct PackedToken<'a> {
+    key: Key,
+    rest: &'a [u8],
+}
 
 /// What a record has after its key. A lifetime takes fewer bytes than the time of issue.
 type Rest<User, Text> = (u64, ProfileKind, UseLimit, u32, User, Text);
@@ -85,50 +89,30 @@ impl TokenTable {
         // Two nonces may end alike.
         places.take_while(|place| place.0 == start.0).find_map(|Place(_, time)| {
             let key = Key::with_time(*time, id);
-            let records = &self.chunks.get(self.chunk_of(&key))?.records;
-            let rest = records.get(len_while(records, |record| Key::of(record) < key)..)?;
-            let (record, _) = split(rest).filter(|(record, _)| Key::of(record) == key)?;
-            Some(unpack(record))
+            let (_, token) = self.chunks.get(self.chunk_of(&key))?.find(&key);
+            token.map(PackedToken::unpack)
         })
     }
 
     /// Adds a token, or replaces its uses and note.
     pub(super) fn insert(&mut self, token: &TokenUse) {
-        let (key, new) = (Key::new(token.record.expires_at, token.record.token), pack(token));
+        let key = Key::new(token.record.expires_at, token.record.token);
+        let new = PackedToken { key, rest: &pack(&key, token) };
         let number = self.chunk_of(&key);
-        let Some(Chunk { start, records }) = self.chunks.get_mut(number) else {
+        let Some(chunk) = self.chunks.get_mut(number) else {
             self.places.insert(Place::of(&key), ());
             self.len += 1;
-            self.chunks.extend(Chunk::of(new));
+            self.chunks.extend(Chunk::of(&[new]));
             return;
         };
-        *start = key.min(*start);
-        let records = Arc::make_mut(records);
-        let at = len_while(records, |record| Key::of(record) < key);
-        let after = records.get(at..).unwrap_or_default();
-        let old_len = match split(after) {
-            Some((old, rest)) if Key::of(old) == key => after.len() - rest.len(),
-            _ => {
-                self.places.insert(Place::of(&key), ());
-                self.len += 1;
-                0
-            }
-        };
-        let is_last = after.len() == old_len;
-        if records.capacity() - records.len() < new.len() {
-            records.reserve_exact(GROWTH.max(new.len()));
+        let (place, old) = chunk.find(&key);
+        if old.is_none() {
+            self.places.insert(Place::of(&key), ());
+            self.len += 1;
         }
-        records.splice(at..at + old_len, new);
-        if records.len() > CHUNK_LEN_MAX {
-            // Tokens that are added in their order leave full chunks behind.
-            let (half, mut len) = (records.len() / 2, 0);
-            let middle = len_while(records, |record| {
-                len += record.len();
-                len < half
-            });
-            let upper = records.split_off(if is_last { at } else { middle });
-            records.shrink_to_fit();
-            self.chunks.splice(number + 1..=number, Chunk::of(upper));
+        if !chunk.replace(place, new) {
+            let chunks = chunk.repacked_with(new);
+            self.chunks.splice(number..=number, chunks.into_iter().flatten());
         }
     }
 
@@ -139,7 +123,7 @@ impl TokenTable {
 
     /// Returns all tokens, by expiry.
     pub(super) fn iter(&self) -> impl Iterator<Item = TokenUse> {
-        self.chunks.iter().flat_map(|chunk| split_all(&chunk.records)).map(unpack)
+        self.chunks.iter().flat_map(Chunk::tokens).map(PackedToken::unpack)
     }
 
     /// Returns the tokens after the place of one that expires at `expires_at`, by expiry.
@@ -150,8 +134,7 @@ impl TokenTable {
     ) -> impl Iterator<Item = PackedToken<'_>> {
         let key = Key::new(expires_at, id);
         let chunks = self.chunks.iter().skip(self.chunk_of(&key));
-        let records = chunks.flat_map(|chunk| split_all(&chunk.records));
-        records.skip_while(move |record| Key::of(record) <= key).map(PackedToken)
+        chunks.flat_map(Chunk::tokens).skip_while(move |token| token.key <= key)
     }
 
     /// Removes the tokens whose expiry `is_past`. It must be `true` only for the first ones.
@@ -159,14 +142,14 @@ impl TokenTable {
         let begun = self.chunks.partition_point(|chunk| is_past(chunk.start.expires_at()));
         // The tokens of a chunk are before the start of the next one.
         let whole = self.chunks.drain(..begun.saturating_sub(1));
-        let mut gone = whole.map(|chunk| split_all(&chunk.records).count()).sum::<usize>();
+        let mut gone = whole.map(|chunk| chunk.tokens().count()).sum::<usize>();
         if begun > 0
-            && let Some(Chunk { records, .. }) = self.chunks.first()
+            && let Some(first) = self.chunks.first()
         {
-            let past = len_while(records, |record| is_past(Key::of(record).expires_at()));
-            let (past, rest) = records.split_at_checked(past).unwrap_or_default();
-            gone += split_all(past).count();
-            let rest = Chunk::of(rest.to_vec());
+            let (past, rest): (Vec<_>, Vec<_>) =
+                first.tokens().partition(|token| is_past(token.expires_at()));
+            gone += past.len();
+            let rest = Chunk::of(&rest);
             self.chunks.splice(..1, rest);
         }
         self.len -= gone;
@@ -202,7 +185,7 @@ impl TokenTable {
             places.into_iter().map(move |rest| (Place::join(first, rest), ()))
         };
         let places = (0..=u8::MAX).flat_map(beginning_with).collect();
-        let chunks = parts.into_iter().map(Chunk::of).collect::<Option<_>>()?;
+        let chunks = parts.into_iter().map(Chunk::of_part).collect::<Option<_>>()?;
         Some(Self { chunks, len, places, stale: 0 })
     }
 
@@ -215,17 +198,15 @@ impl TokenTable {
 impl Records {
     /// Passes all records to `sink`, in parts that follow from the tokens alone.
     pub(super) fn write(self, mut sink: impl FnMut(&[u8])) {
-        let mut part = Vec::with_capacity(CHUNK_LEN_MAX);
-        for Chunk { records, .. } in self.0 {
-            let mut rest = &**records;
-            while let Some((_, after)) = split(rest) {
-                let record = rest.get(..rest.len() - after.len()).unwrap_or_default();
-                if part.len() + record.len() > CHUNK_LEN_MAX {
-                    sink(&part);
-                    part.clear();
+        let mut part = Vec::with_capacity(2 * CHUNK_LEN_MAX);
+        for chunk in self.0 {
+            for token in chunk.tokens() {
+                let len = part.len();
+                token.write(false, &mut part);
+                if part.len() > CHUNK_LEN_MAX {
+                    sink(part.get(..len).unwrap_or_default());
+                    part.drain(..len);
                 }
-                part.extend_from_slice(record);
-                rest = after;
             }
         }
         if !part.is_empty() {
@@ -269,116 +250,122 @@ impl FromIterator<TokenUse> for TokenTable {
 }
 
 impl Chunk {
-    /// Returns a chunk with these records, if there are any.
-    fn of(records: Vec<u8>) -> Option<Self> {
-        let (first, _) = split(&records)?;
-        Some(Self { start: Key::of(first), records: Arc::new(records) })
+    /// Returns a chunk with these sorted tokens, if there are any.
+    fn of(tokens: &[PackedToken<'_>]) -> Option<Self> {
+        let (start, end) = (tokens.first()?.key, tokens.last()?.key);
+        let is_one_batch = start.prefix() == end.prefix();
+        let mut records = Vec::with_capacity(CHUNK_LEN_MAX);
+        tokens.iter().for_each(|token| token.write(is_one_batch, &mut records));
+        // Shrinking the vector would leave a hole after it.
+        Some(Self { start, is_one_batch, records: Arc::new(records.as_slice().to_vec()) })
+    }
+
+    /// Returns a chunk that takes over a part of a snapshot, unless that is empty.
+    fn of_part(records: Vec<u8>) -> Option<Self> {
+        let start = Key::of(split(&records)?.0);
+        Some(Self { start, is_one_batch: false, records: Arc::new(records) })
+    }
+
+    fn tokens(&self) -> impl Iterator<Item = PackedToken<'_>> {
+        split_all(&self.records).map(|record| self.token(record))
+    }
+
+    /// Returns the token in one of its records.
+    #[inline(always)]
+    fn token<'a>(&self, record: &'a [u8]) -> PackedToken<'a> {
+        let whole = if self.is_one_batch {
+            record.split_first_chunk().map(|(random, rest)| (self.start.with_random(random), rest))
+        } else {
+            record.split_first_chunk().map(|(key, rest)| (Key(*key), rest))
+        };
+        let (key, rest) = whole.unwrap_or((self.start, &[]));
+        PackedToken { key, rest }
+    }
+
+    /// Returns the place of the record of `key`, and its token. The place of a missing one is empty.
+    fn find(&self, key: &Key) -> (Range<usize>, Option<PackedToken<'_>>) {
+        let records = self.records.as_slice();
+        let at = match self.is_one_batch.then(|| self.start.prefix().cmp(key.prefix())) {
+            None => len_while(records, |record| Key::of(record) < *key),
+            Some(Ordering::Equal) => len_while(records, key.is_after_random()),
+            Some(Ordering::Less) => records.len(),
+            Some(Ordering::Greater) => 0,
+        };
+        match records.get(at..).and_then(split).map(|(record, rest)| (self.token(record), rest)) {
+            Some((token, rest)) if token.key == *key => {
+                (at..records.len() - rest.len(), Some(token))
+            }
+            _ => (at..at, None),
+        }
+    }
+
+    /// Puts `new` at `place`. Returns `false`, and changes nothing, if the chunk would be too long or
+    /// is for another batch.
+    fn replace(&mut self, place: Range<usize>, new: PackedToken<'_>) -> bool {
+        let mut record = Vec::with_capacity(RECORD_LEN_USUAL);
+        new.write(self.is_one_batch, &mut record);
+        if self.records.len() - place.len() + record.len() > CHUNK_LEN_MAX
+            || (self.is_one_batch && new.key.prefix() != self.start.prefix())
+        {
+            return false;
+        }
+        self.start = self.start.min(new.key);
+        let records = Arc::make_mut(&mut self.records);
+        if records.capacity() - records.len() < record.len() {
+            records.reserve_exact(GROWTH.max(record.len()));
+        }
+        records.splice(place, record);
+        true
+    }
+
+    /// Returns its tokens and `new` in one chunk, or in two if that would be too long.
+    fn repacked_with(&self, new: PackedToken<'_>) -> [Option<Self>; 2] {
+        let mut tokens: Vec<_> = self.tokens().filter(|token| token.key != new.key).collect();
+        let at = tokens.partition_point(|token| token.key.cmp(&new.key).is_lt());
+        // Tokens that are added in their order leave full chunks behind.
+        let middle = if at == tokens.len() { at } else { tokens.len().div_ceil(2) };
+        tokens.insert(at, new);
+        match Self::of(&tokens) {
+            Some(whole) if whole.records.len() <= CHUNK_LEN_MAX => [Some(whole), None],
+            _ => <[_; 2]>::from(tokens.split_at(middle)).map(Self::of),
+        }
     }
 }
 
 impl PackedToken<'_> {
     pub(super) fn expires_at(self) -> UnixSeconds {
-        Key::of(self.0).expires_at()
+        self.key.expires_at()
     }
 
     pub(super) fn id(self) -> TokenId {
-        Key::of(self.0).token()
+        self.key.token()
     }
 
     pub(super) fn is_of(self, user: &UserName) -> bool {
-        let rest = self.0.get(size_of::<Key>()..).unwrap_or_default();
-        let start = postcard::take_from_bytes::<(u64, ProfileKind, UseLimit, u32, &str)>(rest);
+        let start = postcard::take_from_bytes::<(u64, ProfileKind, UseLimit, u32, &str)>(self.rest);
         start.is_ok_and(|((.., name), _)| name == user.as_str())
     }
 
     pub(super) fn unpack(self) -> TokenUse {
-        unpack(self.0)
-    }
-}
-
-impl Key {
-    fn new(expires_at: UnixSeconds, id: TokenId) -> Self {
-        let [_, _, _, time @ ..] = expires_at.get().min(TIME_MAX).to_be_bytes();
-        Self::with_time(time, id)
-    }
-
-    fn with_time(time: [u8; 5], TokenId { key_id, nonce }: TokenId) -> Self {
-        let mut key = [0; 25];
-        let (start, end) = key.split_at_mut(time.len());
-        start.copy_from_slice(&time);
-        let (middle, end) = end.split_at_mut(key_id.0.len());
-        middle.copy_from_slice(&key_id.0);
-        end.copy_from_slice(&nonce.0);
-        Self(key)
+        #[expect(clippy::expect_used, reason = "records are checked when they are read")]
+        let (lifetime, kind, uses, used, user, note): Rest<UserName, Note> =
+            postcard::from_bytes(self.rest).expect("a record that was checked decodes");
+        let expires_at = self.expires_at();
+        let issued_at = UnixSeconds::new(expires_at.get().wrapping_sub(lifetime));
+        let record = TokenRecord { token: self.id(), kind, user, issued_at, expires_at, uses };
+        TokenUse { record, used, note }
     }
 
-    /// Returns the key of a record.
-    fn of(record: &[u8]) -> Self {
-        Self(record.first_chunk().copied().unwrap_or([0; 25]))
-    }
-
-    /// Returns the first 16 bytes and the last 16. They overlap, which changes no comparison.
-    fn numbers(&self) -> (u128, u128) {
-        let number = |bytes: Option<&[u8; 16]>| u128::from_be_bytes(*bytes.unwrap_or(&[0; 16]));
-        (number(self.0.first_chunk()), number(self.0.last_chunk()))
-    }
-
-    fn expires_at(&self) -> UnixSeconds {
-        Place::of(self).expires_at()
-    }
-
-    fn token(&self) -> TokenId {
-        let Self([_, _, _, _, _, a, b, c, d, nonce @ ..]) = *self;
-        TokenId { key_id: KeyId([a, b, c, d]), nonce: Nonce(nonce) }
-    }
-}
-
-impl Place {
-    const fn of(Key(key): &Key) -> Self {
-        let [a, b, c, d, e, .., w, x, y, z] = *key;
-        Self([w, x, y, z], [a, b, c, d, e])
-    }
-
-    fn expires_at(&self) -> UnixSeconds {
-        let [a, b, c, d, e] = self.1;
-        UnixSeconds::new(u64::from_be_bytes([0, 0, 0, a, b, c, d, e]))
-    }
-
-    /// Returns the first byte, and the others as a number.
-    const fn split(self) -> (u8, u64) {
-        let Self([first, a, b, c], [d, e, f, g, h]) = self;
-        (first, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
-    }
-
-    const fn join(first: u8, rest: u64) -> Self {
-        let [a, b, c, time @ ..] = rest.to_be_bytes();
-        Self([first, a, b, c], time)
-    }
-}
-
-/// By bytes. Numbers compare faster.
-impl Ord for Key {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.numbers().cmp(&other.numbers())
-    }
-}
-
-impl PartialOrd for Key {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-/// By bytes, too.
-impl Ord for Place {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.split().cmp(&other.split())
-    }
-}
-
-impl PartialOrd for Place {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
+    /// Appends its record. A snapshot calls this for each token.
+    #[inline(always)]
+    fn write(self, omits_prefix: bool, records: &mut Vec<u8>) {
+        let key = if omits_prefix { self.key.0.split_at(PREFIX_LEN).1 } else { &self.key.0 };
+        match u8::try_from(key.len() + self.rest.len()) {
+            Ok(len @ ..0x80) => records.push(len),
+            _ => records.extend(encode(&(key.len() + self.rest.len()))),
+        }
+        records.extend_from_slice(key);
+        records.extend_from_slice(self.rest);
     }
 }
 
@@ -402,7 +389,7 @@ fn split_all(mut records: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 /// Returns the length of the first records, as long as `is_before` holds.
-fn len_while(records: &[u8], mut is_before: impl FnMut(&[u8]) -> bool) -> usize {
+fn len_while(records: &[u8], is_before: impl Fn(&[u8]) -> bool) -> usize {
     let mut rest = records;
     while let Some((record, after)) = split(rest)
         && is_before(record)
@@ -412,48 +399,25 @@ fn len_while(records: &[u8], mut is_before: impl FnMut(&[u8]) -> bool) -> usize 
     records.len() - rest.len()
 }
 
-/// Returns the record of a token, with its length.
-fn pack(TokenUse { record, used, note }: &TokenUse) -> Vec<u8> {
-    let key = Key::new(record.expires_at, record.token);
+/// Returns what the record of a token has after its `key`.
+fn pack(key: &Key, TokenUse { record, used, note }: &TokenUse) -> Vec<u8> {
     let lifetime = key.expires_at().get().wrapping_sub(record.issued_at.get());
     let rest: Rest<&UserName, &Note> =
         (lifetime, record.kind, record.uses, *used, &record.user, note);
-    let encode = || {
-        // Most records fit.
-        let mut body = Vec::with_capacity(128);
-        body.extend(key.0);
-        let body = postcard::to_extend(&rest, body)?;
-        let mut record = Vec::with_capacity(body.len() + 2);
-        record = postcard::to_extend(&body.len(), record)?;
-        record.extend(body);
-        Ok::<_, postcard::Error>(record)
-    };
-    #[expect(clippy::expect_used, reason = "writing to a growing vector cannot fail")]
-    encode().expect("tokens always encode")
+    encode(&rest)
 }
 
-#[expect(clippy::expect_used, reason = "records are checked when they are read")]
-fn unpack(record: &[u8]) -> TokenUse {
-    try_unpack(record).expect("a record that was checked decodes")
+#[expect(clippy::expect_used, reason = "writing to a growing vector cannot fail")]
+fn encode(value: &impl Serialize) -> Vec<u8> {
+    postcard::to_extend(value, Vec::with_capacity(RECORD_LEN_USUAL)).expect("tokens always encode")
 }
 
-/// Returns the key of a record if [`try_unpack`] accepts it. Allocates nothing.
+/// Returns the key of a record if [`PackedToken::unpack`] accepts it. Allocates nothing.
 fn checked_key(record: &[u8]) -> Option<Key> {
     let (key, rest) = record.split_first_chunk()?;
     let rest: (Rest<&str, &str>, &[u8]) = postcard::take_from_bytes(rest).ok()?;
     let ((.., user, note), []) = rest else { return None };
     (UserName::check(user).is_ok() && Note::check_length(note).is_ok()).then_some(Key(*key))
-}
-
-fn try_unpack(record: &[u8]) -> Option<TokenUse> {
-    let (key, rest) = record.split_first_chunk()?;
-    let key = Key(*key);
-    let rest: (Rest<UserName, Note>, &[u8]) = postcard::take_from_bytes(rest).ok()?;
-    let ((lifetime, kind, uses, used, user, note), []) = rest else { return None };
-    let expires_at = key.expires_at();
-    let issued_at = UnixSeconds::new(expires_at.get().wrapping_sub(lifetime));
-    let record = TokenRecord { token: key.token(), kind, user, issued_at, expires_at, uses };
-    Some(TokenUse { record, used, note })
 }
 
 #[cfg(test)]
@@ -463,8 +427,9 @@ mod tests {
     use proptest::collection::vec;
     use proptest::prelude::*;
 
+    use super::key::TIME_MAX;
     use super::*;
-    use crate::token::Batch;
+    use crate::token::{Batch, KeyId, Nonce};
 
     /// Returns token `number`, of which several expire at once. Its note fills a chunk soon.
     fn token(number: u16, used: u32) -> TokenUse {
@@ -485,6 +450,26 @@ mod tests {
         TokenUse { record, used, note: Note::new("n".repeat(length)).unwrap() }
     }
 
+    /// Returns the same in one of three batches, each of which fills several chunks.
+    fn token_of_batch(number: u16, used: u32) -> TokenUse {
+        let mut token = token(number, used);
+        let batch = [1, 1, 1, 2, 2, 3][usize::from(number % 6)];
+        token.record.token.nonce.0[3] = batch;
+        token.record.expires_at = UnixSeconds::new(2_000 + 100 * u64::from(batch / 3));
+        token
+    }
+
+    /// Returns the record of a token in a snapshot.
+    fn record(token: &TokenUse) -> Vec<u8> {
+        parts(&TokenTable::from_iter([token.clone()])).concat()
+    }
+
+    fn parts(table: &TokenTable) -> Vec<Vec<u8>> {
+        let mut parts = Vec::new();
+        table.clone().into_records().write(|part| parts.push(part.to_vec()));
+        parts
+    }
+
     fn all(table: &TokenTable) -> Vec<TokenUse> {
         table.iter().collect()
     }
@@ -493,7 +478,9 @@ mod tests {
         #[test]
         fn behaves_like_a_sorted_map(
             steps in vec((0_u16..2_000, any::<u32>(), 0_u8..100), 0..300),
+            has_batches: bool,
         ) {
+            let token = if has_batches { token_of_batch } else { token };
             let mut table = TokenTable::default();
             let mut model = BTreeMap::new();
             for (number, used, kind) in steps {
@@ -503,6 +490,8 @@ mod tests {
                     table.forget(|at| at.get() < bound);
                     model.retain(|(at, _), _| bound <= *at);
                     prop_assert_eq!(all(&older), before);
+                } else if kind == 1 {
+                    table = TokenTable::read(parts(&table)).unwrap();
                 } else if number < 1_990 {
                     let token = token(number, used);
                     table.insert(&token);
@@ -523,11 +512,6 @@ mod tests {
                 prop_assert_eq!(after, expected.cloned().collect::<Vec<_>>());
             }
             // The parts do not depend on the order in which the tokens came.
-            let parts = |table: &TokenTable| {
-                let mut parts = Vec::new();
-                table.clone().into_records().write(|part| parts.push(part.to_vec()));
-                parts
-            };
             let sorted: TokenTable = model.into_values().collect();
             prop_assert_eq!(parts(&sorted), parts(&table));
             let mut read = TokenTable::read(parts(&table)).unwrap();
@@ -537,7 +521,9 @@ mod tests {
             }
             // In the end, nothing is left of forgotten tokens.
             (0..100).for_each(|_| read.forget(|_| true));
-            prop_assert_eq!((read.chunks.len(), read.len, read.places.len(), read.stale), (0, 0, 0, 0));
+            prop_assert_eq!((read.chunks.len(), read.len, read.places.len()), (0, 0, 0));
+            // Tokens of a batch may share a place, which is removed once.
+            prop_assert!(has_batches || read.stale == 0);
         }
     }
 
@@ -565,21 +551,28 @@ mod tests {
         }
     }
 
+    #[test]
+    fn chunks_of_one_batch_omit_the_prefix_of_their_keys() {
+        let tokens = (0..2_000_u32).map(|number| u16::try_from(number * 777 % 2_000 * 6).unwrap());
+        let table: TokenTable = tokens.map(|number| token_of_batch(number, 0)).collect();
+        let in_memory = table.chunks.iter().map(|chunk| chunk.records.len()).sum::<usize>();
+        assert_eq!(in_memory, parts(&table).concat().len() - 2_000 * PREFIX_LEN);
+    }
+
     /// Nodes compare hashes of snapshots, so all versions must end their parts alike.
     #[test]
     fn a_part_of_a_snapshot_has_up_to_8192_bytes() {
         let of_64_bytes = |number| {
-            let missing = 64 - pack(&token(number, 0)).len();
+            let missing = 64 - record(&token(number, 0)).len();
             TokenUse { note: Note::new("n".repeat(missing)).unwrap(), ..token(number, 0) }
         };
-        let (table, mut lengths) = ((0..129).map(of_64_bytes).collect::<TokenTable>(), Vec::new());
-        table.into_records().write(|part| lengths.push(part.len()));
-        assert_eq!(lengths, [8_192, 64]);
+        let table: TokenTable = (0..129).map(of_64_bytes).collect();
+        assert_eq!(parts(&table).iter().map(Vec::len).collect::<Vec<_>>(), [8_192, 64]);
     }
 
     #[test]
     fn refuses_records_that_it_would_not_write() {
-        let records = |numbers: [u16; 2]| numbers.map(|number| pack(&token(number, 1))).concat();
+        let records = |numbers: [u16; 2]| numbers.map(|number| record(&token(number, 1))).concat();
         assert!(TokenTable::read(vec![records([8, 9]), records([10, 11])]).is_some());
         assert!(TokenTable::read(vec![records([9, 8])]).is_none());
         assert!(TokenTable::read(vec![records([8, 8])]).is_none());
@@ -588,7 +581,7 @@ mod tests {
         let mut cut = records([8, 9]);
         cut.pop();
         assert!(TokenTable::read(vec![cut]).is_none());
-        let mut bad_user = pack(&token(8, 0));
+        let mut bad_user = record(&token(8, 0));
         let last_letter = bad_user.len() - 2;
         bad_user[last_letter] = b'\n';
         assert!(TokenTable::read(vec![bad_user]).is_none());
