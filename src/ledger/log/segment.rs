@@ -18,6 +18,9 @@ const NUMBER_AT: usize = 32;
 /// The file that becomes the next segment. It keeps space back.
 pub(super) const RESERVE: &str = "reserve";
 
+/// The most bytes of the reserve that are written at once.
+const ZEROS_LEN_MAX: usize = 256 * 1024;
+
 /// The ledger that a log belongs to: 16 random bytes.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub struct LedgerId(pub [u8; 16]);
@@ -100,7 +103,11 @@ pub(super) struct Active {
 pub(super) fn create_reserve(disk: &dyn Disk, len: SegmentLen) -> Result<(), LogError> {
     let create = || {
         let file = disk.create(RESERVE)?;
-        file.write_all_at(&vec![0; len.bytes()], 0)?;
+        // The allocator would keep the memory of a whole segment.
+        let zeros = vec![0; len.bytes().min(ZEROS_LEN_MAX)];
+        for at in (0..len.bytes()).step_by(zeros.len()) {
+            file.write_all_at(zeros.get(..len.bytes() - at).unwrap_or(&zeros), at as u64)?;
+        }
         file.sync_data()
     };
     create().map_err(|error| {

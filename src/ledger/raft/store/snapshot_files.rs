@@ -268,7 +268,8 @@ fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: State) -> io::Result<u
     let meta = postcard::to_stdvec(meta).map_err(io::Error::other)?;
     let length = (meta.len() as u64).to_le_bytes();
     let crc = crc32fast::hash(&meta).to_le_bytes();
-    let mut buffer = [MAGIC, &length, &crc, &meta].concat();
+    let mut buffer = Vec::with_capacity(WRITE_LEN);
+    buffer.extend([MAGIC, &length, &crc, &meta].concat());
     let mut written = Ok(0);
     let mut flush = |buffer: &mut Vec<u8>| {
         if let Ok(at) = written {
