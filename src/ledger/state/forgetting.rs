@@ -66,11 +66,7 @@ impl State {
         self.tokens.forget(is_past);
         self.downloads.forget(is_past);
         for (_until, nonce) in self.revocations.take_while(|(until, _nonce)| is_past(*until)) {
-            // A later revocation may have extended this one, or made it permanent.
-            let until = self.parts.revoked.nonces.get(&nonce).copied().flatten();
-            if until.is_some_and(is_past) {
-                Arc::make_mut(&mut self.parts.revoked).nonces.remove(&nonce);
-            }
+            Arc::make_mut(&mut self.parts.revoked).nonces.remove(&nonce);
         }
         self.parts.verdicts.forget(self.log_time());
     }
@@ -85,7 +81,19 @@ const fn is_over(at: UnixSeconds, settled: u64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::{Entry, snapshot};
+    use crate::ledger::{Command, Entry, snapshot};
+    use crate::token::Nonce;
+
+    #[test]
+    fn a_token_that_is_revoked_again_is_in_the_index_at_most_once() {
+        let mut state = State::new(UnixSeconds::new(1_000));
+        for (until, len) in [(Some(5_000), 1), (Some(6_000), 1), (Some(4_000), 1), (None, 0)] {
+            let expires_at = until.map(UnixSeconds::new);
+            let revoke = Command::Revoke(Revocation::Token { nonce: Nonce([1; 16]), expires_at });
+            state.apply(&Entry { timestamp: UnixSeconds::new(1_000), commands: vec![revoke] });
+            assert_eq!(state.revocations.len(), len, "{until:?}");
+        }
+    }
 
     #[test]
     fn the_time_of_a_snapshot_of_the_first_version_is_settled() {

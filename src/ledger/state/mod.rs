@@ -307,6 +307,10 @@ impl State {
         let number = self.decide(token.clone())?;
         // A rule may end downloads that are yet to come.
         let is_ended = self.parts.download_rules.cover(token.token, number, &token.user, *made_at);
+        if is_ended {
+            // Lists of ended downloads are made anew when the rules are another `Arc`.
+            Arc::make_mut(&mut self.parts.download_rules);
+        }
         self.downloads.insert(DownloadRecord {
             id: DownloadId { token: token.token, number },
             kind: token.kind,
@@ -331,6 +335,9 @@ impl State {
                     None => *expires_at,
                 };
                 revoked.nonces.insert(*nonce, until);
+                if let Some(before) = known.flatten() {
+                    self.revocations.remove(&(before, *nonce));
+                }
                 if let Some(until) = until {
                     self.revocations.insert((until, *nonce), ());
                 }
