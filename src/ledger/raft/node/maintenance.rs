@@ -100,7 +100,8 @@ impl Maintenance {
             warmed_at: None,
             persisted_at: Instant::now(),
             reserved_at: Instant::now(),
-            busy: Arc::default(),
+            leading: BackgroundJob::default(),
+            handing_over: BackgroundJob::default(),
         };
         Self(spawn(panics.watch(async move {
             loop {
@@ -122,8 +123,27 @@ struct MaintenanceLoop {
     warmed_at: Option<Instant>,
     persisted_at: Instant,
     reserved_at: Instant,
-    /// Whether a job runs in the background.
-    busy: Arc<AtomicBool>,
+    leading: BackgroundJob,
+    /// A leader that cannot hand over must go on with its other work.
+    handing_over: BackgroundJob,
+}
+
+/// Work that does not delay the loop. The flag says whether it is running.
+#[derive(Default)]
+struct BackgroundJob(Arc<AtomicBool>);
+
+impl BackgroundJob {
+    /// Starts `job`, unless the last one is still running.
+    fn start(&self, job: impl Future<Output = ()> + Send + 'static) {
+        if self.0.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let is_running = Arc::clone(&self.0);
+        spawn(async move {
+            let _ = timeout(JOB_MAX, job).await;
+            is_running.store(false, Ordering::Release);
+        });
+    }
 }
 
 impl MaintenanceLoop {
@@ -148,7 +168,7 @@ impl MaintenanceLoop {
         if self.node.view.is_leader() {
             let forwarder = Arc::clone(&self.node.forwarder);
             let changes = Arc::clone(&self.node.changes);
-            self.run_in_background(async move {
+            self.leading.start(async move {
                 changes.tidy().await;
                 forwarder.upgrade(JOB_MAX).await;
                 forwarder.write_if_quiet(QUIET_MAX, JOB_MAX).await;
@@ -206,18 +226,6 @@ impl MaintenanceLoop {
         request
     }
 
-    /// Runs a job without delaying the loop, unless another one is running.
-    fn run_in_background(&self, job: impl Future<Output = ()> + Send + 'static) {
-        if self.busy.swap(true, Ordering::AcqRel) {
-            return;
-        }
-        let busy = Arc::clone(&self.busy);
-        spawn(async move {
-            let _ = timeout(JOB_MAX, job).await;
-            busy.store(false, Ordering::Release);
-        });
-    }
-
     /// Stops the engine if only some of its tasks have panicked.
     fn stop_after_panic(&mut self) {
         if self.node.panics.happened() && !self.is_stopped {
@@ -238,7 +246,7 @@ impl MaintenanceLoop {
         }
         if !is_able && self.node.view.is_leader() {
             let changes = Arc::clone(&self.node.changes);
-            self.run_in_background(async move {
+            self.handing_over.start(async move {
                 let _ = changes.transfer_leader(None).await;
             });
         }

@@ -127,3 +127,16 @@ fn clocks_that_are_wrong_at_a_start_do_no_harm() {
         check_wrong_clocks(&world, ahead).await;
     });
 }
+
+#[test]
+fn a_sole_voter_with_a_wrong_clock_keeps_its_learners_fresh() {
+    simulate(1, async |world: World| {
+        world.create_cluster(1).await;
+        world.add_learner(2).await;
+        world.add_learner(3).await;
+        world.set_clock(1, -90);
+        wait_secs(60).await;
+        assert!(world.node(1).peers.is_clock_off());
+        assert_eq!([2, 3].map(|node| world.node(node).status().ready), [Ok(()), Ok(())]);
+    });
+}
