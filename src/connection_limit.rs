@@ -74,12 +74,12 @@ struct Rank {
 #[derive(Debug)]
 pub(crate) struct Slot {
     limit: Arc<ConnectionLimit>,
-    network: Network,
     usage: Mutex<Usage>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Usage {
+    network: Network,
     rank: Rank,
     /// How many bytes were received that no request has used.
     input: usize,
@@ -104,8 +104,8 @@ impl ConnectionLimit {
         let rank = Rank { taken: Reverse(1), event: slots.next_event() };
         slots.insert(network, rank, evict);
         drop(slots);
-        let usage = Mutex::new(Usage { rank, input: 0 });
-        (Slot { limit: Arc::clone(self), network, usage }, Eviction(evicted))
+        let usage = Mutex::new(Usage { network, rank, input: 0 });
+        (Slot { limit: Arc::clone(self), usage }, Eviction(evicted))
     }
 }
 
@@ -211,11 +211,20 @@ impl Slot {
         self.change_rank(&mut usage, |slots| Rank { event: slots.next_event(), ..rank });
     }
 
+    /// Counts the connection as one from `address`, which a proxy has announced for it.
+    pub(crate) fn move_to(&self, address: IpAddr, is_spared: bool) {
+        let (mut usage, mut slots) = (lock(&self.usage), lock(&self.limit.slots));
+        if let Some(evict) = slots.remove(usage.network, usage.rank) {
+            usage.network = Network { address: network_of(address), is_spared };
+            slots.insert(usage.network, usage.rank, evict);
+        }
+    }
+
     fn change_rank(&self, usage: &mut Usage, rank: impl FnOnce(&mut Slots) -> Rank) {
         let mut slots = lock(&self.limit.slots);
-        if let Some(evict) = slots.remove(self.network, usage.rank) {
+        if let Some(evict) = slots.remove(usage.network, usage.rank) {
             usage.rank = rank(&mut slots);
-            slots.insert(self.network, usage.rank, evict);
+            slots.insert(usage.network, usage.rank, evict);
             slots.make_room(0, self.limit.slots_max);
         }
     }
@@ -223,7 +232,7 @@ impl Slot {
     /// Exempts the connection from being closed for others, and frees its slots.
     pub(crate) fn release(&self) {
         let usage = lock(&self.usage);
-        lock(&self.limit.slots).remove(self.network, usage.rank);
+        lock(&self.limit.slots).remove(usage.network, usage.rank);
     }
 }
 
@@ -279,6 +288,19 @@ mod tests {
     /// Returns the positions of the connections that are still open.
     fn open(connections: &mut [Connection]) -> Vec<usize> {
         (0..connections.len()).filter(|at| connections[*at].is_open()).collect()
+    }
+
+    #[test]
+    fn the_clients_of_a_proxy_count_as_their_own_networks() {
+        let limit = limit(10);
+        let by_proxy = |number| {
+            let client = if number == 0 { "192.0.2.1" } else { "198.51.100.1" };
+            let connection = Connection::new(limit.admit("127.0.0.1".parse().unwrap(), true));
+            connection.slot.move_to(client.parse().unwrap(), false);
+            connection
+        };
+        let mut connections: Vec<_> = (0..30).map(by_proxy).collect();
+        assert_eq!(open(&mut connections)[..2], [0, 21]);
     }
 
     #[test]

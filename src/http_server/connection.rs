@@ -14,11 +14,11 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use actix_web::dev::RequestHead;
-use actix_web::http::{Method, header};
 use rustls::ProtocolVersion;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep};
 
+use super::unread_body::UnreadBody;
 use crate::connection_limit::Slot;
 
 /// How much input is read at a time, in bytes. What follows a request is held back.
@@ -27,10 +27,6 @@ const PIECE: usize = 4 * 1024;
 /// The most bytes of a request head; a longer one closes the connection. actix decodes a head from
 /// its start each time that more of it arrives, so a long one costs much more than its length.
 const HEAD_LEN_MAX: usize = 16 * 1024;
-
-/// How much input actix gets for a body without a length, in bytes. It finds the end by itself, so
-/// what follows such a body is not held back.
-const CHUNKED_MAX: u64 = 32 * 1024;
 
 /// TCP, or TLS over it.
 pub(super) trait ByteStream: AsyncRead + AsyncWrite + Unpin {}
@@ -65,10 +61,13 @@ pub(super) struct Progress {
     pub(super) slot: Slot,
     /// A handshake or a request is being handled.
     is_busy: Cell<bool>,
+    /// actix has got what looks like a whole head. It may take that for the rest of a body that it
+    /// discards, so only the response lets more through, and the time limit still holds.
+    has_head: Cell<bool>,
     /// The client does not read its responses.
     is_blocked: Cell<bool>,
-    /// How much of the last request's body was not read, in bytes.
-    body_left: Cell<u64>,
+    /// Of the last request.
+    body: Cell<UnreadBody>,
     /// When the handshake ended, or the last response was written.
     answered: Cell<Instant>,
     /// The task to wake when more input may be read.
@@ -80,8 +79,9 @@ impl Progress {
         Self {
             slot,
             is_busy: Cell::new(true),
+            has_head: Cell::default(),
             is_blocked: Cell::default(),
-            body_left: Cell::default(),
+            body: Cell::default(),
             answered: Cell::new(Instant::now()),
             reader: Cell::default(),
         }
@@ -90,15 +90,21 @@ impl Progress {
     /// Records that the head of a request is complete, and lets its body be read.
     pub(super) fn request_began(&self, head: &RequestHead) {
         self.slot.request_began(len_of(head));
-        self.body_left.set(body_len_of(head));
-        if self.body_left.get() > 0 {
+        self.is_busy.set(true);
+        self.body.set(UnreadBody::of(head));
+        if self.has_unread_body() {
             self.wake();
         }
+    }
+
+    fn has_unread_body(&self) -> bool {
+        self.body.get() != UnreadBody::Nothing
     }
 
     /// Records that the handshake is complete, or that the response to a request is known.
     pub(super) fn ended(&self) {
         self.is_busy.set(false);
+        self.has_head.set(false);
         self.progressed();
     }
 
@@ -141,13 +147,13 @@ impl Connection {
 impl Connection {
     /// Returns how much of the next `len_max` bytes belongs to the current request.
     fn next_len(&mut self, len_max: usize) -> usize {
-        let body_left = self.progress.body_left.get();
-        if body_left > 0 {
-            let len = usize::try_from(body_left).map_or(len_max, |left| left.min(len_max));
-            self.progress.body_left.set(body_left - len as u64);
+        let next = self.held.get(..len_max).unwrap_or_default();
+        if self.progress.has_unread_body() {
+            let mut body = self.progress.body.get();
+            let len = body.read(next);
+            self.progress.body.set(body);
             return len;
         }
-        let next = self.held.get(..len_max).unwrap_or_default();
         if !next.contains(&b'\n') {
             // Long lines are only worth a quick look. A single CR may be half of a line's end.
             if next != b"\r" {
@@ -161,7 +167,7 @@ impl Connection {
                 (b'\n', Line::Empty) => {
                     self.line = Line::First;
                     self.head_len = 0;
-                    self.progress.is_busy.set(true);
+                    self.progress.has_head.set(true);
                     return index + 1;
                 }
                 (b'\n', Line::Begun) => Line::Empty,
@@ -182,19 +188,6 @@ fn len_of(head: &RequestHead) -> usize {
     head.method.as_str().len() + target + "  HTTP/1.1\r\n\r\n".len() + headers.sum::<usize>()
 }
 
-/// Returns how much input may follow a head before its response is known. No door reads the body of
-/// a `GET` or `HEAD`.
-fn body_len_of(head: &RequestHead) -> u64 {
-    if matches!(head.method, Method::GET | Method::HEAD) {
-        return 0;
-    }
-    if head.headers.contains_key(header::TRANSFER_ENCODING) {
-        return CHUNKED_MAX;
-    }
-    let length = head.headers.get(header::CONTENT_LENGTH);
-    length.and_then(|length| length.to_str().ok()?.parse().ok()).unwrap_or(0)
-}
-
 impl AsyncRead for Connection {
     fn poll_read(
         mut self: Pin<&mut Self>,
@@ -202,7 +195,7 @@ impl AsyncRead for Connection {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let progress = Rc::clone(&self.progress);
-        let is_waiting = progress.is_busy.get() && progress.body_left.get() == 0;
+        let is_waiting = progress.has_head.get() && !progress.has_unread_body();
         if progress.is_blocked.get() || is_waiting {
             progress.reader.set(Some(context.waker().clone()));
             return Poll::Pending;

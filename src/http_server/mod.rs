@@ -7,6 +7,7 @@ mod client_address;
 mod connection;
 pub(crate) mod form;
 mod proxy_header;
+mod unread_body;
 
 use std::future::Future;
 use std::io;
@@ -36,6 +37,9 @@ pub(crate) use self::client_address::UnknownClient;
 use self::connection::{Connection, Progress};
 use crate::connection_limit::ConnectionLimit;
 use crate::web_security::security_headers;
+
+/// How long a client may take to send a body.
+pub(crate) const BODY_TIME: Duration = Duration::from_secs(5);
 
 /// How long a client may take to close its side of a connection.
 const DISCONNECT_TIME: Duration = Duration::from_secs(1);
@@ -209,7 +213,14 @@ impl HttpServer {
         if address.is_some_and(|peer| self.proxies.announces(peer.ip())) {
             let reading = proxy_header::read(&mut stream);
             let announced = timeout(self.handshake_time, reading).await;
-            address = announced.map_err(io::Error::from)??.or(address);
+            if let Some(client) = announced.map_err(io::Error::from)?? {
+                // The proxy passes on each connection, so the limits apply to its client.
+                let Some(is_spared) = (self.admit)(client.ip()) else {
+                    return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
+                };
+                progress.slot.move_to(client.ip(), is_spared);
+                address = Some(client);
+            }
         }
         let counted = Rc::clone(&progress);
         let stream = InspectReader::new(stream, move |input: &[u8]| {

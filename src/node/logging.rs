@@ -44,7 +44,7 @@ fn filter(
 ) -> Result<Targets, Failure> {
     let directives = match (flag, variable) {
         (None, Some(directives)) if !directives.is_empty() => directives,
-        (flag, _) => directives(flag.unwrap_or(configured)).to_owned(),
+        (flag, _) => directives(flag.unwrap_or(configured)),
     };
     directives.parse().map_err(|error| {
         let hint = "use the form RUST_LOG=warn,jeton=debug, or unset it";
@@ -52,23 +52,21 @@ fn filter(
     })
 }
 
-/// Returns the filter for a level. Libraries log from `warn` on, with two exceptions: actix's
-/// dispatcher logs an error whenever a client sends garbage or disconnects, so any client could
-/// fill the log. openraft logs each failed heartbeat to a node that is down; `cluster` logs that
-/// once.
+/// Returns the filter for a level. Libraries log from `warn` on, with exceptions. actix's dispatcher
+/// and rustls log whenever a client sends garbage or disconnects, so any client could fill the log.
+/// openraft logs each failed heartbeat to a node that is down; `cluster` logs that once.
 ///
 /// The line for each request is filtered by its target, because the static program has no code for
 /// levels below `info`.
-const fn directives(level: LogLevel) -> &'static str {
-    match level {
-        LogLevel::Error => "error,actix_http::h1::dispatcher=off",
-        LogLevel::Warn => "warn,actix_http::h1::dispatcher=off,openraft=error",
-        LogLevel::Info => {
-            "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=info,jeton::request=warn"
-        }
-        LogLevel::Debug => "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=debug",
-        LogLevel::Trace => "warn,actix_http::h1::dispatcher=off,openraft=error,jeton=trace",
-    }
+fn directives(level: LogLevel) -> String {
+    let level = match level {
+        LogLevel::Error => "error",
+        LogLevel::Warn => "warn",
+        LogLevel::Info => "warn,jeton=info,jeton::request=warn",
+        LogLevel::Debug => "warn,jeton=debug",
+        LogLevel::Trace => "warn,jeton=trace",
+    };
+    format!("{level},actix_http::h1::dispatcher=off,rustls=off,openraft=error")
 }
 
 /// Returns the form of the fields of a text line.

@@ -14,8 +14,6 @@
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
 //! use is spent, on any node. After that, R leads back to the page.
 
-use std::time::Duration;
-
 use actix_web::http::Method;
 use actix_web::web::{self, Bytes, Data, ReqData};
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
@@ -26,6 +24,7 @@ use super::platform::Platform;
 use super::refusal::Denial;
 use super::{admission, attachment, intent, request_id, response};
 use crate::ca::{ClientPublicKey, REQUEST_LEN_MAX};
+use crate::http_server::BODY_TIME;
 use crate::humanize::{KindWords, Moment};
 use crate::ledger::RequestId;
 use crate::percent::{self, Plus};
@@ -46,9 +45,6 @@ const FILE: &str = "/profile.ovpn";
 /// How far the clocks of two nodes may differ, in seconds: the one that made the id of a download,
 /// and the one that delivers it. A verdict is kept for longer than this and the id's time together.
 const CLOCKS_DIFFER: u64 = 10;
-
-/// How long a client may take to send the form.
-const BODY_TIME: Duration = Duration::from_secs(5);
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     let resource = web::resource(TOKEN_IN_PATH)

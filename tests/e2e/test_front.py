@@ -105,6 +105,18 @@ class PassedOn(Case):
             with self.assertRaises(OSError):
                 self.ask(world, proxy, world.mint().token, "127.0.0.5")
 
+    def test_each_client_of_such_a_proxy_has_its_own_limit_of_connections(self):
+        with LoadBalancer() as proxy, World() as world:
+            proxy_settings = 'trusted_proxies = ["127.0.0.9"]\nproxy_protocol = true'
+            world.change("[public]\n", f"[public]\n{proxy_settings}\n")
+            world.change("= 1000000\nrate_per_second = 1000000", "= 5\nrate_per_second = 1")
+            world.serve()
+            proxy.pass_on(world, "source 127.0.0.9 send-proxy-v2")
+            with self.assertRaises(OSError):
+                for _ in range(200):
+                    self.ask(world, proxy, "x", "127.0.0.5")
+            self.assert_profile(self.ask(world, proxy, world.mint().token, "127.0.0.6"))
+
     @staticmethod
     def ask(world, proxy, token, client):
         context = ssl.create_default_context(cafile=world.dir / "tls" / "cert.pem")

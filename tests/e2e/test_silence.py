@@ -157,6 +157,16 @@ class Floods(Case):
                     client.sendall(requests)
         self.assertLess(resident_kb(world) - before, 30 * 1024)
 
+    def test_garbage_in_place_of_tls_is_not_logged(self):
+        world = self.world()
+        world.serve()
+        for garbage in b"\x17\x03\x03\x00\x01x", b"\x15\x03\x03\x00\x02\x01\x64" * 5:
+            with socket.create_connection(("127.0.0.1", world.port), TIMEOUT_S) as client:
+                client.sendall(garbage)
+                client.shutdown(socket.SHUT_WR)
+                client.recv(99)
+        self.assertNotIn("rustls", world.log.read_text())
+
 
 def download(world, token):
     for answer in world.get("/readyz"), world.download(token):

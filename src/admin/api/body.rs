@@ -5,7 +5,6 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::time::Duration;
 
 use actix_web::dev::Payload;
 use actix_web::error::PayloadError;
@@ -14,10 +13,7 @@ use actix_web::{FromRequest, HttpRequest};
 
 use crate::admin::error::AdminError;
 use crate::admin::request_fault::RequestFault;
-
-/// How long a client may take to send its body. The client has not been admitted yet, so it must
-/// not hold a connection for longer.
-pub(in crate::admin) const BODY_TIME: Duration = Duration::from_secs(5);
+use crate::http_server::BODY_TIME;
 
 /// The bytes of a body. They may hold a token, so there is no `Debug`.
 pub(super) struct RequestBody(Bytes);

@@ -27,7 +27,6 @@ mod status;
 mod tokens;
 mod users;
 
-pub(super) use body::BODY_TIME;
 #[cfg(test)]
 pub(super) use routes::{DOCUMENT, ROUTES};
 pub(super) use routes::{configure, configure_monitoring};

@@ -17,7 +17,6 @@ use super::error::PageError;
 use super::link::{FIRST, SIGN_IN, link, own_address};
 use super::query::parse_query;
 use super::response::{html, see_other};
-use crate::admin::api::BODY_TIME;
 use crate::admin::door::TokenFault;
 use crate::admin::same_origin::{self, Sender};
 use crate::admin::{AdminDoor, AdminError};
@@ -117,7 +116,7 @@ pub(super) async fn submit(
     if same_origin::sender(request.headers()) == Sender::Other {
         return Err(AdminError::CrossSite.into());
     }
-    let form = match read_form(&request, body).await {
+    let form = match form::read::<SignInForm>(&request, body).await {
         Ok(form) => form,
         Err(status) => {
             let problem = Some(Problem::form(status));
@@ -138,13 +137,6 @@ pub(super) async fn submit(
         Err(fault) => (StatusCode::UNAUTHORIZED, Problem::of(&fault, door.now())),
     };
     Ok(html(status, &SignInPage { next, problem: Some(problem) })?)
-}
-
-/// Reads the form, which must arrive within [`BODY_TIME`]. On failure, returns the status of the
-/// response.
-async fn read_form(request: &HttpRequest, body: Payload) -> Result<SignInForm, StatusCode> {
-    let form = tokio::time::timeout(BODY_TIME, form::read(request, body)).await;
-    form.unwrap_or(Err(StatusCode::REQUEST_TIMEOUT))
 }
 
 /// `POST /sign-out`.

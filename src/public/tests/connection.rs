@@ -53,6 +53,23 @@ fn closes_the_connection_of_a_client_whose_head_is_too_long() {
 }
 
 #[test]
+fn disconnects_a_client_whose_body_never_ends() {
+    let fixture = Fixture::new();
+    let short = Duration::from_millis(400);
+    let server =
+        fixture.open_limited(PublicLimits { head_time: short, keep_alive: short, ..limits() });
+    let head = "/openvpn-api/profile HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\
+                Content-Type: application/x-www-form-urlencoded\r\n\r\n";
+    for method in ["GET", "POST"] {
+        let mut stream = server.connect();
+        stream.write_all(format!("{method} {head}5\r\n\r\n").as_bytes()).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        let read = stream.read_to_end(&mut Vec::new()).map_err(|error| error.kind());
+        assert!(matches!(read, Ok(1..) | Err(ErrorKind::ConnectionReset)), "{method}: {read:?}");
+    }
+}
+
+#[test]
 fn disconnects_a_client_that_sends_its_head_slowly() {
     let fixture = Fixture::new();
     let head_time = Duration::from_millis(400);

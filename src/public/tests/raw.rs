@@ -148,6 +148,11 @@ const PIPELINES: &[Row] = &[
     ("{get}{head}Connection: close\r\n\r\n{get}{head}\r\n", &[200], 1),
     ("{post}Content-Length: 2\r\n\r\nabHEAD {link}{head}\r\n", &[303, 200], 0),
     ("{post}Content-Length: 2\r\n\r\nab{get}{head}\r\n", &[303, 200], 1),
+    (
+        "{post}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n{get}{head}\r\nHEAD {link}{head}\r\n",
+        &[303, 200, 200],
+        1,
+    ),
     ("{get}{head}\r\n{get}{head}Connection: close\r\n\r\n", &[200, 200], 2),
     ("{get}{head}\r\nGARBAGE\r\n\r\n", &[200, 400], 1),
     ("{get}{head}\r\n{get} HTTP/1.0\r\n\r\n", &[200, 200], 2),
