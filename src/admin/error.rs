@@ -65,6 +65,8 @@ pub(super) enum AdminError {
     UnsafeName(UserNameError),
     #[error("node {0} cannot replace itself")]
     OwnPlace(NodeId),
+    #[error("node {0} is a voter already, so it cannot replace another one")]
+    ReplacementIsVoter(NodeId),
     #[error("this node does not listen for other nodes")]
     NoClusterDoor,
     #[error(transparent)]
@@ -154,6 +156,10 @@ impl AdminError {
             Self::Mint(MintError::Claims(_)) => ("mint", "check the clock and the log of the node"),
             Self::UnsafeName(_) => ("unsafe_name", "give the user another name"),
             Self::OwnPlace(_) => ("own_place", "name a learner to replace it with"),
+            Self::ReplacementIsVoter(_) => (
+                "replacement_is_voter",
+                "name a learner to replace it with; `jeton cluster remove` removes a learner",
+            ),
             Self::NoClusterDoor => (
                 "no_cluster_door",
                 "set `listen` and `address` under [cluster] in its jeton.toml and restart it",
@@ -261,6 +267,7 @@ impl ResponseError for AdminError {
             | Self::Dead(_)
             | Self::UnsafeName(_)
             | Self::OwnPlace(_)
+            | Self::ReplacementIsVoter(_)
             | Self::NoClusterDoor
             | Self::Cluster(_) => StatusCode::CONFLICT,
         }

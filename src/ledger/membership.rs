@@ -187,7 +187,7 @@ pub enum ChangeUnavailable {
     #[error("no other voter is ready to lead")]
     NoTransferTarget,
     /// The voters were changed, and the nodes that left are still members; with the cause.
-    #[error("the voters were changed, but the nodes to remove are still members: {0}")]
+    #[error("the voters were changed, but `jeton cluster remove` has to remove the old nodes: {0}")]
     NotRemoved(String),
     /// The engine has stopped.
     #[error("the ledger has stopped; see the log of the leader, then restart it")]

@@ -68,7 +68,14 @@ pub(super) async fn change(
 ) -> Result<Json<MembersChanged>, AdminError> {
     let operator = door.enter(&request, AdminRole::Admin)?;
     let change = Fields::of_body(&request, &body)?.read(NewMemberChange::read)?;
-    let (change, already) = change.split_done(&door.cluster.members().await);
+    let list = door.cluster.members().await;
+    // With the two nodes swapped, this would remove the new one for good.
+    if let NewMemberChange::Replace(Replacement { by, .. }) = change
+        && list.members.iter().any(|one| one.node_id == by && one.role == MemberRole::Voter)
+    {
+        return Err(AdminError::ReplacementIsVoter(by));
+    }
+    let (change, already) = change.split_done(&list);
     let Some(change) = change else {
         let already = already.unwrap_or_default();
         return Ok(Json(MembersChanged { changed: format!("nothing changed: {already}") }));

@@ -147,6 +147,8 @@ async fn a_change_reports_what_was_done() {
     assert_eq!(answer["error"]["code"], "even_voters");
     let (status, answer) = change(json!({ "replace": TWO, "by": TWO })).await;
     assert_eq!((status, &answer["error"]["code"]), (StatusCode::CONFLICT, &json!("own_place")));
+    let (_, swapped) = change(json!({ "replace": TWO, "by": ONE })).await;
+    assert_eq!(swapped["error"]["code"], "replacement_is_voter");
 }
 
 #[actix_web::test]
