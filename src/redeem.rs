@@ -407,7 +407,7 @@ impl Redeemer {
         request_id: RequestId,
         (made_at, not_after): (UnixSeconds, UnixSeconds),
     ) -> Result<Spent, Refusal> {
-        self.issuing.ready().await.map_err(Refusal::NoIssuer)?;
+        self.issuing.ready(token.id().key_id).await.map_err(Refusal::NoIssuer)?;
         let key = self.issuing.key(token.id(), request_id, attempt.public_key);
         let key = key.map_err(Refusal::NoIssuer)?;
         let (public_key, node) = (key.hash(), self.ledger.status().node_id);
@@ -446,8 +446,7 @@ impl Spent {
 /// Answers another member of the ledger. The token in its question is verified here, too.
 impl IssuingPeers for Redeemer {
     fn ask(&self, _to: Option<NodeId>, question: IssuingQuestion) -> IssuingReply<'_> {
-        let token = question.token().and_then(|text| self.verify(text).ok());
-        Box::pin(async move { Ok(self.issuing.answer(question, token.as_deref()).await) })
+        Box::pin(async move { Ok(self.issuing.answer(question, &self.keys()).await) })
     }
 }
 
@@ -467,7 +466,7 @@ impl Refusal {
 
 impl From<ProfileError> for Refusal {
     fn from(error: ProfileError) -> Self {
-        if matches!(error, ProfileError::Io { .. }) {
+        if matches!(error, ProfileError::Io { .. } | ProfileError::AuthorityReplaced { .. }) {
             return Self::ProfileUnreadable(error);
         }
         Self::NoProfile(error)

@@ -88,6 +88,15 @@ pub enum CaError {
     /// A list of revoked certificates would undo a revocation that is in the file with this path.
     #[error("this list is not newer than the one in {}, and lacks a revocation", .0.display())]
     OutdatedCrl(PathBuf),
+    /// A list of revoked certificates has this date, which is in the future.
+    #[error("this list is dated {0}, which is in the future on this machine")]
+    FutureCrl(UnixSeconds),
+    /// The file for lists of revoked certificates is a symbolic link.
+    #[error("{0} is a symbolic link: expected the name of the file that it leads to")]
+    LinkedCrl(PathBuf),
+    /// The file has a list of revoked certificates that is not valid PEM.
+    #[error("{0} has a damaged list of revoked certificates")]
+    DamagedCrl(PathBuf),
     /// A certificate request is not valid.
     #[error("the certificate request is not valid")]
     Request(#[from] super::RequestError),

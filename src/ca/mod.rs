@@ -29,5 +29,5 @@ pub use client_key::{ClientKey, ClientPublicKey, REQUEST_LEN_MAX, RequestError};
 pub use creation::{NewAuthority, certificate_request, renew, request_renewal, sign_request};
 #[cfg(test)]
 pub(crate) use crl_file::put_crl_after;
-pub use crl_file::{check_crl, count_revoked, put_crl};
+pub use crl_file::{count_revoked, put_crl, signed_crl};
 pub use error::CaError;

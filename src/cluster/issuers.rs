@@ -14,6 +14,7 @@ use super::peers::PeerNetwork;
 use crate::issuing::{IssuingAnswer, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply};
 use crate::ledger::raft::PeerAddress;
 use crate::ledger::{Membership, NodeId};
+use crate::token::KeyId;
 
 /// How long to wait for an answer.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
@@ -33,8 +34,16 @@ pub struct Issuers {
     network: Arc<PeerNetwork>,
     own: NodeId,
     membership: Arc<dyn Membership>,
-    /// The one that answered last, and when.
-    last: Mutex<Option<(PeerAddress, Instant)>>,
+    last: Mutex<Option<ReadyIssuer>>,
+}
+
+/// A node that has said that it can sign.
+#[derive(Clone)]
+struct ReadyIssuer {
+    node: PeerAddress,
+    /// The key of tokens that it was asked about.
+    key_id: Option<KeyId>,
+    at: Instant,
 }
 
 impl Issuers {
@@ -64,18 +73,17 @@ impl Issuers {
         postcard::from_bytes(&answer).map_err(|error| failed(&error))
     }
 
-    /// Returns the first node that says that it can sign.
-    async fn find(&self) -> Result<PeerAddress, IssuingError> {
-        let others = self.others();
-        let asked = others
-            .iter()
-            .map(|to| async move { (to, self.ask_one(to, &IssuingQuestion::Ready).await) });
+    /// Returns the first node that says that it can sign, for tokens of the key `key_id`.
+    async fn find(&self, key_id: Option<KeyId>) -> Result<PeerAddress, IssuingError> {
+        let (others, ready) = (self.others(), &IssuingQuestion::Ready(key_id));
+        let asked = others.iter().map(|to| async move { (to, self.ask_one(to, ready).await) });
         let mut answers: FuturesUnordered<_> = asked.collect();
         let mut error = IssuingError::NoIssuer;
         while let Some((from, answer)) = answers.next().await {
             match answer {
                 Ok(IssuingAnswer::Ready) => {
-                    *self.last() = Some((from.clone(), Instant::now()));
+                    *self.last() =
+                        Some(ReadyIssuer { node: from.clone(), key_id, at: Instant::now() });
                     return Ok(from.clone());
                 }
                 Ok(IssuingAnswer::Failed(why)) => error = IssuingError::Peer(why),
@@ -86,20 +94,25 @@ impl Issuers {
         Err(error)
     }
 
-    /// Returns a node that can sign: the last one if it has said so within this time, or else the
-    /// first that answers.
-    async fn issuer(&self, within: Duration) -> Result<PeerAddress, IssuingError> {
-        let last = self.last().clone().filter(|(_, at)| at.elapsed() < within);
-        match last {
-            Some((last, _)) => Ok(last),
-            None => self.find().await,
+    /// Returns a node that can answer `question`: the last one if it has said so within this time, or
+    /// else the first that answers.
+    async fn issuer(
+        &self,
+        question: &IssuingQuestion,
+        within: Duration,
+    ) -> Result<PeerAddress, IssuingError> {
+        let key_id = question.key_id();
+        let last = self.last().clone().filter(|last| last.at.elapsed() < within);
+        match last.filter(|last| key_id.is_none() || last.key_id == key_id) {
+            Some(last) => Ok(last.node),
+            None => self.find(key_id).await,
         }
     }
 
     async fn ask_issuer(&self, question: &IssuingQuestion) -> Result<IssuingAnswer, IssuingError> {
         let mut result = Err(IssuingError::NoIssuer);
         for _ in 0..ATTEMPTS {
-            let issuer = self.issuer(ANSWERED_WITHIN).await?;
+            let issuer = self.issuer(question, ANSWERED_WITHIN).await?;
             result = self.ask_one(&issuer, question).await;
             if !matches!(result, Err(_) | Ok(IssuingAnswer::NotAnIssuer)) {
                 break;
@@ -109,7 +122,7 @@ impl Issuers {
         result
     }
 
-    fn last(&self) -> MutexGuard<'_, Option<(PeerAddress, Instant)>> {
+    fn last(&self) -> MutexGuard<'_, Option<ReadyIssuer>> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -118,8 +131,8 @@ impl IssuingPeers for Issuers {
     fn ask(&self, to: Option<NodeId>, question: IssuingQuestion) -> IssuingReply<'_> {
         Box::pin(async move {
             let Some(to) = to else {
-                if matches!(question, IssuingQuestion::Ready) {
-                    return self.issuer(READY_FOR).await.map(|_| IssuingAnswer::Ready);
+                if matches!(question, IssuingQuestion::Ready(_)) {
+                    return self.issuer(&question, READY_FOR).await.map(|_| IssuingAnswer::Ready);
                 }
                 return self.ask_issuer(&question).await;
             };

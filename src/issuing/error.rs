@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use crate::ca::CaError;
 use crate::ledger::NodeId;
+use crate::token::KeyId;
 
 /// Why there is no certificate.
 #[derive(Debug, Error)]
@@ -20,9 +21,12 @@ pub enum IssuingError {
     /// The ledger does not know the download, or it was made too long ago.
     #[error("the ledger has no such download, or it was made too long ago")]
     NotSpent,
-    /// The download in the ledger contradicts its token, or is not recent.
-    #[error("the link does not allow this download, or it was not made just now")]
+    /// The download in the ledger contradicts its token, is ended, or is not recent.
+    #[error("the link does not allow this download, it is ended, or it was not made just now")]
     NotAllowed,
+    /// The node with the authority's key cannot verify the token.
+    #[error("it has `profiles.ca_key`, but does not trust the key {0}")]
+    UntrustedKey(KeyId),
     /// The authority cannot sign.
     #[error("the authority cannot sign")]
     Authority(#[from] CaError),

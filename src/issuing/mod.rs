@@ -26,11 +26,12 @@ use tokio::time::sleep;
 
 use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, count_revoked};
 use crate::digest_cache::{DigestCache, KeyDigest};
+use crate::keyring::Keyring;
 use crate::ledger::{
     CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,
     TimeRange,
 };
-use crate::token::{Purpose, TokenId, UnixSeconds, VerifiedToken};
+use crate::token::{self, KeyId, Purpose, TokenId, TrustedKeys as _, UnixSeconds, VerifiedToken};
 
 pub use error::IssuingError;
 pub use key::IssuedKey;
@@ -123,16 +124,16 @@ impl Issuing {
         self.issuer.store(issuer.map(Arc::new));
     }
 
-    /// Checks that a certificate can be issued now.
+    /// Checks that a certificate can be issued now, for a token that the key `key_id` has signed.
     ///
     /// # Errors
     ///
     /// [`IssuingError::NoIssuer`] or [`IssuingError::Peer`].
-    pub async fn ready(&self) -> Result<(), IssuingError> {
+    pub async fn ready(&self, key_id: KeyId) -> Result<(), IssuingError> {
         if self.issuer.load().is_some() {
             return Ok(());
         }
-        let answer = self.peers.ask(None, IssuingQuestion::Ready).await?;
+        let answer = self.peers.ask(None, IssuingQuestion::Ready(Some(key_id))).await?;
         if answer.is_ready() { Ok(()) } else { Err(answer.into()) }
     }
 
@@ -247,8 +248,8 @@ impl Issuing {
             .map_err(|error: CaError| IssuingError::Peer(error.to_string()))
     }
 
-    /// Returns `true` if `token` allows `download`, and the download is recent. A stolen node can
-    /// write any download into the ledger; only the claims are signed.
+    /// Returns `true` if `token` allows `download`, and the download is recent and not ended. A stolen
+    /// node can write any download into the ledger; only the claims are signed.
     fn allows(&self, token: &VerifiedToken, download: &DownloadRecord) -> bool {
         let (claims, time) = (token.claims(), self.ledger.time());
         let recent = time.earliest.minus(SIGNED_WITHIN)..=time.latest.plus(2 * CLOCK_OFFSET_MAX);
@@ -258,6 +259,7 @@ impl Issuing {
             && claims.uses.count().is_none_or(|uses| download.id.number <= uses)
             && claims.validate_time(download.made_at).is_ok()
             && recent.contains(&download.made_at)
+            && download.ended_at.is_none()
             && standing.is_ok_and(|standing| !standing.revoked && !standing.before_ledger)
     }
 
@@ -346,22 +348,23 @@ impl Issuing {
         self.keys.drop_expired();
     }
 
-    /// Answers another member of the ledger. `token` is the verified one of the question, if it has
-    /// one.
-    pub async fn answer(
-        &self,
-        question: IssuingQuestion,
-        token: Option<&VerifiedToken>,
-    ) -> IssuingAnswer {
-        let answer = match (question, token) {
-            (IssuingQuestion::Ready | IssuingQuestion::Crl, _) if self.issuer.load().is_none() => {
+    /// Answers another member of the ledger. The token in its question is verified with `keys`.
+    pub async fn answer(&self, question: IssuingQuestion, keys: &Keyring) -> IssuingAnswer {
+        let token = question.token().and_then(|text| token::verify(text, keys).ok());
+        let answer = match (question, token.as_ref()) {
+            (IssuingQuestion::Ready(_) | IssuingQuestion::Crl, _)
+                if self.issuer.load().is_none() =>
+            {
                 Ok(IssuingAnswer::NotAnIssuer)
             }
             // It would not learn of the use, which would be spent without a certificate.
-            (IssuingQuestion::Ready, _) if self.ledger.status().staleness.is_stale() => {
+            (IssuingQuestion::Ready(_), _) if self.ledger.status().staleness.is_stale() => {
                 Err(IssuingError::Stale)
             }
-            (IssuingQuestion::Ready, _) => Ok(IssuingAnswer::Ready),
+            (IssuingQuestion::Ready(Some(key_id)), _) if keys.find(key_id).is_none() => {
+                Err(IssuingError::UntrustedKey(key_id))
+            }
+            (IssuingQuestion::Ready(_), _) => Ok(IssuingAnswer::Ready),
             (IssuingQuestion::Crl, _) => {
                 self.crl().await.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }

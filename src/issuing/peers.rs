@@ -4,18 +4,19 @@ use std::fmt::Debug;
 use std::future::{Future, ready};
 use std::pin::Pin;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use zeroize::Zeroizing;
 
 use super::IssuingError;
 use crate::ledger::{NodeId, RequestId};
 use crate::plain_text::error_chain;
+use crate::token::{KeyId, UntrustedToken};
 
 /// What one node asks another.
 #[derive(Clone, Deserialize, Serialize)]
 pub enum IssuingQuestion {
-    /// Whether it has the key of an authority.
-    Ready,
+    /// Whether it has the key of an authority, and trusts this key of tokens.
+    Ready(#[serde(deserialize_with = "key_if_any")] Option<KeyId>),
     /// To sign the certificate of a download.
     Sign {
         /// The text of its token.
@@ -34,6 +35,11 @@ pub enum IssuingQuestion {
     },
     /// For the list of revoked certificates.
     Crl,
+}
+
+/// Older nodes send no key, and ignore one.
+fn key_if_any<'de, D: Deserializer<'de>>(from: D) -> Result<Option<KeyId>, D::Error> {
+    Option::deserialize(from).or(Ok(None))
 }
 
 /// The answer to an [`IssuingQuestion`].
@@ -83,9 +89,18 @@ impl IssuingQuestion {
     #[must_use]
     pub fn token(&self) -> Option<&str> {
         match self {
-            Self::Ready | Self::Crl => None,
+            Self::Ready(_) | Self::Crl => None,
             Self::Sign { token, .. } | Self::Repeat { token, .. } => Some(token),
         }
+    }
+
+    /// Returns the key that a node must trust to answer.
+    #[must_use]
+    pub fn key_id(&self) -> Option<KeyId> {
+        if let Self::Ready(key_id) = self {
+            return *key_id;
+        }
+        Some(UntrustedToken::parse(self.token()?).ok()?.untrusted_key_id())
     }
 }
 
@@ -124,6 +139,7 @@ impl From<IssuingError> for IssuingAnswer {
             IssuingError::NoKey
             | IssuingError::NotSpent
             | IssuingError::NotAllowed
+            | IssuingError::UntrustedKey(_)
             | IssuingError::Authority(_)
             | IssuingError::Stale
             | IssuingError::Peer(_) => Self::Failed(error_chain(&error)),

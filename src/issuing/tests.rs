@@ -17,14 +17,14 @@ use zeroize::Zeroizing;
 
 use super::*;
 use crate::ca::{
-    CertificateChain, NewAuthority, certificate_request, check_crl, put_crl, put_crl_after,
+    CertificateChain, NewAuthority, certificate_request, put_crl, put_crl_after, signed_crl,
 };
 use crate::cache::CacheSizes;
 use crate::clock::ManualClock;
 use crate::keyring::{Keyring, encode_any_private};
 use crate::ledger::volatile::VolatileLedger;
 use crate::ledger::{DownloadQuery, DownloadRule, Issuance, Revocation, TokenRecord};
-use crate::profile::{IssuedProfiles, Passwords, SharedFiles};
+use crate::profile::{IssuedProfiles, Passwords, ProfileError, SharedFiles};
 use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal};
 use crate::token::{
     Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TrustedKey, UnixSeconds,
@@ -274,7 +274,8 @@ async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
     let world = world();
     for (seconds, is_ready) in [(60, false), (0, true)] {
         *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(seconds);
-        assert_eq!(world.nodes[1].issuing().ready().await.is_ok(), is_ready, "{seconds} s");
+        let ready = world.nodes[1].issuing().ready(key().verifying_key().id()).await;
+        assert_eq!(ready.is_ok(), is_ready, "{seconds} s");
     }
 }
 
@@ -296,9 +297,60 @@ async fn the_list_of_revoked_certificates_has_what_is_ended() {
     assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
     assert!(put_crl(&file, "<html>", NOW).is_err());
     // What cannot be read may have the lists of others.
-    let unreadable = world.dir.path().join("loop");
-    std::os::unix::fs::symlink(&unreadable, &unreadable).unwrap();
-    assert!(put_crl(&unreadable, &after, NOW).is_err());
+    assert!(matches!(put_crl(&file.join("x"), &after, NOW), Err(CaError::Io { .. })));
+}
+
+#[actix_web::test]
+async fn loses_no_list_of_another_authority() {
+    let world = world();
+    let own = world.nodes[0].issuing().crl().await.unwrap();
+    let [file, link] = ["crl.pem", "link"].map(|name| world.dir.path().join(name));
+    let other = include_str!("../../tests/data/crl-version-1.pem");
+    let cut = &other[..other.len() - 30];
+    fs::write(&file, cut).unwrap();
+    assert!(matches!(put_crl(&file, &own, NOW), Err(CaError::DamagedCrl(_))));
+    fs::write(&file, other).unwrap();
+    std::os::unix::fs::symlink(&file, &link).unwrap();
+    assert!(matches!(put_crl(&link, &own, NOW), Err(CaError::LinkedCrl(_))));
+    assert!(put_crl(&file, &own, NOW).unwrap());
+    assert_eq!(fs::read_to_string(&link).unwrap(), format!("{other}{own}"));
+}
+
+#[actix_web::test]
+async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
+    let world = world();
+    let [issuer, second] = &world.nodes[..] else { panic!() };
+    let rule = DownloadRule::Download { token: Nonce([1; 16]), number: 1 };
+    world.ledger.end_downloads(rule).await.unwrap();
+    issuer.issuing().crl().await.unwrap();
+    let refusal = redeem(issuer, &token(1, 2), request(1)).await.unwrap_err();
+    assert!(matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed)), "{refusal}");
+    assert_eq!(count_revoked(&second.issuing().crl().await.unwrap()), 1);
+}
+
+#[actix_web::test]
+async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
+    let world = world();
+    let other = *SigningKey::from_seed(&[2; 32]).verifying_key();
+    let other = TrustedKey { purpose: KeyPurpose::Profile, key: other };
+    world.nodes[0].replace_keys(Keyring::new([("other".into(), other)]).unwrap());
+    let refusal = redeem(&world.nodes[1], &token(1, 1), request(1)).await.unwrap_err();
+    assert!(matches!(refusal, Refusal::NoIssuer(_)), "{refusal}");
+    assert_eq!(issued(&world), []);
+}
+
+#[test]
+fn reads_the_question_of_an_older_node_whether_this_one_is_ready() {
+    assert!(matches!(postcard::from_bytes(&[0]), Ok(IssuingQuestion::Ready(None))));
+}
+
+#[actix_web::test]
+async fn spends_no_use_between_a_new_authority_and_the_reload() {
+    let world = world();
+    new_issuer(world.dir.path());
+    let refusal = redeem(&world.nodes[0], &token(1, 1), request(1)).await.unwrap_err();
+    assert!(matches!(refusal, Refusal::ProfileUnreadable(ProfileError::AuthorityReplaced { .. })));
+    assert_eq!(issued(&world), []);
 }
 
 /// Returns the lists of revoked certificates before and after a download is ended. The clock stands
@@ -336,7 +388,18 @@ async fn an_older_list_undoes_no_revocation() {
     assert!(put_crl(&file, &after, NOW).unwrap());
     assert!(matches!(put_crl(&file, &before, NOW), Err(CaError::OutdatedCrl(_))));
     assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
-    assert!(put_crl(&file, &before, NOW.minus(DAY)).unwrap(), "a list from the future gives way");
+    let now = NOW.minus(CRL_BACKDATED);
+    assert!(put_crl(&file, &before, now).unwrap(), "a list from the future gives way");
+}
+
+#[actix_web::test]
+async fn takes_a_list_from_the_future_only_for_a_new_revocation() {
+    let world = world();
+    let [before, after] = lists_around_a_revocation(&world).await;
+    let (file, behind) = (world.dir.path().join("crl.pem"), NOW.minus(DAY));
+    assert!(matches!(put_crl(&file, &before, behind), Err(CaError::FutureCrl(_))));
+    assert!(put_crl(&file, &after, behind).unwrap());
+    assert!(matches!(put_crl(&file, &before, behind), Err(CaError::FutureCrl(_))));
 }
 
 /// From an earlier date, a list without a revocation could be the later one.
@@ -383,10 +446,12 @@ async fn revocations_within_a_second_share_a_list() {
 async fn a_new_authority_signs_the_next_list() {
     let world = world();
     let issuing = world.nodes[0].issuing();
-    issuing.crl().await.unwrap();
+    let old = issuing.crl().await.unwrap();
     issuing.replace_issuer(Some(new_issuer(world.dir.path())));
     let authority = CertificateChain::read(&world.dir.path().join("ca.crt")).unwrap();
-    check_crl(&issuing.crl().await.unwrap(), &authority).unwrap();
+    let new = issuing.crl().await.unwrap();
+    assert!(matches!(signed_crl(&old, &authority), Err(CaError::ForeignCrl(_))));
+    assert_eq!(signed_crl(&format!("{old}{new}"), &authority).unwrap(), &*new);
 }
 
 /// Answers a question with an old list first.

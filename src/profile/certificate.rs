@@ -80,6 +80,11 @@ impl Certificate {
         &self.serial
     }
 
+    /// Returns the public key, as its algorithm encodes it.
+    pub(super) fn public_key(&self) -> &[u8] {
+        &self.public_key
+    }
+
     /// Returns its SHA-256 as `openssl x509 -fingerprint` prints it: bytes in upper-case hex, with
     /// colons between them.
     pub(super) fn fingerprint(&self) -> &str {

@@ -70,6 +70,12 @@ pub enum ProfileError {
         /// The first moment at which it is no longer valid.
         at: UnixSeconds,
     },
+    /// The file has another authority than when the source was opened.
+    #[error("{path} has another authority than before: reload the node")]
+    AuthorityReplaced {
+        /// The file.
+        path: PathBuf,
+    },
     /// The list of revoked certificates is out of date. OpenVPN then takes no client.
     #[error("{path} expired at {at}: OpenVPN takes no client until `easyrsa gen-crl` renews it")]
     CrlExpired {

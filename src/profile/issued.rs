@@ -20,6 +20,8 @@ const USER_LEN_MAX: usize = 55;
 pub struct IssuedProfiles {
     shared: SharedFiles,
     authority: PathBuf,
+    /// The authority's public key at the start. Nodes sign with that key until they are reloaded.
+    public_key: Vec<u8>,
     lifetime: u64,
     passwords: Passwords,
 }
@@ -47,7 +49,9 @@ impl IssuedProfiles {
         lifetime: u64,
         passwords: Passwords,
     ) -> Result<Self, ProfileError> {
-        let source = Self { shared, authority, lifetime, passwords };
+        let own = Certificate::first_in(&file::read_text(&authority)?, &authority)?;
+        let public_key = own.public_key().to_vec();
+        let source = Self { shared, authority, public_key, lifetime, passwords };
         source.check().into_iter().next().map_or(Ok(source), Err)
     }
 
@@ -59,7 +63,11 @@ impl IssuedProfiles {
         let path = &self.authority;
         let text = file::read_text(path)?;
         let (mut roots, mut between) = (String::new(), String::new());
-        let mut until = Certificate::first_in(&text, path)?.not_after();
+        let own = Certificate::first_in(&text, path)?;
+        if own.public_key() != self.public_key {
+            return Err(ProfileError::AuthorityReplaced { path: path.clone() });
+        }
+        let mut until = own.not_after();
         for pem in pem::blocks(&text).iter().filter(|pem| pem.label == "CERTIFICATE") {
             let certificate = Certificate::first_in(pem.text, path)?;
             until = until.min(certificate.not_after());

@@ -3,8 +3,9 @@
 
 use std::path::Path;
 
-use x509_cert::crl::{CertificateList, RevokedCert};
-use x509_cert::der::DecodePem as _;
+use x509_cert::crl::{RevokedCert, TbsCertList};
+use x509_cert::der::asn1::AnyRef;
+use x509_cert::der::{Decode as _, Tag};
 
 use super::index::{CertificateStatus, Index};
 use super::serial::Serial;
@@ -14,7 +15,7 @@ use crate::token::UnixSeconds;
 /// Returns when the first of the lists at `path` will be out of date, if any says so.
 pub(super) fn next_update(path: &Path) -> Option<UnixSeconds> {
     let lists = lists(&file::read_text_verbatim(path).ok()?)?;
-    let ends = lists.iter().filter_map(|list| list.tbs_cert_list.next_update);
+    let ends = lists.iter().filter_map(|list| list.next_update);
     ends.map(|time| UnixSeconds::new(time.to_unix_duration().as_secs())).min()
 }
 
@@ -33,19 +34,28 @@ pub(super) fn is_revoked(path: &Path, serial: &Serial) -> Result<bool, ProfileEr
             .map_err(|source| ProfileError::Index { path: path.to_owned(), source })?;
         return Ok(index.status(serial) == Some(CertificateStatus::Revoked));
     }
-    let mut revoked =
-        lists.iter().filter_map(|list| list.tbs_cert_list.revoked_certificates.as_ref());
+    let mut revoked = lists.iter().filter_map(|list| list.revoked_certificates.as_ref());
     let is_it = |one: &RevokedCert| Serial::from_bytes(one.serial_number.as_bytes()) == *serial;
     Ok(revoked.any(|list| list.iter().any(is_it)))
 }
 
 /// Parses the lists in a text. Returns `None` if one is damaged or cut off, or if the text is empty,
 /// as it is while `cp` replaces a file.
-fn lists(text: &str) -> Option<Vec<CertificateList>> {
+fn lists(text: &str) -> Option<Vec<TbsCertList>> {
     let lists = pem::blocks(text).into_iter().filter(|pem| pem.label == "X509 CRL");
-    let lists: Vec<_> =
-        lists.map(|list| CertificateList::from_pem(list.text).ok()).collect::<Option<_>>()?;
+    let lists: Vec<_> = lists.map(|list| content(&list.decode()?)).collect::<Option<_>>()?;
     (!text.is_empty() && text.matches("BEGIN X509 CRL").count() == lists.len()).then_some(lists)
+}
+
+/// Parses what a list in DER says, without its signature.
+fn content(der: &[u8]) -> Option<TbsCertList> {
+    let parts = Vec::<AnyRef<'_>>::from_der(der).ok()?;
+    let [content, _algorithm, _signature] = parts.as_slice() else { return None };
+    // Lists of version 1 omit their version (RFC 5280, section 5.1), and the parser requires it.
+    const VERSION_1: [u8; 3] = [2, 1, 0];
+    let has_version = content.value().first() == VERSION_1.first();
+    let fields = [if has_version { &[][..] } else { &VERSION_1 }, content.value()].concat();
+    AnyRef::new(Tag::Sequence, &fields).ok()?.decode_as().ok()
 }
 
 #[cfg(test)]
@@ -53,7 +63,7 @@ mod tests {
     use std::fs;
     use std::time::Duration;
 
-    use x509_cert::crl::TbsCertList;
+    use x509_cert::crl::CertificateList;
     use x509_cert::der::EncodePem as _;
     use x509_cert::der::asn1::{BitString, UtcTime};
     use x509_cert::der::pem::LineEnding;
@@ -88,6 +98,14 @@ mod tests {
         let signature = BitString::from_bytes(&[0; 64]).unwrap();
         let list = CertificateList { tbs_cert_list, signature_algorithm: algorithm, signature };
         list.to_pem(LineEnding::LF).unwrap()
+    }
+
+    /// `openssl ca -gencrl` wrote it, without settings for extensions.
+    #[test]
+    fn reads_a_list_of_version_1() {
+        let path = Path::new("tests/data/crl-version-1.pem");
+        let is_revoked = |serial| is_revoked(path, &Serial::from_bytes(&[serial])).unwrap();
+        assert_eq!([5, 6].map(is_revoked), [true, false]);
     }
 
     #[test]

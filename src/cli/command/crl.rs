@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
 
-use crate::ca::{CaError, CertificateChain, check_crl, put_crl};
+use crate::ca::{CaError, CertificateChain, put_crl, signed_crl};
 use crate::cli::client::public::PublicClient;
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
@@ -55,7 +55,7 @@ enum CrlCommand {
 /// file stays as it is.
 #[derive(Args)]
 struct FollowCrlArgs {
-    /// The file that `crl-verify` names in the configuration of the VPN server
+    /// The file that `crl-verify` names in the configuration of the VPN server; not a symbolic link
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     to: PathBuf,
 
@@ -107,13 +107,13 @@ impl FollowCrlArgs {
             if let Ok(path) = self.ca_cert(global) {
                 ca_cert = path;
             }
-            check_crl(&list, &CertificateChain::read(&ca_cert)?)?;
+            let list = signed_crl(&list, &CertificateChain::read(&ca_cert)?)?;
             match put_crl(&self.to, &list, SystemClock.now()) {
                 Ok(_) => Ok(()),
-                Err(error @ CaError::OutdatedCrl(_)) => Err(error.into()),
-                Err(error) => {
+                Err(error @ CaError::Io { .. }) => {
                     Err(Failure::new(&error, "name the file that `crl-verify` names, with --to"))
                 }
+                Err(error) => Err(error.into()),
             }
         })
     }

@@ -5,6 +5,10 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use x509_cert::Certificate;
+use x509_cert::der::Decode as _;
 use zeroize::Zeroizing;
 
 use super::layout::Layout;
@@ -96,6 +100,7 @@ pub(super) fn find(
         let what = "no easy-rsa PKI, which is a directory with index.txt and issued, is near";
         Failure::say(format!("{what} {}", dir.display()), BY_HAND)
     })?;
+    check_authority(&file, &server, &pki)?;
     let known = near.iter().flat_map(|dir| TEMPLATES.map(|name| dir.join(name)));
     let found = known.into_iter().find(|template| template.is_file());
     let new_template = template((&file, &server), &pki, found.as_deref(), host)?;
@@ -130,11 +135,16 @@ pub(super) fn find(
         }
         Passwords::Asked => "passwords = \"asked\"\n".to_owned(),
     });
-    let crl = server.crl.as_ref().map(|crl| file.with_file_name(crl));
+    let crl = server.crl.as_ref().map(|crl| without_link(file.with_file_name(crl)));
     let crl_setting = if layout.service { SERVICE_CRL } else { CRL };
     lines.extend(gate(&server, crl.as_deref().filter(|_| issues), crl_setting)?);
     let section = lines.join("\n");
     Ok(FoundServer { section, template: new_template, pki, crl, authority: None })
+}
+
+/// Returns the file that `path` leads to, if that is a symbolic link. jeton replaces no link.
+fn without_link(path: PathBuf) -> PathBuf {
+    if path.is_symlink() { fs::canonicalize(&path).unwrap_or(path) } else { path }
 }
 
 /// Returns `[gate]`, if it has a setting. `crl` is the file of revoked certificates that the node
@@ -187,6 +197,26 @@ fn find_pki(near: &[&Path], server: &ServerConfig) -> Option<PathBuf> {
         let has_index = pki.join("index.txt").is_file() || is_without_authority(server);
         has_index && pki.join("issued").is_dir()
     })
+}
+
+/// Rejects a PKI whose clients the server would not accept. What cannot be read is not checked: the
+/// configuration of a container has other paths.
+fn check_authority(config: &Path, server: &ServerConfig, pki: &Path) -> Result<(), Failure> {
+    let Some(trusted) = server.ca.as_ref().map(|ca| config.with_file_name(ca)) else {
+        return Ok(());
+    };
+    let public_keys = |path: &Path| -> Vec<_> {
+        let certificates = CertificateDer::pem_file_iter(path).into_iter().flatten().flatten();
+        let certificates = certificates.filter_map(|der| Certificate::from_der(&der).ok());
+        certificates.map(|one| one.tbs_certificate().subject_public_key_info().clone()).collect()
+    };
+    let (of_server, of_pki) = (public_keys(&trusted), public_keys(&pki.join(CERTIFICATE)));
+    if of_server.is_empty() || of_pki.is_empty() || of_pki.iter().any(|key| of_server.contains(key))
+    {
+        return Ok(());
+    }
+    let (pki, trusted) = (pki.display(), trusted.display());
+    Err(Failure::say(format!("{pki} is not the PKI of the server's authority, {trusted}"), BY_HAND))
 }
 
 /// Returns the text of a new client template, unless the one that was `found` is sufficient.
@@ -364,6 +394,9 @@ mod tests {
         let gate =
             format!("\n[gate]\n{}", CRL.replace("FILE", &quoted(&dir.join("crl.pem")).unwrap()));
         assert!(found.section.ends_with(&gate), "{}", found.section);
+        write(dir, "easy-rsa/pki/crl.pem", "");
+        std::os::unix::fs::symlink("easy-rsa/pki/crl.pem", dir.join("crl.pem")).unwrap();
+        assert!(find(dir, "h", true).unwrap().crl.unwrap().ends_with("pki/crl.pem"));
         write(dir, "server.conf", "tls-server\ncert server.crt\npeer-fingerprint 00\n");
         assert!(find(dir, "h", true).unwrap_err().to_string().contains("has no authority"));
     }
@@ -390,6 +423,23 @@ mod tests {
         write(dir, "server.conf", &format!("{SERVER}tls-auth ta.key 0\n"));
         let found = find(dir, "h", false).unwrap();
         assert!(found.section.contains("tls_auth = \"") && found.template.is_none());
+    }
+
+    #[test]
+    fn rejects_a_pki_of_another_authority() {
+        let temp = tempfile::tempdir().unwrap();
+        let (dir, now) = (temp.path(), crate::token::UnixSeconds::new(1_790_000_000));
+        let root = || NewAuthority::root("a root", now, now.plus(100)).unwrap().certificates;
+        let (own, other) = (root(), root());
+        write(dir, "server.conf", SERVER);
+        write(dir, "pki/index.txt", "");
+        write(dir, "pki/issued/alice.crt", "");
+        write(dir, "pki/ca.crt", &own);
+        write(dir, "ca.crt", &other);
+        let failure = find(dir, "h", false).unwrap_err().to_string();
+        assert!(failure.contains("is not the PKI of the server's authority"), "{failure}");
+        write(dir, "ca.crt", &(other + &own));
+        find(dir, "h", false).unwrap();
     }
 
     #[test]
