@@ -25,13 +25,17 @@ pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
 ///
 /// [`io::ErrorKind::AlreadyExists`], or any other.
 pub(crate) fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
+    create(path, mode, bytes).map(drop)
+}
+
+fn create(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<File> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?;
     let written = file.write_all(bytes).and_then(|()| file.sync_all());
     if written.is_err() {
         // The first error is the one to report.
         let _ = fs::remove_file(path);
     }
-    written.and_then(|()| sync_name(path))
+    written.and_then(|()| sync_name(path)).map(|()| file)
 }
 
 /// Replaces the file at `path`, or creates it, with exactly `mode`. Readers get the old file or the
@@ -54,8 +58,8 @@ pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<s
     {
         return Err(error);
     }
-    write_new(aside, mode, bytes)?;
-    fs::set_permissions(aside, fs::Permissions::from_mode(mode))?;
+    // Not by its name: the owner of the directory can replace the file by a link.
+    create(aside, mode, bytes)?.set_permissions(fs::Permissions::from_mode(mode))?;
     Ok(aside.to_owned())
 }
 

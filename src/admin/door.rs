@@ -10,6 +10,7 @@ use actix_web::http::header::{self, HeaderName};
 use arc_swap::ArcSwapOption;
 
 use super::error::AdminError;
+use super::gate_faults::GateFaults;
 use super::inviter::Inviter;
 use super::request_fault::RequestFault;
 use super::same_origin::{self, Sender};
@@ -49,6 +50,7 @@ pub struct AdminDoor {
     pub(super) minter: ArcSwapOption<Minter>,
     /// The sessions of the pages.
     pub(super) sessions: Sessions,
+    pub(crate) gate_faults: GateFaults,
 }
 
 /// The certificate that the public door currently presents.
@@ -154,6 +156,7 @@ impl AdminDoor {
             certificate,
             minter,
             sessions,
+            gate_faults: GateFaults::default(),
         }
     }
 

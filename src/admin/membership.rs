@@ -37,6 +37,7 @@ impl AdminDoor {
         let list = self.cluster.members().await;
         let mut alarms = alarms(&status, &list);
         alarms.extend(self.cluster.peer_errors());
+        alarms.extend(self.gate_faults.alarms());
         let fault = self.certificate.as_ref().and_then(|certificate| certificate.fault());
         alarms.extend(fault.map(|fault| format!("the certificate of the public door {fault}")));
         alarms.extend(audit_alarm(self.activity.audit_loss(), self.now()));

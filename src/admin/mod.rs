@@ -4,12 +4,14 @@
 //! command line. It never delivers a profile. `door` decides who may enter, with the help of
 //! `session` (signed-in browsers), `same_origin` (which site a request comes from) and `host`
 //! (which names this door has). `error` and `request_fault` say why a request failed. `roster` (the
-//! users), `lists` (of tokens and downloads), `node_facts` (this node) and `membership` (all nodes)
-//! collect what both `api`, for programs, and `pages`, for people, show.
+//! users), `lists` (of tokens and downloads), `node_facts` (this node), `membership` (all nodes) and
+//! `gate_faults` (files for the VPN server) collect what both `api`, for programs, and `pages`, for
+//! people, show.
 
 mod api;
 mod door;
 mod error;
+mod gate_faults;
 mod host;
 mod inviter;
 mod lists;
@@ -44,6 +46,7 @@ pub use api::fuzzing;
 use door::Exposed;
 pub use door::{AdminDoor, ServedCertificate};
 use error::AdminError;
+pub(crate) use gate_faults::GateFaults;
 use host::{OwnHosts, check_host};
 pub use inviter::{Inviter, NoInvitation};
 pub(crate) use lists::SOON_S;

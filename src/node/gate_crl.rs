@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::gate_file;
+use crate::admin::GateFaults;
 use crate::ca::{CaError, put_crl};
 use crate::clock::{Clock as _, SystemClock};
 use crate::issuing::{Issuing, IssuingError};
@@ -17,8 +18,9 @@ const CHECK: Duration = Duration::from_millis(500);
 const REFRESH: Duration = Duration::from_secs(60);
 
 /// Keeps the list in the file at `path` current while this node is. Never returns.
-pub(super) async fn keep(path: &Path, ledger: &dyn Ledger, issuing: &Issuing) {
-    gate_file::keep(path, ledger, (CHECK, REFRESH), async |_| write(path, issuing).await).await;
+pub(super) async fn keep(path: &Path, ledger: &dyn Ledger, faults: &GateFaults, issuing: &Issuing) {
+    gate_file::keep(path, ledger, faults, (CHECK, REFRESH), async |_| write(path, issuing).await)
+        .await;
 }
 
 async fn write(path: &Path, issuing: &Issuing) -> Result<(), String> {

@@ -6,20 +6,21 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use crate::admin::GateFaults;
 use crate::file_version::FileVersion;
 use crate::ledger::{DownloadRules, Ledger};
 
 /// Calls `write`, which writes the file at `path`, when the rules change, when another program has
 /// changed the file, and after each `refresh`. Looks for changes after each `check`, and then also
-/// tries again what failed. Never returns.
+/// tries again what failed, which it notes in `faults`. Never returns.
 pub(super) async fn keep(
     path: &Path,
     ledger: &dyn Ledger,
+    faults: &GateFaults,
     (check, refresh): (Duration, Duration),
     write: impl AsyncFn(&DownloadRules) -> Result<(), String>,
 ) {
     let mut written = None;
-    let mut is_failing = false;
     loop {
         // In this order, because the node may catch up in between.
         let (staleness, rules) = (ledger.status().staleness, ledger.download_rules());
@@ -28,13 +29,13 @@ pub(super) async fn keep(
         };
         if !written.as_ref().is_some_and(is_current) && !staleness.is_stale() {
             let result = write(&rules).await;
+            let was_failing = faults.note(path, result.as_ref().err());
             if let Err(error) = result.as_ref()
-                && !is_failing
+                && !was_failing
             {
                 let path = path.display();
                 tracing::error!(%path, error, "cannot write which downloads are ended");
             }
-            is_failing = result.is_err();
             written = result.is_ok().then(|| (rules, Instant::now(), FileVersion::of(path)));
         }
         sleep(check).await;
@@ -66,11 +67,28 @@ mod tests {
             fs::write(&path, "ours").map_err(|error| error.to_string())
         };
         let second = Duration::from_secs(1);
-        let mut keeping = Box::pin(keep(&path, &ledger, (second, 60 * second), write));
+        let faults = GateFaults::default();
+        let mut keeping = Box::pin(keep(&path, &ledger, &faults, (second, 60 * second), write));
         assert!(timeout(5 * second, &mut keeping).await.is_err());
         fs::write(&path, "theirs").unwrap();
         assert!(timeout(5 * second, &mut keeping).await.is_err());
         assert_eq!((writes.get(), fs::read_to_string(&path).unwrap().as_str()), (2, "ours"));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_file_that_cannot_be_written_is_an_alarm_until_it_is() {
+        let clock = Arc::new(ManualClock::at(UnixSeconds::new(1_790_000_000)));
+        let (ledger, faults) =
+            (VolatileLedger::new(UnixSeconds::new(0), clock), GateFaults::default());
+        let (result, second) = (Cell::new(Ok(())), Duration::from_secs(1));
+        let write = async |_: &DownloadRules| result.get().map_err(str::to_owned);
+        let mut keeping =
+            Box::pin(keep(Path::new("crl"), &ledger, &faults, (second, second), write));
+        for (next, alarms) in [(Err("read-only"), 1), (Ok(()), 0)] {
+            result.set(next);
+            assert!(timeout(5 * second, &mut keeping).await.is_err());
+            assert_eq!(faults.alarms().len(), alarms);
+        }
     }
 
     /// Its age then says that rules may be missing.
@@ -86,7 +104,8 @@ mod tests {
                 written.set(true);
                 Ok(())
             };
-            let keeping = keep(Path::new("rules"), &ledger, times, write);
+            let faults = GateFaults::default();
+            let keeping = keep(Path::new("rules"), &ledger, &faults, times, write);
             assert!(timeout(Duration::from_millis(50), keeping).await.is_err());
             assert_eq!(written.get(), is_written);
         }

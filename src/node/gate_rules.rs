@@ -1,14 +1,16 @@
 //! The file that tells `jeton gate` which downloads are ended.
 //!
-//! It is written again and again: its age shows whether it is current. So it needs no sync.
+//! It is written again and again: its age shows whether it is current.
 
-use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::Duration;
 
+use rustix::fs::{Mode, OFlags, fchmod, open};
+
 use super::gate_file;
+use crate::admin::GateFaults;
+use crate::durable;
 use crate::ledger::{DownloadRules, Ledger};
 
 /// How often to look for new rules.
@@ -18,24 +20,47 @@ const CHECK: Duration = Duration::from_millis(250);
 pub(crate) const REFRESH: Duration = Duration::from_secs(5);
 
 /// Keeps the file at `path` current while this node is. Never returns.
-pub(super) async fn keep(path: &Path, ledger: &dyn Ledger) {
+pub(super) async fn keep(path: &Path, ledger: &dyn Ledger, faults: &GateFaults) {
     let write = async |rules: &DownloadRules| {
         let (path, text) = (path.to_owned(), rules.to_string());
         let writing = tokio::task::spawn_blocking(move || write(&path, &text));
         let written = writing.await.unwrap_or_else(|error| Err(io::Error::other(error)));
         written.map_err(|error| error.to_string())
     };
-    gate_file::keep(path, ledger, (CHECK, REFRESH), write).await;
+    gate_file::keep(path, ledger, faults, (CHECK, REFRESH), write).await;
 }
 
 /// Replaces the file at `path`. All users can read it, because OpenVPN runs the gate as a user of its
 /// own.
 pub(crate) fn write(path: &Path, rules: &str) -> io::Result<()> {
-    if let Some(dir) = path.parent() {
-        fs::create_dir_all(dir)?;
+    let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
+    let missing: Vec<_> = path.ancestors().skip(1).take_while(is_missing).collect();
+    for dir in missing.into_iter().rev() {
+        durable::create_dirs(dir, 0o755)?;
+        // The umask may have closed it.
+        fchmod(open(dir, OFlags::DIRECTORY | OFlags::NOFOLLOW, Mode::empty())?, 0o755.into())?;
     }
-    let aside = path.with_extension("new");
-    fs::write(&aside, rules)?;
-    fs::set_permissions(&aside, Permissions::from_mode(0o644))?;
-    fs::rename(aside, path)
+    // After a power failure, an empty file would end nothing.
+    durable::replace(path, 0o644, rules.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn follows_no_link_that_the_owner_of_the_directory_has_put_there() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name| dir.path().join(name);
+        fs::write(path("shadow"), "secret").unwrap();
+        for name in ["gate.rules", "gate.rules.new", "gate.new"] {
+            symlink(path("shadow"), path(name)).unwrap();
+        }
+        write(&path("gate.rules"), "rules").unwrap();
+        let texts = ["shadow", "gate.rules"].map(|name| fs::read_to_string(path(name)).unwrap());
+        assert_eq!(texts, ["secret", "rules"]);
+    }
 }

@@ -13,6 +13,8 @@ use crate::token::{KeyPurpose, SigningKey, TrustedKeys as _};
 
 /// Opens `admin.signing_key`, if it is set, with the passphrase in JETON_PASSPHRASE if it is
 /// encrypted. Rejects a key whose tokens `trusted` would reject.
+///
+/// A node whose key is gone, as after `jeton key retire`, does not mint. It still serves downloads.
 pub(crate) fn open(
     config: &Config,
     trusted: &Keyring,
@@ -21,8 +23,17 @@ pub(crate) fn open(
     let Some(path) = &config.admin.signing_key else {
         return Ok(None);
     };
+    if is_gone(path) {
+        let path = path.display();
+        tracing::error!(%path, "the file in `admin.signing_key` is gone, so this node does not mint");
+        return Ok(None);
+    }
     let key = read(path, trusted, &PassphraseArgs::default().read()?)?;
     Ok(Some(Minter::new(key, public_url.clone())))
+}
+
+pub(super) fn is_gone(path: &Path) -> bool {
+    matches!(path.try_exists(), Ok(false))
 }
 
 fn read(path: &Path, trusted: &Keyring, passphrase: &Passphrase) -> Result<SigningKey, Failure> {

@@ -3,14 +3,13 @@
 
 use std::future::pending;
 use std::io;
-use std::path::Path;
 use std::time::Duration;
 
 use tokio::time::sleep;
 
+use super::minter::is_gone;
 use super::{Services, gate_crl, gate_rules, minter, opening, user_certificates, vpn_status};
 use crate::config::{Config, ProfilesConfig};
-use crate::keyring::Keyring;
 use crate::plain_text::error_chain;
 
 /// How often to wipe the keys of downloads that no client may repeat any more.
@@ -31,13 +30,14 @@ impl Services {
     /// Never returns.
     pub(super) async fn keep_up_to_date(&self, mut reload: impl AsyncFnMut()) -> io::Result<()> {
         let Self { config, certificate, link, ledger, redeemer, log, .. } = self;
-        let issuing = redeemer.issuing();
+        let (issuing, faults) = (redeemer.issuing(), &self.admin_door.gate_faults);
         let watching = with(certificate.clone(), async |served| served.watch().await);
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let rules = config.gate_rules.as_ref();
-        let ruling = with(rules, async |path| gate_rules::keep(path, &**ledger).await);
+        let ruling = with(rules, async |path| gate_rules::keep(path, &**ledger, faults).await);
         let crl = config.gate_crl.as_ref();
-        let revoking = with(crl, async |path| gate_crl::keep(path, &**ledger, issuing).await);
+        let revoking =
+            with(crl, async |path| gate_crl::keep(path, &**ledger, faults, issuing).await);
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
             vpn_status::watch(path, &log.activity, &**ledger, &config.ledger.dir).await;
         });
@@ -78,18 +78,15 @@ impl Services {
         };
         match opening::trusted_keys(&config) {
             Ok(keys) => {
-                self.reload_minter(&config, &keys);
                 tracing::info!(keys = keys.len(), "trusted keys reloaded");
                 self.redeemer.replace_keys(keys);
             }
             Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(error, "new keys rejected, the old ones stay in use");
-                if config.admin.signing_key.as_deref().is_none_or(is_gone) {
-                    self.admin_door.mint_with(None);
-                }
             }
         }
+        self.reload_minter(&config);
         self.reload_profiles(&config);
         self.log.activity.reopen_audit_log();
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {
@@ -145,7 +142,7 @@ impl Services {
                 let error = failure.reason();
                 tracing::error!(
                     error,
-                    "new certificate authority rejected, the old one and its profiles stay in use"
+                    "new certificate authority rejected, the old one stays in use if its certificate does"
                 );
                 return;
             }
@@ -166,11 +163,11 @@ impl Services {
         }
     }
 
-    /// Reloads the signing key, if it is good and `trusted`. The node no longer mints if the setting
+    /// Reloads the signing key, if it is good and trusted. The node no longer mints if the setting
     /// or the file is gone, as after `jeton key retire`. An old key that is no longer trusted stays
     /// as well, but its tokens are rejected before they leave the node.
-    fn reload_minter(&self, config: &Config, trusted: &Keyring) {
-        match minter::open(config, trusted, &self.public_url) {
+    fn reload_minter(&self, config: &Config) {
+        match minter::open(config, &self.redeemer.keys(), &self.public_url) {
             Ok(Some(minter)) => {
                 tracing::info!(key_id = %minter.key_id(), "signing key reloaded");
                 self.admin_door.mint_with(Some(minter));
@@ -181,19 +178,10 @@ impl Services {
                 }
                 self.admin_door.mint_with(None);
             }
-            Err(failure) if config.admin.signing_key.as_deref().is_some_and(is_gone) => {
-                let error = failure.reason();
-                tracing::error!(error, "the signing key is gone, this node no longer mints");
-                self.admin_door.mint_with(None);
-            }
             Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(error, "new signing key rejected, the old one stays in use");
             }
         }
     }
-}
-
-fn is_gone(path: &Path) -> bool {
-    matches!(path.try_exists(), Ok(false))
 }
