@@ -7,7 +7,7 @@ import json
 import time
 
 import codes
-from jeton import REST, Case, World
+from jeton import REST, Case, World, directory_source
 from operators import Operator
 
 PEOPLE = """\
@@ -56,6 +56,16 @@ class Bulk(Case):
         self.assertEqual(len(self.minted("user\nalice\nbob\n")), 2)
         (row,) = self.minted("uses,user\n7,alice\n")
         self.assertEqual(self.inspect(row)["uses"], 7)
+
+    def test_names_the_columns_that_it_leaves_out(self):
+        done = self.bulk("user,expires_at,ID\nalice,2020-01-01T00:00Z,4711\n")
+        self.assertRegex(done.stderr, "Left out.*: id, expires_at")
+
+    def test_warns_if_it_cannot_check_any_profile(self):
+        with World(directory_source("/nowhere")) as world:
+            done = world.jeton("mint", "--user", "alice")
+            self.assertEqual(done.returncode, 0)
+            self.assertIn("warning: no profile is checked", done.stderr)
 
     def test_reads_tables_as_spreadsheets_write_them(self):
         for name, text in {
@@ -211,4 +221,5 @@ class Recorded(Case):
             self.assertEqual(Operator(world).listed(state="all"), {})
             world.must("user", "allow-autologin", "bob")
             world.must("mint", "--user", "bob", "--profile-type", "autologin", "--record")
-            self.assertEqual(len(Operator(world).listed()), 1)
+            world.must("mint", "--user", "mallory", "--unchecked", "--record")
+            self.assertEqual(len(Operator(world).listed()), 2)

@@ -53,7 +53,11 @@ class Keys(Case):
         def unset(world):
             world.change("signing_key =", "#signing_key =")
 
-        for remove in (retire, unset):
+        def retire_beside_bad_keys(world):
+            retire(world)
+            (world.dir / "keys" / "trusted" / "profile" / "bad.pem").write_text("no key")
+
+        for remove in (retire, unset, retire_beside_bad_keys):
             with self.subTest(remove.__name__), World().with_signing_key() as world:
                 node, operator = world.serve(), Operator(world, "operator")
                 mints = lambda: operator.api("POST", "tokens", {"user": "alice"}).status == 201
@@ -61,6 +65,28 @@ class Keys(Case):
                 remove(world)
                 node.send_sighup()
                 wait_until("the node to stop minting", lambda: not mints())
+
+    def test_a_node_starts_although_the_key_that_it_minted_with_is_retired(self):
+        with World().with_signing_key() as world:
+            minted = world.mint()
+            world.must("key", "retire", "--last", minted.key_id)
+            world.serve()
+            self.assertTrue(world.download(minted.token).is_profile)
+            reply = Operator(world, "operator").api("POST", "tokens", {"user": "alice"})
+            self.assertEqual(reply.error, "no_signing_key")
+
+    def test_recording_shows_no_link_of_a_key_that_the_node_refuses(self):
+        with World() as world:
+            node = world.serve()
+            mint = lambda: world.jeton(*"mint --user alice --network 192.0.2.0/24 --record".split())
+            key_id = world.must("key", "new").strip()
+            untrusted = mint()
+            node.send_sighup()
+            wait_until("the new key", lambda: mint().returncode == 0)
+            world.must("revoke", "--key", key_id)
+            for refused in untrusted, mint():
+                self.assert_failed(refused, "the node would refuse the link for alice")
+                self.assertEqual(refused.stdout, "")
 
     def test_an_encrypted_key_mints_only_with_its_passphrase(self):
         secret = self.world.dir / "passphrase"

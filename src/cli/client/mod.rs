@@ -18,6 +18,7 @@ mod socket_transport;
 
 use std::fmt::Display;
 use std::io::ErrorKind::PermissionDenied;
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, iter, thread};
@@ -244,9 +245,14 @@ impl AdminClient {
         Ok(())
     }
 
-    /// Asks what a download with `token` would do, and spends nothing.
-    pub(crate) fn inspect(&self, token: &str) -> Result<Prospect, ClientError> {
-        let question = Question { token: token.to_owned(), client: None };
+    /// Asks what a download with `token` would do, and spends nothing. It comes from `client`, or
+    /// else from this machine.
+    pub(crate) fn inspect(
+        &self,
+        token: &str,
+        client: Option<IpAddr>,
+    ) -> Result<Prospect, ClientError> {
+        let question = Question { token: token.to_owned(), client };
         self.post(AdminRole::Viewer, "inspect", &question)
     }
 

@@ -126,7 +126,7 @@ fn ask_node(
     passphrase: &PassphraseArgs,
     global: &Global,
 ) -> Result<Prospect, Failure> {
-    Ok(AdminClient::open(&global.load()?, url, passphrase)?.inspect(token)?)
+    Ok(AdminClient::open(&global.load()?, url, passphrase)?.inspect(token, None)?)
 }
 
 impl Inspection {

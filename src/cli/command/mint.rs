@@ -1,6 +1,7 @@
 //! `jeton mint`: mints tokens offline, for users or for each line of a file.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind::PermissionDenied;
 use std::iter;
 use std::path::{Path, PathBuf};
 
@@ -25,8 +26,8 @@ use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::mint::{MintError, Minted, Order};
 use crate::node::source;
-use crate::plain_text::without_steering;
-use crate::profile::Passwords;
+use crate::plain_text::error_chain;
+use crate::profile::{Passwords, ProfileError};
 use crate::token::{Batch, IpNetwork, NewUserName, ProfileKind, Token, UnixSeconds, UseLimit};
 use crate::{processors, random};
 
@@ -123,15 +124,26 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let now = SystemClock.now();
     let recorder = args.recording.open(&args.minter.passphrase, global)?;
     let permissions = args.permission.read()?;
+    // The node may learn of a given permission later.
+    let is_given = !matches!(permissions, Permissions::Unknown);
+    let must_work_now = |one: &&Minted| !is_given || one.kind != ProfileKind::Autologin;
     let check = match &recorder {
         Some(recorder) => recorder.ask(permissions)?,
         None => args.offline_check(permissions, global, now),
     };
     let passwords = minting::passwords(global);
+    let check = if args.unchecked { check.without_profiles() } else { check };
     let check = check.with_passwords(passwords);
     let orders = args.orders(&check, now)?;
     let minter = args.minter.open(global)?;
-    let mut parts: MintedParts<'_> = Box::new(minter.mint(&orders.orders, now, random::fill)?);
+    let mut parts = minter.mint(&orders.orders, now, random::fill)?.peekable();
+    if let Some(recorder) = recorder.as_ref().filter(|_| !args.unchecked)
+        && let Some(Ok(part)) = parts.peek()
+        && let Some(first) = part.iter().find(must_work_now)
+    {
+        recorder.check(first)?;
+    }
+    let mut parts: MintedParts<'_> = Box::new(parts);
     // Write the sheet first: if this fails, no link was shown.
     if let Some(path) = &args.sheet {
         let minted = write_sheet(path, parts, orders.orders.len(), passwords)?;
@@ -151,11 +163,7 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     {
         output::remark(&batch_remark(orders.orders.len(), first.id().nonce.batch()));
     }
-    if !orders.other_columns.is_empty() {
-        let columns = orders.other_columns.join(", ");
-        let columns = without_steering(&columns);
-        output::remark(&format!("Kept as they are, without a meaning for jeton: {columns}"));
-    }
+    orders.remarks().for_each(|remark| output::remark(&remark));
     if args.csv.is_some()
         && let Some(repeated) = repeated_users(&orders.orders)
     {
@@ -197,7 +205,17 @@ impl MintArgs {
         match profiles.map(source::open) {
             Some(Ok(source)) => check.with_profiles(source, now),
             // A user who mints may not be allowed to read them.
-            Some(Err(_)) | None => check,
+            Some(Err(ProfileError::Io { source, .. })) if source.kind() == PermissionDenied => {
+                check
+            }
+            Some(Err(error)) => {
+                output::remark(&format!(
+                    "warning: no profile is checked, and nodes with these files deliver none: {}",
+                    error_chain(&error)
+                ));
+                check
+            }
+            None => check,
         }
     }
 

@@ -60,6 +60,11 @@ impl OrderCheck {
         Self { profiles: Some((source, now)), ..self }
     }
 
+    /// Returns the check that accepts users without a profile.
+    pub(crate) fn without_profiles(self) -> Self {
+        Self { known: None, profiles: None, ..self }
+    }
+
     /// Asks a node for its users. The `given` permissions override those of the node.
     pub(crate) fn ask(node: &AdminClient, given: Permissions) -> Result<Self, ClientError> {
         let UserList { users, any_user } = node.users()?;

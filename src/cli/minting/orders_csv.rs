@@ -20,7 +20,7 @@ use super::spreadsheet::{self, TextError};
 use crate::cli::terminal::table::without_apostrophe;
 use crate::failure::Failure;
 use crate::mint::Order;
-use crate::plain_text::error_chain;
+use crate::plain_text::{error_chain, without_steering};
 use crate::token::{NewUserName, UnixSeconds};
 
 /// The columns a file may have, in any order.
@@ -116,6 +116,28 @@ pub(crate) struct Orders {
     pub(crate) other_columns: Vec<String>,
     /// Their cells, for each order.
     pub(crate) other_cells: Vec<Vec<String>>,
+    /// The columns that are among [`IGNORED`].
+    pub(crate) ignored_columns: Vec<&'static str>,
+}
+
+impl Orders {
+    /// Returns remarks on the columns that had no effect on the links.
+    pub(crate) fn remarks(&self) -> impl Iterator<Item = String> {
+        let (others, ignored) = (self.other_columns.join(", "), self.ignored_columns.join(", "));
+        let remarks = [
+            (!others.is_empty()).then(|| {
+                let others = without_steering(&others);
+                format!("Kept as they are, without a meaning for jeton: {others}")
+            }),
+            (!ignored.is_empty()).then(|| {
+                format!(
+                    "Left out, because jeton writes such columns itself: {ignored}. Only the columns \
+                     expires and network, or their options, limit the new links."
+                )
+            }),
+        ];
+        remarks.into_iter().flatten()
+    }
 }
 
 /// The positions of the columns in a line.
@@ -182,7 +204,9 @@ pub(super) fn parse(
         let cells = columns.others.iter().map(|at| line.get(*at).unwrap_or_default());
         cells.map(|cell| without_apostrophe(cell).to_owned()).collect::<Vec<_>>()
     };
-    let mut read = Orders { other_columns: cells(&line), ..Orders::default() };
+    let is_in_head = |column: &&str| line.iter().any(|name| column.eq_ignore_ascii_case(name));
+    let ignored_columns = IGNORED.into_iter().filter(is_in_head).collect();
+    let mut read = Orders { other_columns: cells(&line), ignored_columns, ..Orders::default() };
     let mut errors = LineErrors::default();
     while lines.read_record(&mut line).map_err(syntax)? {
         if line.iter().all(str::is_empty) {

@@ -15,6 +15,7 @@ use crate::cli::client::endpoint::NodeUrl;
 use crate::cli::global::Global;
 use crate::failure::Failure;
 use crate::ledger::Note;
+use crate::mint::Minted;
 use crate::signing::passphrase::PassphraseArgs;
 use crate::token::Token;
 
@@ -67,6 +68,20 @@ impl Recorder {
         Ok(OrderCheck::ask(&self.node, given)?)
     }
 
+    /// Rejects a link that the node would refuse, as it does all links of a key that it does not trust
+    /// or that is revoked.
+    pub(crate) fn check(&self, minted: &Minted) -> Result<(), Failure> {
+        let client = minted.claims.network.map(|network| network.address());
+        let Some(reason) = self.node.inspect(minted.token.as_str(), client)?.reason else {
+            return Ok(());
+        };
+        Err(Failure::say(
+            format!("the node would refuse the link for {}: {reason}", minted.claims.user),
+            "no link was shown; reload the node if the key is new, and see `jeton config check` there. \
+             `--unchecked` mints without this check",
+        ))
+    }
+
     /// Records the tokens of one batch, and stops at the first error.
     pub(crate) fn record(&self, batch: &[Token], bar: &ProgressBar) -> Result<(), Failure> {
         let requests: Vec<_> = batch.chunks(RECORDS_MAX).collect();
@@ -96,8 +111,8 @@ impl Recorder {
                 Failure::from(error).reason()
             ),
             format!(
-                "all links above work; `jeton list` lists the unrecorded ones from their first use \
-                 on. To revoke all: jeton revoke --batch {}",
+                "links need no record to work; `jeton list` lists the unrecorded ones from their first \
+                 use on. To revoke all: jeton revoke --batch {}",
                 one.id().nonce.batch()
             ),
         ))
@@ -141,7 +156,7 @@ mod tests {
         let message = failure.to_string();
         assert!(
             message.starts_with(
-                "error: the node confirmed 25 of 28 records: the ledger is not ready\nhint: all links"
+                "error: the node confirmed 25 of 28 records: the ledger is not ready\nhint: links need"
             ),
             "{message}"
         );

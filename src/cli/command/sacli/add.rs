@@ -103,7 +103,7 @@ impl ReachableNode {
     /// node did not record the link.
     fn check_and_record(&self, minted: &Minted) -> Result<Option<String>, Failure> {
         let user = &minted.claims.user;
-        let forecast = self.client.inspect(minted.token.as_str())?;
+        let forecast = self.client.inspect(minted.token.as_str(), None)?;
         if forecast.would == Would::Refuse {
             self.check.check_profile(user).map_err(|error| self.check.explain(&error))?;
             return Err(Failure::say(
