@@ -2,7 +2,7 @@
 //! which keeps it out of the shell history and `ps`.
 
 use std::ffi::{OsStr, OsString};
-use std::io::{BufRead as _, BufReader, Read};
+use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read};
 
 use crate::failure::Failure;
 use crate::percent::{self, Plus};
@@ -33,18 +33,45 @@ pub(crate) fn mark_ids(mut args: Vec<OsString>) -> Vec<OsString> {
 
 /// Returns the text that `argument` stands for.
 pub(crate) fn read(argument: &str) -> Result<String, Failure> {
-    let empty = || Failure::say("stdin is empty", "pipe in a token or a link");
-    read_or(argument, empty)
+    read_or(argument, empty_stdin)
+}
+
+/// Returns the texts that `argument` stands for: one for each line, if that is a pipe or a file.
+pub(crate) fn read_all(argument: &str) -> Result<Vec<String>, Failure> {
+    if argument != "-" || io::stdin().is_terminal() {
+        return Ok(vec![read(argument)?]);
+    }
+    let text = io::read_to_string(io::stdin()).map_err(|error| unreadable_stdin(&error))?;
+    let lines: Vec<_> =
+        text.lines().filter(|line| !line.trim().is_empty()).map(unwrapped).collect();
+    if lines.is_empty() { Err(empty_stdin()) } else { Ok(lines) }
+}
+
+fn empty_stdin() -> Failure {
+    Failure::say("stdin is empty", "pipe in a token or a link")
+}
+
+fn unreadable_stdin(error: &io::Error) -> Failure {
+    Failure::say(format!("cannot read stdin: {error}"), "pipe in a line of text")
 }
 
 /// Returns the text that `argument` stands for, or the failure `empty` if that is stdin and its
 /// first line is blank.
 pub(crate) fn read_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result<String, Failure> {
+    verbatim_or(argument, empty).map(|text| unwrapped(&text))
+}
+
+/// Does what [`read`] does, but leaves a link inside of another one: it may name any host.
+pub(crate) fn read_verbatim(argument: &str) -> Result<String, Failure> {
+    verbatim_or(argument, empty_stdin)
+}
+
+fn verbatim_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result<String, Failure> {
     let argument = argument.strip_prefix(ID_MARK).unwrap_or(argument);
     if argument != "-" {
-        return Ok(unwrapped(argument));
+        return Ok(argument.to_owned());
     }
-    first_line(std::io::stdin().lock())?.map(|line| unwrapped(&line)).ok_or_else(empty)
+    first_line(io::stdin().lock())?.ok_or_else(empty)
 }
 
 /// Returns the link inside of one that a mail filter wrapped around it: `https://FILTER/?url=LINK`.
@@ -95,9 +122,7 @@ impl From<VerifyError> for Failure {
 fn first_line(input: impl Read) -> Result<Option<String>, Failure> {
     let mut line = String::new();
     let read = BufReader::new(input.take(LEN_MAX)).read_line(&mut line);
-    read.map_err(|error| {
-        Failure::say(format!("cannot read stdin: {error}"), "pipe in a line of text")
-    })?;
+    read.map_err(|error| unreadable_stdin(&error))?;
     Ok(Some(line).filter(|line| !line.trim().is_empty()))
 }
 
@@ -121,6 +146,7 @@ mod tests {
         assert_eq!(token(&read(wrapped).unwrap()).unwrap(), "abc");
         let plain = "https://vpn/rest/GetProfileViaToken?token=abc";
         assert_eq!(read(plain).unwrap(), plain);
+        assert_eq!(read_verbatim(wrapped).unwrap(), wrapped);
     }
 
     #[test]

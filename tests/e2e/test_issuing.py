@@ -87,7 +87,9 @@ class Devices(Beside):
         self.assertEqual(len(set(names)), 3)
         wait_until("three clients", lambda: self.connected() == names)
 
-        world.must("revoke", "--downloads", f"{token.id}/2")
+        for number, is_typo in (7, True), (2, False):
+            done = world.jeton("revoke", "--downloads", f"{token.id}/{number}")
+            self.assertEqual((done.returncode, "warning" in done.stderr), (0, is_typo), done.stderr)
         serial = f"{self.issued()[f'{token.id}/2']['serial']}"
         wait_until("the revoked certificate", lambda: serial in vpn.crl_text(self.crl))
         clients[1].terminate()

@@ -40,9 +40,9 @@ class Revocation(Case):
                 self.world.must("revoke", name_of(minted))
                 self.assert_revoked(minted)
                 revoked.append(minted)
-        minted = self.mint_used()
-        self.world.must("revoke", "-", input=minted.share_url + "\n")
-        revoked.append(minted)
+        piped = [self.mint_used(), self.mint_used()]
+        self.world.must("revoke", "-", input="\n\n".join(minted.share_url for minted in piped))
+        revoked += piped
         self.restart()
         self.assert_revoked(*revoked)
         self.assert_profile(self.world.download(other.token))
@@ -111,6 +111,8 @@ class Revocation(Case):
         self.world.must("user", "allow-autologin", "alice")
         self.restart()
         self.assert_profile(self.world.download(minted.token))
+        mistyped = self.world.jeton("user", "deny-autologin", "Alice")
+        self.assertIn("Alice is not the user alice", mistyped.stderr)
         self.world.must("user", "deny-autologin", "alice")
         self.assertEqual(self.world.download(minted.token).status, 403)
         self.restart()

@@ -40,7 +40,7 @@ pub(crate) struct FetchArgs {
 }
 
 pub(crate) fn run(args: &FetchArgs) -> Result<(), Failure> {
-    let link = pasted::read(&args.link)?;
+    let link = pasted::read_verbatim(&args.link)?;
     let token = pasted::token(&link)?;
     let url = origin_in_pasted(&link).ok_or_else(|| {
         let hint = "give the whole link, which begins with https:// or openvpn://";
@@ -64,7 +64,8 @@ pub(crate) fn run(args: &FetchArgs) -> Result<(), Failure> {
     })?;
     let whole = Zeroizing::new([&*profile, "<key>\n", &key, "</key>\n"].concat());
     durable::replace(&out, 0o600, whole.as_bytes()).map_err(unwritable)?;
-    output::remark(&format!("{} is ready. Its key was made here and never sent.", out.display()));
+    let (out, host) = (out.display(), url.host());
+    output::remark(&format!("{out} is ready, from {host}. Its key was made here and never sent."));
     Ok(())
 }
 

@@ -5,10 +5,11 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
+use crate::api::downloads::DownloadList;
 use crate::api::revocations::{
     NewRevocation, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::cli::client::query::TokenFilter;
+use crate::cli::client::query::{DownloadFilter, TokenFilter};
 use crate::cli::client::{AdminClient, NodeChoice};
 use crate::cli::command::user::alike_warning;
 use crate::cli::global::Global;
@@ -17,16 +18,17 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::clock::{Clock, SystemClock};
+use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::keyring::Keyring;
 use crate::ledger::StateFilter;
 use crate::profile::DownloadName;
-use crate::token::{Batch, KeyId, Nonce, UnixSeconds, UserName, verify};
+use crate::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
 
 const EXAMPLES: &str = "\
 Examples:
   jeton revoke QmF0Y2hFeGFtcGxlSWQwMQ      one link, by its id
-  jeton revoke -                           one link, from stdin
+  jeton revoke - < links.txt               the link on each line of stdin
   jeton revoke --user alice                all links minted for alice so far
   jeton revoke --user $'alice\\u0020'       the same for a name that is listed with escapes
   jeton revoke --batch 0a1b2c3d            all links of a batch, such as a lost sheet
@@ -118,6 +120,15 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     }
     // The warnings come last: a possible typo must not delay the revocation of others.
     unlisted_warnings(&node, &targets).iter().for_each(|warning| output::remark(warning));
+    if downloads && let Some(ProfilesConfig::Issue { passwords, .. }) = config.profiles {
+        targets.iter().for_each(|target| warn_if_not_issued(&node, target));
+        if passwords.allow(ProfileKind::ServerLocked) {
+            output::remark(
+                "A server-locked profile has no certificate, so only tls-crypt-v2 ends it. Without \
+                 that, change the user's password.",
+            );
+        }
+    }
     if let Some(user) = &which.user
         && let Ok(list) = node.users()
         && let Some(warning) = alike_warning(&list.users, user)
@@ -145,18 +156,19 @@ fn targets(
     let named = which.user.clone().map(NewRevocation::user);
     let named = named.or_else(|| which.batch.map(NewRevocation::batch));
     let named = named.or_else(|| which.key.map(NewRevocation::key));
-    let tokens = which.tokens.iter().map(|argument| {
-        let text = pasted::read(argument)?;
-        match text.trim().parse::<DownloadName>() {
-            Ok(download) if downloads => Ok(NewRevocation::download(download)),
-            Ok(download) => Err(Failure::say(
-                format!("{download} is a download and no link"),
-                format!("to end it: `jeton revoke --downloads {download}`"),
-            )),
-            Err(_) => {
-                let (nonce, expires_at) = token(&text, trusted)?;
-                Ok(NewRevocation::token(nonce, expires_at))
-            }
+    let texts = which.tokens.iter().map(|argument| pasted::read_all(argument));
+    let tokens = texts.collect::<Result<Vec<_>, _>>()?.concat().into_iter().map(|text| match text
+        .trim()
+        .parse::<DownloadName>()
+    {
+        Ok(download) if downloads => Ok(NewRevocation::download(download)),
+        Ok(download) => Err(Failure::say(
+            format!("{download} is a download and no link"),
+            format!("to end it: `jeton revoke --downloads {download}`"),
+        )),
+        Err(_) => {
+            let (nonce, expires_at) = token(&text, trusted)?;
+            Ok(NewRevocation::token(nonce, expires_at))
         }
     });
     let all = named.map(Ok).into_iter().chain(tokens);
@@ -171,6 +183,21 @@ fn warn_if_unknown(id: KeyId, trusted: &Path) {
         output::remark(&format!(
             "warning: no trusted key on this machine has the id {id}; it is revoked anyway\n\
              hint: if it was mistyped, `jeton key list` shows the ids"
+        ));
+    }
+}
+
+/// Warns of a download that may be mistyped, because it has no certificate. Ignores errors of the
+/// node: the revocation is done.
+fn warn_if_not_issued(node: &AdminClient, target: &NewRevocation) {
+    let NewRevocation::Download(RevokeDownload { download }) = target else { return };
+    let of_link =
+        DownloadFilter { token: Some(download.token), ended: true, ..DownloadFilter::default() };
+    let lacks_it = |page: DownloadList| page.downloads.iter().all(|one| one.download != *download);
+    if node.downloads(&of_link).all(|page| page.is_ok_and(lacks_it)) {
+        output::remark(&format!(
+            "warning: no certificate is listed for the download {download}; it is ended anyway\n\
+             hint: if it was mistyped, `jeton downloads` shows the names"
         ));
     }
 }

@@ -128,6 +128,11 @@ pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
         UserCommand::DenyAutologin { user, format } => {
             node.permit(&user, false)?;
             output::show(&permitted(&user, false, format)?)?;
+            if let Some(warning) =
+                node.users().ok().and_then(|list| alike_warning(&list.users, &user))
+            {
+                output::remark(&warning);
+            }
             output::remark(
                 "Links to them are refused from now on. A profile that was downloaded before keeps \
                  working. To end that, revoke its certificate.",
