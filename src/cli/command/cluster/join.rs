@@ -1,6 +1,6 @@
 //! `jeton cluster join`: creates a new node of a cluster, completely or not at all.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
@@ -73,8 +73,9 @@ pub(super) fn run(args: JoinArgs) -> Result<(), Failure> {
         Failure::new(&error, "copy the whole line again, as `jeton cluster invite` printed it")
     })?;
     let any = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), line.address.port());
-    let listen = args.listen.unwrap_or(any);
-    let address = args.address.map_or_else(|| own_address(listen, &line.address), Ok)?;
+    let own = || own_address(args.listen.unwrap_or(any), &line.address);
+    let address = args.address.map_or_else(own, Ok)?;
+    let listen = args.listen.unwrap_or_else(|| listener_for(&address, any));
     let layout = Layout::choose(args.dir.as_deref());
     let staging = Staging::begin(&layout, &NAMES)?;
     let node_id = draw_node_id()?;
@@ -215,9 +216,15 @@ fn own_address(listen: SocketAddr, inviter: &NodeAddress) -> Result<NodeAddress,
     })
 }
 
+/// Returns `any`, or the same for IPv6 if other nodes connect to such an `address`.
+fn listener_for(address: &NodeAddress, any: SocketAddr) -> SocketAddr {
+    let is_ipv6 = address.as_str().starts_with('[');
+    if is_ipv6 { SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), any.port()) } else { any }
+}
+
 /// Returns the local address for connections to `inviter`. It sends nothing.
 fn local_address(inviter: &NodeAddress) -> Option<IpAddr> {
-    let any = [IpAddr::from(Ipv4Addr::UNSPECIFIED), std::net::Ipv6Addr::UNSPECIFIED.into()];
+    let any = [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()];
     any.into_iter().find_map(|any| {
         let socket = UdpSocket::bind((any, 0)).ok()?;
         socket.connect(inviter.as_str()).ok()?;
@@ -265,6 +272,13 @@ fn explain(error: &JoinError, node_id: NodeId) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn listens_for_the_family_of_its_address() {
+        let any = "0.0.0.0:7000".parse().unwrap();
+        let listener = |address: &str| listener_for(&address.parse().unwrap(), any).to_string();
+        assert_eq!(["[2001:db8::1]:1", "node:1"].map(listener), ["[::]:7000", "0.0.0.0:7000"]);
+    }
 
     #[test]
     fn derives_the_address_from_the_listener() {
