@@ -111,6 +111,22 @@ class Impostors(Case):
                 self.assertEqual(impostor.received(), "")
 
 
+class Owners(Case):
+    def test_the_gate_can_read_its_rules_whatever_the_umask_of_the_node(self):
+        with World() as world:
+            world.change("[limits]\n", '[gate]\nrules = "cache/udp/gate.rules"\n[limits]\n')
+            world.serve(limit="umask 077")
+            rules = world.dir / "cache" / "udp" / "gate.rules"
+            wait_until("the rules", rules.exists)
+            modes = [path.stat().st_mode & 0o777 for path in (rules, *rules.parents[:2])]
+            self.assertEqual(modes, [0o644, 0o755, 0o755])
+
+    def test_root_does_not_serve_the_ledger_of_another_user(self):
+        with World() as world:
+            must(["chown", "-R", str(NOBODY), world.dir / "ledger"])
+            self.assert_failed(world.jeton("serve"), f"belongs to user {NOBODY}")
+
+
 class Operators(Case):
     def test_idle_connections_to_the_port_do_not_delay_the_command_line(self):
         """The node serves 64 connections of the port at a time, and closes each that sends

@@ -1,11 +1,15 @@
 //! `jeton serve`: runs a node until a signal stops it.
 
+use std::fs;
 use std::io;
 use std::num::NonZeroUsize;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
 use clap::Args;
+use rustix::process::geteuid;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -52,10 +56,25 @@ pub(crate) fn run(args: &ServeArgs, global: &Global) -> Result<(), Failure> {
             return Ok(());
         }
         let config = global.load()?;
+        check_user(&config.ledger.dir)?;
         logging::start(global.log_format, global.log_level, &config.log)?;
         let node = Node::open(config).await?;
         signals.serve(node, Hangup::Reloads).await
     })
+}
+
+/// Rejects root on the ledger of another user. That user could not open root's new files, and could
+/// have put links there that root must not follow.
+fn check_user(ledger: &Path) -> Result<(), Failure> {
+    let owner = fs::metadata(ledger).map_or(0, |ledger| ledger.uid());
+    if owner == 0 || !geteuid().is_root() {
+        return Ok(());
+    }
+    Err(Failure::say(
+        format!("{} belongs to user {owner}, so root does not serve it", ledger.display()),
+        "run this as that user, as `systemctl start jeton` does; if only root runs this node, give the \
+         ledger to root with `chown -R`",
+    ))
 }
 
 /// Returns what is missing to start a node: its configuration or its ledger.

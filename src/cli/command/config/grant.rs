@@ -35,11 +35,14 @@ const OTHERS_ENTER: u32 = 0o001;
 ///
 /// The service of the packages does this when it starts and when it reloads. So after a new user of
 /// an easy-rsa PKI: systemctl reload jeton
+///
+/// It takes nothing back when the configuration no longer names a file: `setfacl` does.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   jeton config grant
-  getfacl /etc/jeton/tls/key.pem       show who can read a file")]
+  getfacl /etc/jeton/tls/key.pem       show who can read a file
+  setfacl -R -x user:jeton PATH        take the access back")]
 pub(super) struct GrantArgs {}
 
 pub(super) fn run(global: &Global) -> Result<(), Failure> {

@@ -16,7 +16,9 @@ Examples:
   jeton ledger moved --is-newest             after moving it to another disk
 
 Do not use this for a backup, or for a copy of a ledger that was served since: the node
-would grant uses that are already spent. Use `jeton ledger restore` for these.";
+would grant uses that are already spent. Use `jeton ledger restore` for these.
+
+Stop the original with `systemctl stop jeton.socket jeton`: the socket would start it again.";
 
 /// Accept a ledger that was moved to another disk
 ///
