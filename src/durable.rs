@@ -25,17 +25,21 @@ pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
 ///
 /// [`io::ErrorKind::AlreadyExists`], or any other.
 pub(crate) fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
-    create(path, mode, bytes).map(drop)
+    fill(create(path, mode)?, path, bytes)
 }
 
-fn create(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<File> {
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?;
+fn create(path: &Path, mode: u32) -> io::Result<File> {
+    OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
+}
+
+/// Writes the new `file` at `path`, or removes it.
+fn fill(mut file: File, path: &Path, bytes: &[u8]) -> io::Result<()> {
     let written = file.write_all(bytes).and_then(|()| file.sync_all());
     if written.is_err() {
         // The first error is the one to report.
         let _ = fs::remove_file(path);
     }
-    written.and_then(|()| sync_name(path)).map(|()| file)
+    written.and_then(|()| sync_name(path))
 }
 
 /// Replaces the file at `path`, or creates it, with exactly `mode`. Readers get the old file or the
@@ -58,8 +62,10 @@ pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<s
     {
         return Err(error);
     }
-    // Not by its name: the owner of the directory can replace the file by a link.
-    create(aside, mode, bytes)?.set_permissions(fs::Permissions::from_mode(mode))?;
+    let file = create(aside, mode)?;
+    // Set on the open file: the owner of the directory could replace the path by a symbolic link.
+    file.set_permissions(fs::Permissions::from_mode(mode))?;
+    fill(file, aside, bytes)?;
     Ok(aside.to_owned())
 }
 
