@@ -7,6 +7,7 @@
 //! a request nor (at the cluster door) a step of the handshake, for the longest time. So a client
 //! that sends its requests keeps its connection, and a network that fills the slots closes its own.
 //! Spared connections, such as those of trusted proxies, are closed only when no others are left.
+//! With the PROXY protocol, a connection counts as its client's once the header is read.
 //!
 //! Slots limit memory, too: a connection takes another slot for every [`INPUT_PER_SLOT`] bytes that
 //! it sends without completing a request.

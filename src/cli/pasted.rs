@@ -10,7 +10,7 @@ use crate::profile::DownloadName;
 use crate::token::url::{UrlError, token_in_pasted};
 use crate::token::{ClaimsError, Nonce, VerifyError};
 
-/// The most bytes that are read from stdin. Every link is shorter.
+/// The most bytes of a single line that are read from stdin. Every link is shorter.
 const LEN_MAX: u64 = 4_096;
 
 /// The prefix that [`mark_ids`] adds to an id that begins with a hyphen.
@@ -36,7 +36,7 @@ pub(crate) fn read(argument: &str) -> Result<String, Failure> {
     read_or(argument, empty_stdin)
 }
 
-/// Returns the texts that `argument` stands for: one for each line, if that is a pipe or a file.
+/// Returns `argument`, or for `-` each line of stdin that is not blank. Reads one line from a terminal.
 pub(crate) fn read_all(argument: &str) -> Result<Vec<String>, Failure> {
     if argument != "-" || io::stdin().is_terminal() {
         return Ok(vec![read(argument)?]);
@@ -61,7 +61,7 @@ pub(crate) fn read_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result
     verbatim_or(argument, empty).map(|text| unwrapped(&text))
 }
 
-/// Does what [`read`] does, but leaves a link inside of another one: it may name any host.
+/// Does what [`read`] does, but does not unwrap a `url=` parameter, which could name any host.
 pub(crate) fn read_verbatim(argument: &str) -> Result<String, Failure> {
     verbatim_or(argument, empty_stdin)
 }

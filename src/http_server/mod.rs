@@ -214,7 +214,7 @@ impl HttpServer {
             let reading = proxy_header::read(&mut stream);
             let announced = timeout(self.handshake_time, reading).await;
             if let Some(client) = announced.map_err(io::Error::from)?? {
-                // The proxy passes on each connection, so the limits apply to its client.
+                // Each connection of this proxy has one client, so that client's limits apply.
                 let Some(is_spared) = (self.admit)(client.ip()) else {
                     return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
                 };

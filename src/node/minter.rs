@@ -25,7 +25,7 @@ pub(crate) fn open(
     };
     if is_gone(path) {
         let path = path.display();
-        tracing::error!(%path, "the file in `admin.signing_key` is gone, so this node does not mint");
+        tracing::error!(%path, "the file in `admin.signing_key` does not exist, so this node does not mint");
         return Ok(None);
     }
     let key = read(path, trusted, &PassphraseArgs::default().read()?)?;

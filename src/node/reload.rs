@@ -142,7 +142,7 @@ impl Services {
                 let error = failure.reason();
                 tracing::error!(
                     error,
-                    "new certificate authority rejected, the old one stays in use if its certificate does"
+                    "new certificate authority rejected, the old one stays in use unless its certificate was replaced"
                 );
                 return;
             }

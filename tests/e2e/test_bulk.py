@@ -65,7 +65,7 @@ class Bulk(Case):
         with World(directory_source("/nowhere")) as world:
             done = world.jeton("mint", "--user", "alice")
             self.assertEqual(done.returncode, 0)
-            self.assertIn("warning: no profile is checked", done.stderr)
+            self.assertIn("warning: cannot open the profiles", done.stderr)
 
     def test_reads_tables_as_spreadsheets_write_them(self):
         for name, text in {

@@ -106,7 +106,7 @@ pub(crate) struct MintArgs {
     #[arg(long)]
     qr: bool,
 
-    /// Mint also for users without a profile on this machine
+    /// Mint also for users without a profile, and do not ask the node whether the links work
     #[arg(long)]
     unchecked: bool,
 
@@ -124,7 +124,7 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let now = SystemClock.now();
     let recorder = args.recording.open(&args.minter.passphrase, global)?;
     let permissions = args.permission.read()?;
-    // The node may learn of a given permission later.
+    // A permission from the command line may not be on the node yet.
     let is_given = !matches!(permissions, Permissions::Unknown);
     let must_work_now = |one: &&Minted| !is_given || one.kind != ProfileKind::Autologin;
     let check = match &recorder {
@@ -210,7 +210,7 @@ impl MintArgs {
             }
             Some(Err(error)) => {
                 output::remark(&format!(
-                    "warning: no profile is checked, and nodes with these files deliver none: {}",
+                    "warning: cannot open the profiles, so the users are not checked: {}",
                     error_chain(&error)
                 ));
                 check

@@ -124,8 +124,8 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         targets.iter().for_each(|target| warn_if_not_issued(&node, target));
         if passwords.allow(ProfileKind::ServerLocked) {
             output::remark(
-                "A server-locked profile has no certificate, so only tls-crypt-v2 ends it. Without \
-                 that, change the user's password.",
+                "A server-locked profile has no certificate, so only tls-crypt-v2 ends it. If the server \
+                 does not use that, change the user's password.",
             );
         }
     }
@@ -187,7 +187,7 @@ fn warn_if_unknown(id: KeyId, trusted: &Path) {
     }
 }
 
-/// Warns of a download that may be mistyped, because it has no certificate. Ignores errors of the
+/// Warns if no certificate is listed for a download: its name may be mistyped. Ignores errors of the
 /// node: the revocation is done.
 fn warn_if_not_issued(node: &AdminClient, target: &NewRevocation) {
     let NewRevocation::Download(RevokeDownload { download }) = target else { return };

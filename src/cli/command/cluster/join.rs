@@ -216,7 +216,7 @@ fn own_address(listen: SocketAddr, inviter: &NodeAddress) -> Result<NodeAddress,
     })
 }
 
-/// Returns `any`, or the same for IPv6 if other nodes connect to such an `address`.
+/// Returns `[::]` with the port of `any` if `address` is IPv6, or else `any`.
 fn listener_for(address: &NodeAddress, any: SocketAddr) -> SocketAddr {
     let is_ipv6 = address.as_str().starts_with('[');
     if is_ipv6 { SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), any.port()) } else { any }
