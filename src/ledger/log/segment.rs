@@ -346,6 +346,15 @@ mod tests {
     }
 
     #[test]
+    fn a_reserve_that_takes_several_writes_has_the_length_of_a_segment() {
+        let dir = tempfile::tempdir().unwrap();
+        let len = ZEROS_LEN_MAX + SECTOR;
+        let segment_len = SegmentLen::new(len.try_into().unwrap()).unwrap();
+        create_reserve(&super::super::FileDisk::new(dir.path()), segment_len).unwrap();
+        assert_eq!(std::fs::read(dir.path().join(RESERVE)).unwrap(), vec![0; len]);
+    }
+
+    #[test]
     fn version_1_has_these_bytes() {
         let hex: String = segment()[..128].iter().map(|byte| format!("{byte:02x}")).collect();
         let expected = concat!(

@@ -459,6 +459,12 @@ mod tests {
         token
     }
 
+    /// Returns a token whose record in a snapshot has 64 bytes.
+    fn of_64_bytes(number: u16) -> TokenUse {
+        let missing = 64 - record(&token(number, 0)).len();
+        TokenUse { note: Note::new("n".repeat(missing)).unwrap(), ..token(number, 0) }
+    }
+
     /// Returns the record of a token in a snapshot.
     fn record(token: &TokenUse) -> Vec<u8> {
         parts(&TokenTable::from_iter([token.clone()])).concat()
@@ -538,6 +544,16 @@ mod tests {
     }
 
     #[test]
+    fn a_use_is_counted_in_place_even_in_a_full_chunk() {
+        for tokens in [(0..128).map(of_64_bytes).collect(), vec![token_of_batch(0, 0)]] {
+            let mut table: TokenTable = tokens.iter().cloned().collect();
+            let before = Arc::as_ptr(&table.chunks[0].records);
+            table.insert(&TokenUse { used: 1, ..tokens[0].clone() });
+            assert_eq!((table.chunks.len(), Arc::as_ptr(&table.chunks[0].records)), (1, before));
+        }
+    }
+
+    #[test]
     fn chunks_are_full_in_ascending_order_and_half_full_in_descending_order() {
         for (step, len_min) in [(1, CHUNK_LEN_MAX - 200), (1_999, CHUNK_LEN_MAX / 2 - 200)] {
             let numbers =
@@ -562,10 +578,6 @@ mod tests {
     /// Nodes compare hashes of snapshots, so all versions must end their parts alike.
     #[test]
     fn a_part_of_a_snapshot_has_up_to_8192_bytes() {
-        let of_64_bytes = |number| {
-            let missing = 64 - record(&token(number, 0)).len();
-            TokenUse { note: Note::new("n".repeat(missing)).unwrap(), ..token(number, 0) }
-        };
         let table: TokenTable = (0..129).map(of_64_bytes).collect();
         assert_eq!(parts(&table).iter().map(Vec::len).collect::<Vec<_>>(), [8_192, 64]);
     }

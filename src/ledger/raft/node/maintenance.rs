@@ -281,3 +281,24 @@ impl MaintenanceLoop {
         self.node.peers.fresh_for().is_none_or(|age| age > ASK_AGAIN)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicU32;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_job_that_hangs_keeps_the_next_from_starting_until_it_is_dropped() {
+        let (job, starts) = (BackgroundJob::default(), Arc::new(AtomicU32::new(0)));
+        for expected in [1, 1, 2] {
+            let counter = Arc::clone(&starts);
+            job.start(async move {
+                counter.fetch_add(1, Ordering::Relaxed);
+                std::future::pending().await
+            });
+            sleep(JOB_MAX * 2 / 3).await;
+            assert_eq!(starts.load(Ordering::Relaxed), expected);
+        }
+    }
+}
