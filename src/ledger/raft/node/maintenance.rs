@@ -6,6 +6,7 @@
 //! - A node stands for election once its start is announced, unless its clock is off, it has
 //!   forgotten what it acknowledged, or its state differs from that of others.
 //! - A node of which a task has panicked stops, so that another one leads.
+//! - A leader that no majority answers pauses, so that another one can be elected.
 //! - The leader finishes a half-done change of the members.
 //! - The leader raises the state version once all members support a higher one.
 //! - A node whose address has changed reports it.
@@ -156,6 +157,7 @@ impl MaintenanceLoop {
             self.reserved_at = Instant::now();
             self.node.compactor.log.keep_reserve();
         }
+        self.node.peers.pauses.observe(self.node.view.lacks_majority());
         self.check_clock();
         self.check_candidacy();
         self.check_reachability();
@@ -295,7 +297,7 @@ mod tests {
             let counter = Arc::clone(&starts);
             job.start(async move {
                 counter.fetch_add(1, Ordering::Relaxed);
-                std::future::pending().await
+                std::future::pending::<()>().await;
             });
             sleep(JOB_MAX * 2 / 3).await;
             assert_eq!(starts.load(Ordering::Relaxed), expected);

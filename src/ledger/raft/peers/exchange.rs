@@ -14,6 +14,7 @@ use thiserror::Error;
 use super::echoes::{Echoes, LastReceived, MessageId};
 use super::formats::Formats;
 use super::message::{Envelope, PeerRefusal, Request, Response, decode_body, decode_head, encode};
+use super::pauses::Pauses;
 use super::peer_errors::PeerErrors;
 use super::reports::{PeerReports, is_off};
 use super::transport::{PeerAddress, Transport, TransportError};
@@ -53,6 +54,7 @@ pub(crate) struct Peers {
     /// Why the cluster refuses this node, if it does for another reason than an old disk.
     refused: Mutex<Option<PeerRefusal>>,
     pub(crate) errors: PeerErrors,
+    pub(crate) pauses: Pauses,
 }
 
 /// Why a request has no response.
@@ -125,6 +127,7 @@ impl Peers {
             forwards: Mutex::default(),
             refused: Mutex::default(),
             errors: PeerErrors::default(),
+            pauses: Pauses::default(),
         }
     }
 

@@ -10,6 +10,7 @@
 //! | `peer_errors` | the last error with each node |
 //! | `reports` | the last clock and version of each node |
 //! | `raft_network` | openraft's network, over [`Peers`] |
+//! | `pauses` | when a leader without a majority is silent, so that another one can be elected |
 //! | `append_stream` | merges the announcement of a commit into the entries that follow it |
 //! | `snapshot_transfer` | a snapshot, sent in pieces |
 //! | `view` | [`View`]: leader, voters and progress, as openraft reports them |
@@ -20,6 +21,7 @@ mod exchange;
 mod formats;
 pub mod fuzzing;
 mod message;
+mod pauses;
 mod peer_errors;
 mod raft_network;
 mod reports;

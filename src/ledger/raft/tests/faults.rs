@@ -196,6 +196,31 @@ fn other_nodes_grant_within_three_seconds_of_a_leader_crash() {
     }
 }
 
+/// Of five voters, the leader hears none; or one is down, and the leader reaches only one other.
+/// Source: openraft 2080.
+#[test]
+fn a_leader_without_a_majority_lets_the_voters_that_hear_it_elect_another() {
+    for seed in 0..10 {
+        simulate(seed, |world| async move {
+            world.create_cluster(5).await;
+            let leader = world.leader().await;
+            let [near, down, far, other] = [0, 1, 2, 3].map(|next| 1 + (leader + next) % 5);
+            if seed % 2 == 0 {
+                world.ids().into_iter().for_each(|node| world.cut(node, leader));
+            } else {
+                world.crash(down).await;
+                for node in [far, other] {
+                    world.cut(node, leader);
+                    world.cut(leader, node);
+                }
+            }
+            sleep(Duration::from_secs(4)).await;
+            assert_ne!(world.leader_of(near).await, leader);
+            assert_eq!(world.node(far).spend(spend(1, 1, 1)).await.unwrap().unwrap().used(), 1);
+        });
+    }
+}
+
 /// The simulated network loses messages, and unlike TCP it never retransmits them.
 #[test]
 fn a_node_grants_within_three_seconds_of_a_leader_crash_on_a_lossy_network() {
