@@ -8,6 +8,7 @@ mod faults;
 mod forgetting;
 mod history;
 mod link;
+mod liveness;
 mod members;
 mod messages;
 #[expect(clippy::cast_possible_truncation, reason = "the numbers of the model are small")]

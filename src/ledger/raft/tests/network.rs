@@ -132,6 +132,12 @@ impl World {
         network.slow.clear();
     }
 
+    /// Restores all links but those from and to `node`.
+    pub(super) fn heal_but(&self, node: u64) {
+        note!("Only node {node} keeps its faults:");
+        self.inner().network.cut.retain(|(from, to)| *from == node || *to == node);
+    }
+
     /// Waits until all messages have arrived that are under way for long.
     pub(super) async fn last_late_message(&self) {
         let quiet_at = self.inner().network.quiet_at;

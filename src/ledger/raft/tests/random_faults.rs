@@ -288,9 +288,17 @@ impl FaultInjector {
     /// Ends all faults that last.
     pub(super) async fn end_faults(&self) {
         note!("All faults end:");
-        self.world.heal();
+        self.end_faults_but_of(None).await;
+    }
+
+    /// Ends all faults that last, except those of one node and its links.
+    pub(super) async fn end_faults_but_of(&self, faulty: Option<u64>) {
+        match faulty {
+            Some(node) => self.world.heal_but(node),
+            None => self.world.heal(),
+        }
         self.world.set_network_faults(GOOD_NETWORK);
-        for node in self.world.ids() {
+        for node in self.world.ids().into_iter().filter(|node| Some(*node) != faulty) {
             self.world.set_clock(node, 0);
             self.world.resume(node);
             if self.world.running(node).is_none() {
@@ -305,7 +313,7 @@ impl FaultInjector {
     }
 
     /// Returns a random node for a fault. Prefers a non-member, because few runs have one.
-    fn victim(&self) -> u64 {
+    pub(super) fn victim(&self) -> u64 {
         let non_member = self.world.non_members().first().copied();
         non_member.filter(|_| self.world.chance(30)).unwrap_or_else(|| self.random_node())
     }
@@ -388,7 +396,7 @@ impl FaultInjector {
     }
 
     /// Returns a node that considers itself the leader, or any node if there is none.
-    fn leader(&self) -> u64 {
+    pub(super) fn leader(&self) -> u64 {
         let is_leader = |node: &u64| self.world.read(*node, |one| one.is_leader()) == Some(true);
         self.world.ids().into_iter().find(is_leader).unwrap_or_else(|| self.random_node())
     }

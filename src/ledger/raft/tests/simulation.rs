@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::history::{ClientHistory, ResponseCounts};
-use super::link::{CLIENTS, Link};
+use super::link::CLIENTS;
 use super::random_faults::{FaultInjector, FaultKind, Role};
 use super::seeds::{self, Faults, print_line};
-use super::sole_voter;
-use super::story::note;
 use super::world::{LogRetention, World, simulate};
+use super::{liveness, sole_voter};
 use crate::ledger::{Ledger as _, StateVersion};
 
 /// Small enough that a run takes several snapshots and that a lagging node needs one.
@@ -31,10 +30,6 @@ const SOLE_VOTER_EVERY: u64 = 10;
 /// How many runs cover all cases.
 const COVERING: usize = 1_000;
 
-/// How long a majority of a healed cluster may take to grant a use. A node that needs a snapshot of
-/// which a piece was lost may take longer.
-const GRANTS_WITHIN: Duration = Duration::from_secs(5);
-
 /// What happened in a run, to check that the runs cover all cases.
 #[derive(Clone, Debug, Eq, PartialEq)]
 struct Coverage {
@@ -44,6 +39,8 @@ struct Coverage {
     pieces: usize,
     /// Whether all nodes were upgraded, so that new rules are in force.
     is_upgraded: bool,
+    /// Whether the cluster had to grant while one node kept its faults.
+    has_faulty_node: bool,
 }
 
 /// Returns the kinds of faults of one run.
@@ -81,8 +78,9 @@ async fn run(world: World, faults: &Faults) -> Coverage {
             Some(kind) => injector.inject(kind).await,
         }
     }
+    let has_faulty_node = liveness::check_without_one(&world, &injector).await;
     injector.end_faults().await;
-    check_liveness(&world).await;
+    liveness::check_healed(&world).await;
     history.end();
     join_all(clients).await.into_iter().for_each(|client| client.unwrap());
     world.last_late_message().await;
@@ -94,31 +92,7 @@ async fn run(world: World, faults: &Faults) -> Coverage {
         hits: injector.hits,
         pieces: world.pieces(),
         is_upgraded: state.version() > StateVersion::NEWEST,
-    }
-}
-
-/// Checks that most voters soon grant a use of a link that was just minted.
-async fn check_liveness(world: &World) {
-    let voters = world.voters();
-    let granting = voters.iter().map(|node| timeout(GRANTS_WITHIN, grant(world, *node)));
-    let granted = join_all(granting).await.into_iter().filter(Result::is_ok).count();
-    assert!(granted * 2 > voters.len(), "{granted} of the voters {voters:?} grant uses");
-}
-
-/// Returns once a node has granted a use of a link that was just minted.
-async fn grant(world: &World, node: u64) {
-    // A stale node refuses downloads. Its commands may be too old to be repeated.
-    while world.read(node, |ledger| ledger.staleness().is_stale()) != Some(false) {
-        sleep(Duration::from_millis(50)).await;
-    }
-    let link = Link::fresh(world, node);
-    for request in 0.. {
-        let spend = link.spend(request);
-        match world.call(node, async |ledger| ledger.spend(spend).await).await {
-            Some(Ok(Ok(_))) => return,
-            other => note!("node {node} does not grant yet: {other:?}"),
-        }
-        sleep(Duration::from_millis(50)).await;
+        has_faulty_node,
     }
 }
 
@@ -157,6 +131,7 @@ fn simulated_faults_never_add_uses_or_lose_grants() {
     assert!(some(&|run| run.responses.autologin_granted));
     assert!(some(&|run| run.pieces));
     assert!(runs.iter().any(|run| run.is_upgraded));
+    assert!(runs.iter().filter(|run| run.has_faulty_node).count() > runs.len() / 2);
     for kind in FaultKind::ALL {
         let hits =
             |run: &Coverage| Role::ALL.iter().filter_map(|role| run.hits.get(&(kind, *role))).sum();
