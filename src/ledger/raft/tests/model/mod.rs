@@ -214,6 +214,12 @@ const OLD_DISK: Scope = Scope {
 const REPEATS: Scope =
     Scope { name: "a request that is repeated, late or twice", copies: 2, ..ONE_REQUEST };
 
+const LATE_REPEATS: Scope = Scope {
+    name: "a request that is repeated until its verdict is forgotten",
+    moments: 2,
+    ..REPEATS
+};
+
 const NEW_VOTERS: Scope = Scope {
     name: "one voter becomes three",
     begins_alone: true,
@@ -223,7 +229,7 @@ const NEW_VOTERS: Scope = Scope {
 
 const THREE_TERMS: Scope = Scope { name: "three terms", terms: 3, ..ONE_REQUEST };
 
-const SCOPES: [Scope; 10] = [
+const SCOPES: [Scope; 11] = [
     Scope {
         name: "one node, and requests that are repeated",
         nodes: 1,
@@ -241,6 +247,7 @@ const SCOPES: [Scope; 10] = [
     THREE_TERMS,
     Scope { name: "two requests in three terms", terms: 3, crashes: 0, ..THREE_NODES },
     REPEATS,
+    LATE_REPEATS,
     Scope {
         name: "a link that is revoked",
         commands: &[Command::Spend(0), Command::Revoke],
@@ -264,7 +271,7 @@ const FAULTS: [(Fault, Scope); 14] = [
     (Fault::ShortMessages, ONE_REQUEST),
     (Fault::NoJointVoters, NEW_VOTERS),
     (Fault::RequestsForgotten, REPEATS),
-    (Fault::LateRequests, Scope { moments: 2, ..REPEATS }),
+    (Fault::LateRequests, LATE_REPEATS),
     (Fault::OldDisks, OLD_DISK),
     (Fault::LeadersClock, CLOCKS),
 ];
