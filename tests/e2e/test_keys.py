@@ -83,8 +83,10 @@ class Keys(Case):
             untrusted = mint()
             node.send_sighup()
             wait_until("the new key", lambda: mint().returncode == 0)
+            vouching = "mint --user alice --profile-type autologin --allow-autologin --record".split()
+            world.must(*vouching)
             world.must("revoke", "--key", key_id)
-            for refused in untrusted, mint():
+            for refused in untrusted, mint(), world.jeton(*vouching):
                 self.assert_failed(refused, "the node would refuse the link for alice")
                 self.assertEqual(refused.stdout, "")
 

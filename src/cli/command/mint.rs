@@ -124,9 +124,7 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let now = SystemClock.now();
     let recorder = args.recording.open(&args.minter.passphrase, global)?;
     let permissions = args.permission.read()?;
-    // A permission from the command line may not be on the node yet.
     let is_given = !matches!(permissions, Permissions::Unknown);
-    let must_work_now = |one: &&Minted| !is_given || one.kind != ProfileKind::Autologin;
     let check = match &recorder {
         Some(recorder) => recorder.ask(permissions)?,
         None => args.offline_check(permissions, global, now),
@@ -139,9 +137,9 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let mut parts = minter.mint(&orders.orders, now, random::fill)?.peekable();
     if let Some(recorder) = recorder.as_ref().filter(|_| !args.unchecked)
         && let Some(Ok(part)) = parts.peek()
-        && let Some(first) = part.iter().find(must_work_now)
+        && let Some(first) = part.first()
     {
-        recorder.check(first)?;
+        recorder.check(first, is_given)?;
     }
     let mut parts: MintedParts<'_> = Box::new(parts);
     // Write the sheet first: if this fails, no link was shown.

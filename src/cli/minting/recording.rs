@@ -16,6 +16,7 @@ use crate::cli::global::Global;
 use crate::failure::Failure;
 use crate::ledger::Note;
 use crate::mint::Minted;
+use crate::redeem::Refusal;
 use crate::signing::passphrase::PassphraseArgs;
 use crate::token::Token;
 
@@ -69,12 +70,12 @@ impl Recorder {
     }
 
     /// Rejects a link that the node would refuse, as it does all links of a key that it does not trust
-    /// or that is revoked.
-    pub(crate) fn check(&self, minted: &Minted) -> Result<(), Failure> {
+    /// or that is revoked. A permission that `is_given` on the command line may not be on the node yet.
+    pub(crate) fn check(&self, minted: &Minted, is_given: bool) -> Result<(), Failure> {
         let client = minted.claims.network.map(|network| network.address());
-        let Some(reason) = self.node.inspect(minted.token.as_str(), client)?.reason else {
-            return Ok(());
-        };
+        let reason = self.node.inspect(minted.token.as_str(), client)?.reason;
+        let is_expected = |why: &String| is_given && *why == Refusal::AutologinDenied.to_string();
+        let Some(reason) = reason.filter(|why| !is_expected(why)) else { return Ok(()) };
         Err(Failure::say(
             format!("the node would refuse the link for {}: {reason}", minted.claims.user),
             "no link was shown; reload the node if the key is new, and see `jeton config check` there. \
