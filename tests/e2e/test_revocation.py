@@ -41,7 +41,10 @@ class Revocation(Case):
                 self.assert_revoked(minted)
                 revoked.append(minted)
         piped = [self.mint_used(), self.mint_used()]
-        self.world.must("revoke", "-", input="\n\n".join(minted.share_url for minted in piped))
+        lines = "\n\n".join(minted.share_url for minted in piped)
+        cut = self.world.jeton("revoke", "-", input=lines[:-30])
+        self.assertRegex(cut.stderr, "^error: link 2 of 2: .*\nhint: nothing was revoked; ")
+        self.world.must("revoke", "-", input=lines)
         revoked += piped
         self.restart()
         self.assert_revoked(*revoked)

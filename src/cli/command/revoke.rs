@@ -157,19 +157,21 @@ fn targets(
     let named = named.or_else(|| which.batch.map(NewRevocation::batch));
     let named = named.or_else(|| which.key.map(NewRevocation::key));
     let texts = which.tokens.iter().map(|argument| pasted::read_all(argument));
-    let tokens = texts.collect::<Result<Vec<_>, _>>()?.concat().into_iter().map(|text| match text
-        .trim()
-        .parse::<DownloadName>()
-    {
+    let texts = texts.collect::<Result<Vec<_>, _>>()?.concat();
+    let target = |text: &String| match text.trim().parse::<DownloadName>() {
         Ok(download) if downloads => Ok(NewRevocation::download(download)),
         Ok(download) => Err(Failure::say(
             format!("{download} is a download and no link"),
             format!("to end it: `jeton revoke --downloads {download}`"),
         )),
-        Err(_) => {
-            let (nonce, expires_at) = token(&text, trusted)?;
-            Ok(NewRevocation::token(nonce, expires_at))
-        }
+        Err(_) => token(text, trusted).map(|(nonce, expiry)| NewRevocation::token(nonce, expiry)),
+    };
+    let tokens = texts.iter().zip(1..).map(|(text, number)| match (target(text), texts.len()) {
+        (Err(failure), count @ 2..) => Err(Failure::say(
+            format!("link {number} of {count}: {}", failure.reason()),
+            format!("nothing was revoked; {}", failure.hint()),
+        )),
+        (target, _) => target,
     });
     let all = named.map(Ok).into_iter().chain(tokens);
     all.map(|target| target.map(|new| if downloads { new.with_downloads() } else { new })).collect()
