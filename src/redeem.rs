@@ -125,7 +125,7 @@ pub enum Refusal {
     /// There is no profile to deliver.
     #[error("no profile to deliver")]
     NoProfile(#[source] ProfileError),
-    /// An I/O error prevents reading the profile.
+    /// The files of the profile cannot be read, or have another authority since the last reload.
     #[error("the profile cannot be read")]
     ProfileUnreadable(#[source] ProfileError),
     /// The client has its own key, and the profile's certificate is not issued for each download.

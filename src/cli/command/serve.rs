@@ -72,8 +72,8 @@ fn check_user(ledger: &Path) -> Result<(), Failure> {
     }
     Err(Failure::say(
         format!("{} belongs to user {owner}, so root does not serve it", ledger.display()),
-        "run this as that user, as `systemctl start jeton` does; if only root runs this node, give the \
-         ledger to root with `chown -R`",
+        "run this as that user, as `systemctl start jeton` does; a node that root runs needs all of \
+         its files to belong to root, in a directory that no other user can replace",
     ))
 }
 
