@@ -6,7 +6,10 @@ import subprocess
 
 from cluster import wait_for_same_index
 from jeton import HERE, require_dynamic
-from linearizability import violation
+from linearizability import fits, violation
+
+# The search of all orders takes too long for more requests, as those of the probed links.
+SEARCHED_MAX = 16
 
 
 def check_counts(worlds, tokens):
@@ -19,6 +22,9 @@ def check_counts(worlds, tokens):
         counted = used.get(token.id, 0)
         is_free = token.count("used up") and counted < token.limit
         misfit = violation(token.limit, token.operations)
+        is_searched = token.refusal == "used up" and len(token.operations) <= SEARCHED_MAX
+        if is_searched and not fits(token.limit, token.operations):
+            misfit = misfit or "no order of the requests fits"
         if misfit or not least <= counted <= most or is_free:
             wrong.append((token.id, counted, misfit, vars(token)))
     assert not wrong, f"{len(wrong)} tokens, such as {wrong[:5]}"

@@ -284,7 +284,7 @@ class FailingDisk(Case):
         self.assert_counts_after_restart(token, profiles)
 
     def test_a_kill_at_any_change_of_a_file_from_start_to_stop_adds_no_use(self):
-        for call in ("pwrite64", "fdatasync", "fsync", "/^rename"):
+        for call in ("pwrite64", "fdatasync", "fsync", "/^rename", "/^unlink", "write"):
             when = 1
             while self.lives_and_dies_at(call, when):
                 when += 1
@@ -294,7 +294,7 @@ class FailingDisk(Case):
         """Starts a node, uses a link and stops the node. Returns `True` if it was killed before."""
         token = self.world.mint(uses=self.USES)
         strace = strace_command(f"{call}:signal=SIGKILL:when={when}", self.trace)
-        node = self.world.start(under=[*strace, "-D"])
+        node = self.world.start("--log-level", "error", under=[*strace, "-D"])
         wait_until("a start", lambda: node.process.poll() is not None or self.world.is_ready())
         profiles = self.status(token.token) == 200
         node.terminate()
