@@ -7,7 +7,7 @@ BUILD_TESTED = $(CARGO) build --locked --bin jeton --test cli
 PYTHON = tests/e2e/.venv/bin/python -B
 
 .DEFAULT_GOAL := help
-.PHONY: help run build dist reproduce test-dist deb rpm test test-core simulate model planted proof crashes \
+.PHONY: help run build dist reproduce test-dist deb rpm test test-core simulate model planted planted-sample proof crashes \
         mutants coverage e2e chaos floods lint house floor fmt fmt-check doc package book vectors fuzz fuzz-smoke snapshots client-options \
         ordeal races scaling instructions bench bench-smoke deny check clean
 
@@ -65,6 +65,9 @@ endif
 
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B tests/planted/run.py $(or $(SEEDS),1000)
+
+planted-sample: ## do that for a third of the faults
+	python3 -B tests/planted/run.py --sample
 
 crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
 	JETON_SEEDS=$(or $(SEEDS),6000) $(TEST_OPTIMIZED) --test ledger_crash \
@@ -172,7 +175,7 @@ bench-smoke: ## run each benchmark for a moment, to see that it works
 deny: ## check licenses, bans and sources of the dependencies (needs cargo-deny)
 	$(CARGO) deny --locked check bans licenses sources
 
-check: fmt-check lint floor package doc test instructions ## run everything that CI runs
+check: fmt-check lint floor package doc test planted-sample instructions ## run everything that CI runs
 
 clean: ## remove build output
 	$(CARGO) clean

@@ -4,6 +4,7 @@ the seeds until the simulation fails. One build has all faults; an environment v
 of them. Exits with 1 if a fault is not found in SEEDS runs (default 1,000).
 
 usage: run.py [SEEDS] [PART OF A NAME]
+       run.py --sample             only every third fault, each with one search
        run.py --check              only checks that each fault still has its place in the sources
 """
 
@@ -115,12 +116,12 @@ def failure(binary, number, test, first=0, seeds_max=0):
     return int(seed[1]) - first + 1 if seed else 0, why[1] if why else "it does not end"
 
 
-def search(binary, number, fault, seeds_max):
-    """Returns the middle number of seeds of three searches, and why a run failed, or None."""
+def search(binary, number, fault, firsts, seeds_max):
+    """Returns the middle number of seeds of the searches, and why a run failed, or None."""
     if "test" in fault:
         return failure(binary, number, fault["test"])
     found = []
-    for first in FIRST_SEEDS:
+    for first in firsts:
         result = failure(binary, number, SIMULATION, first, seeds_max)
         if result is None:
             return None
@@ -129,9 +130,11 @@ def search(binary, number, fault, seeds_max):
 
 
 def main():
-    is_check = sys.argv[1:] == ["--check"]
-    seeds_max = int(sys.argv[1]) if len(sys.argv) > 1 and not is_check else 1_000
-    part = sys.argv[2] if len(sys.argv) > 2 else ""
+    is_check, is_sample = (sys.argv[1:] == [flag] for flag in ("--check", "--sample"))
+    arguments = [] if is_check or is_sample else sys.argv[1:]
+    seeds_max = int(arguments[0]) if arguments else 1_000
+    part = arguments[1] if len(arguments) > 1 else ""
+    firsts = FIRST_SEEDS[:1] if is_sample else FIRST_SEEDS
     with open(Path(__file__).with_name("faults.toml"), "rb") as table:
         faults = tomllib.load(table)["fault"]
     copy_with(faults)
@@ -141,10 +144,10 @@ def main():
     missed = 0
     print("| fault | found by | runs | seconds |")
     for number, fault in enumerate(faults):
-        if part not in fault["name"]:
+        if part not in fault["name"] or is_sample and (number % 3 != 1 or "survives" in fault):
             continue
         began = time.monotonic()
-        seeds, why = search(binary, number, fault, seeds_max) or (0, None)
+        seeds, why = search(binary, number, fault, firsts, seeds_max) or (0, None)
         if why:
             by = f"`{fault['test']}`" if "test" in fault else "simulation"
         else:
