@@ -21,6 +21,8 @@ CFLAGS+=" -Os"
 # Packed relocations save 0.5 MB, and Rust's own linker also merges equal functions.
 RUSTFLAGS+=" -C target-feature=+crt-static -C link-arg=-zpack-relative-relocs"
 [[ $target != *-musl ]] || RUSTFLAGS+=" -C linker=rust-lld -C link-arg=--icf=all"
+# Even for size, LLVM inlines functions with `#[inline]` up to a cost of 325.
+RUSTFLAGS+=" -C llvm-args=-inlinehint-threshold=200"
 # Only functions that can panic need tables for it.
 RUSTFLAGS+=" -C force-unwind-tables=no"
 "${CARGO:-cargo}" build --release --locked --target "$target" --target-dir target --features small
