@@ -6,7 +6,6 @@
 //! - A node stands for election once its start is announced, unless its clock is off, it has
 //!   forgotten what it acknowledged, or its state differs from that of others.
 //! - A node of which a task has panicked stops, so that another one leads.
-//! - A leader that no majority answers pauses, so that another one can be elected.
 //! - The leader finishes a half-done change of the members.
 //! - The leader raises the state version once all members support a higher one.
 //! - A node whose address has changed reports it.
@@ -157,7 +156,6 @@ impl MaintenanceLoop {
             self.reserved_at = Instant::now();
             self.node.compactor.log.keep_reserve();
         }
-        self.node.peers.pauses.observe(self.node.view.lacks_majority());
         self.check_clock();
         self.check_candidacy();
         self.check_reachability();

@@ -54,7 +54,7 @@ pub(crate) struct Peers {
     /// Why the cluster refuses this node, if it does for another reason than an old disk.
     refused: Mutex<Option<PeerRefusal>>,
     pub(crate) errors: PeerErrors,
-    pub(crate) pauses: Pauses,
+    pauses: Pauses,
 }
 
 /// Why a request has no response.
@@ -268,6 +268,7 @@ impl Peers {
             return Err(Response::Refused(PeerRefusal::OtherSender));
         }
         self.is_reached.store(true, Ordering::Relaxed);
+        self.pauses.note_request();
         let is_known = self.applied.version().check(head.newest_version);
         is_known.map_err(|unknown| Response::Refused(PeerRefusal::StateVersion(unknown)))?;
         let failed = |error: io::Error| Response::Failed(error.to_string());
@@ -414,6 +415,11 @@ impl Peers {
             Some(metrics.membership_config.get_node(&node_id)?.address.clone())
         };
         Some(PeerAddress { node_id, address: self.reports.moved_to(node_id).or_else(logged)? })
+    }
+
+    /// Returns `true` while this leader is silent, so that another one can be elected.
+    pub(crate) fn is_pause(&self) -> bool {
+        self.metrics.get().is_some_and(|metrics| self.pauses.is_pause(&metrics.borrow_watched()))
     }
 
     /// Returns `true` if the other nodes' reports show that this node's clock is off.

@@ -10,7 +10,7 @@
 //! | `peer_errors` | the last error with each node |
 //! | `reports` | the last clock and version of each node |
 //! | `raft_network` | openraft's network, over [`Peers`] |
-//! | `pauses` | when a leader without a majority is silent, so that another one can be elected |
+//! | `pauses` | when a leader that is of no use is silent, so that another one can be elected |
 //! | `append_stream` | merges the announcement of a commit into the entries that follow it |
 //! | `snapshot_transfer` | a snapshot, sent in pieces |
 //! | `view` | [`View`]: leader, voters and progress, as openraft reports them |

@@ -1,38 +1,69 @@
-//! The pauses of a leader that no majority answers.
+//! The pauses of a leader that is of no use.
 //!
-//! A voter that hears a leader votes for no other node. So a leader that is heard but hears nothing,
-//! or that reaches only a few voters, would keep a majority from electing its successor for good.
-//! openraft's `quorum_loss_probe_interval` stops only heartbeats, and already after 450 ms.
-//! Source: "CheckQuorum" in Ongaro's dissertation, section 6.2.
+//! A voter that hears a leader votes for no other node. So a leader would stay for good although it
+//! hears nothing, reaches only a few voters, loses all long messages, or cannot be reached by those
+//! that forward to it. A sound one applies an entry and gets a request of each voter every second.
+//!
+//! Source: "CheckQuorum" in Ongaro's dissertation, section 6.2. openraft's form of it
+//! (`quorum_loss_probe_interval`) looks only at heartbeats, and begins after 450 ms.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use openraft::ServerState;
+
 use crate::ledger::raft::runtime::Instant;
+use crate::ledger::raft::types::{LogId, RaftMetrics, Vote};
 
-/// How long such a leader sends before each pause, in milliseconds.
-const SENDING_MS: u128 = 1_000;
+/// How long such a leader sends before each pause, in milliseconds. Slow disks must not cost a
+/// leader: a vote may take only 300 ms.
+const SENDING_MS: u128 = 5_000;
 
-/// How long a pause takes, in milliseconds: more than the lease and two election timeouts.
-const PAUSE_MS: u128 = 1_500;
+/// How long a pause takes, in milliseconds: more than the lease and three election timeouts.
+const PAUSE_MS: u128 = 2_000;
 
-/// Since when this node leads without a majority, if it does.
+/// When this node has to pause.
 #[derive(Default)]
-pub(crate) struct Pauses(Mutex<Option<Instant>>);
+pub(super) struct Pauses(Mutex<Option<Leadership>>);
+
+/// The last signs that a leader is of use.
+struct Leadership {
+    vote: Vote,
+    applied: Option<LogId>,
+    applied_at: Instant,
+    reached_at: Instant,
+}
 
 impl Pauses {
-    /// Notes whether this node leads without a majority now.
-    pub(crate) fn observe(&self, lacks_majority: bool) {
-        let mut since = self.since();
-        *since = lacks_majority.then(|| since.unwrap_or_else(Instant::now));
+    /// Notes that a request of another node has arrived.
+    pub(super) fn note_request(&self) {
+        if let Some(leadership) = self.leadership().as_mut() {
+            leadership.reached_at = Instant::now();
+        }
     }
 
-    /// Returns `true` while the engine must send nothing.
-    pub(super) fn is_pause(&self) -> bool {
-        let is_pause = |ms| ms % (SENDING_MS + PAUSE_MS) >= SENDING_MS;
-        self.since().is_some_and(|since| is_pause(since.elapsed().as_millis()))
+    /// Returns `true` while this node must send no entry and no heartbeat.
+    pub(super) fn is_pause(&self, metrics: &RaftMetrics) -> bool {
+        let has_other_voters = metrics.membership_config.voter_ids().any(|id| id != metrics.id);
+        if metrics.state == ServerState::Leader && has_other_voters {
+            return self.is_pause_of(metrics.vote, metrics.last_applied);
+        }
+        *self.leadership() = None;
+        false
     }
 
-    fn since(&self) -> MutexGuard<'_, Option<Instant>> {
+    fn is_pause_of(&self, vote: Vote, applied: Option<LogId>) -> bool {
+        let (mut leadership, now) = (self.leadership(), Instant::now());
+        leadership.take_if(|earlier| earlier.vote != vote);
+        let new = Leadership { vote, applied, applied_at: now, reached_at: now };
+        let leadership = leadership.get_or_insert(new);
+        if leadership.applied != applied {
+            (leadership.applied, leadership.applied_at) = (applied, now);
+        }
+        let useless_for = leadership.applied_at.min(leadership.reached_at).elapsed();
+        useless_for.as_millis() % (SENDING_MS + PAUSE_MS) >= SENDING_MS
+    }
+
+    fn leadership(&self) -> MutexGuard<'_, Option<Leadership>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -41,19 +72,41 @@ impl Pauses {
 mod tests {
     use std::time::Duration;
 
+    use openraft::vote::RaftLeaderId as _;
+    use tokio::time::advance;
+
     use super::*;
+    use crate::ledger::NodeId;
+
+    fn vote(term: u64) -> Vote {
+        Vote::new_committed(term, NodeId(1))
+    }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_sends_and_pauses_in_turns_until_a_majority_answers() {
+    async fn a_leader_sends_and_pauses_in_turns_until_it_is_elected_again() {
         let pauses = Pauses::default();
         for (after_ms, is_pause) in
-            [(0, false), (999, false), (1, true), (1_499, true), (1, false), (1_000, true)]
+            [(0, false), (4_999, false), (1, true), (1_999, true), (1, false), (5_000, true)]
         {
-            tokio::time::advance(Duration::from_millis(after_ms)).await;
-            pauses.observe(true);
-            assert_eq!(pauses.is_pause(), is_pause);
+            advance(Duration::from_millis(after_ms)).await;
+            assert_eq!(pauses.is_pause_of(vote(1), None), is_pause);
         }
-        pauses.observe(false);
-        assert!(!pauses.is_pause());
+        assert!(!pauses.is_pause_of(vote(2), None));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_leader_pauses_unless_it_applies_entries_and_gets_requests() {
+        let entry = LogId::new(vote(1).leader_id.to_committed(), 1);
+        for (applied, is_reached, is_pause) in
+            [(None, true, true), (Some(entry), false, true), (Some(entry), true, false)]
+        {
+            let pauses = Pauses::default();
+            pauses.is_pause_of(vote(1), None);
+            advance(Duration::from_secs(5)).await;
+            if is_reached {
+                pauses.note_request();
+            }
+            assert_eq!(pauses.is_pause_of(vote(1), applied), is_pause);
+        }
     }
 }

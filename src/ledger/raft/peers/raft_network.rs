@@ -71,8 +71,9 @@ impl RaftNetworkFactory<TypeConfig> for RaftConnections {
 
 impl RaftConnection {
     async fn ask(&self, request: &Request, within: Duration) -> RpcResult<Response> {
-        if self.peers.pauses.is_pause() {
-            return Err(Unreachable::from_string("no majority answers this leader").into());
+        // A snapshot would begin again.
+        if matches!(request, Request::Append(_)) && self.peers.is_pause() {
+            return Err(Unreachable::from_string("this leader pauses").into());
         }
         // A member may have moved since openraft made this connection.
         let moved = self.peers.address(self.target.node_id);

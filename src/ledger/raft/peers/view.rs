@@ -52,14 +52,6 @@ impl View {
         self.metrics(|metrics| metrics.state == ServerState::Leader)
     }
 
-    /// Returns `true` if this node leads, but no majority has acknowledged a message of the last second.
-    pub(crate) fn lacks_majority(&self) -> bool {
-        let acknowledged = self.metrics(|metrics| metrics.last_quorum_acked);
-        self.is_leader()
-            && !self.is_sole_voter()
-            && acknowledged.is_none_or(|at| Instant::elapsed(&*at).as_secs() > 0)
-    }
-
     /// Returns this node with its term if it leads and has applied an entry of its own. Until then,
     /// its state may lack entries of earlier leaders.
     pub(crate) fn established_leader(&self) -> Option<LeaderId> {

@@ -196,27 +196,45 @@ fn other_nodes_grant_within_three_seconds_of_a_leader_crash() {
     }
 }
 
-/// Of five voters, the leader hears none; or one is down, and the leader reaches only one other.
-/// Source: openraft 2080.
+/// The second case is openraft 2080.
 #[test]
-fn a_leader_without_a_majority_lets_the_voters_that_hear_it_elect_another() {
-    for seed in 0..10 {
+fn the_voters_that_hear_a_useless_leader_elect_another() {
+    for seed in 0..20 {
         simulate(seed, |world| async move {
             world.create_cluster(5).await;
             let leader = world.leader().await;
             let [near, down, far, other] = [0, 1, 2, 3].map(|next| 1 + (leader + next) % 5);
-            if seed % 2 == 0 {
-                world.ids().into_iter().for_each(|node| world.cut(node, leader));
-            } else {
-                world.crash(down).await;
-                for node in [far, other] {
-                    world.cut(node, leader);
-                    world.cut(leader, node);
+            match seed % 4 {
+                0 => world.ids().into_iter().for_each(|node| world.cut(node, leader)),
+                1 => {
+                    world.crash(down).await;
+                    for node in [far, other] {
+                        world.cut(node, leader);
+                        world.cut(leader, node);
+                    }
                 }
+                2 => world.close_port(leader),
+                _ => world.lose_entries(leader),
             }
-            sleep(Duration::from_secs(4)).await;
+            sleep(Duration::from_secs(8)).await;
             assert_ne!(world.leader_of(near).await, leader);
             assert_eq!(world.node(far).spend(spend(1, 1, 1)).await.unwrap().unwrap().used(), 1);
+        });
+    }
+}
+
+#[test]
+fn an_idle_leader_stays_and_a_sole_voter_never_pauses() {
+    for voters in [1, 3] {
+        simulate(voters, |world| async move {
+            world.create_cluster(voters).await;
+            world.add_learner(4).await;
+            let term = world.node(1).status().term;
+            for _ in 0..40 {
+                sleep(Duration::from_millis(500)).await;
+                assert!(!world.read(1, |ledger| ledger.peers.is_pause()).unwrap());
+            }
+            assert_eq!(world.node(1).status().term, term);
         });
     }
 }

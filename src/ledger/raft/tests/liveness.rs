@@ -32,11 +32,13 @@ pub(super) async fn check_without_one(world: &World, injector: &FaultInjector) -
     }
     injector.end_faults_but_of(Some(faulty)).await;
     let others = || world.ids().into_iter().filter(|other| *other != faulty);
-    match world.roll(5) {
+    match world.roll(7) {
         0 => others().for_each(|other| world.cut(other, faulty)),
         1 => others().for_each(|other| world.cut(faulty, other)),
         2 => others().filter(|_| world.chance(50)).for_each(|other| world.cut(other, faulty)),
         3 => world.crash(faulty).await,
+        4 => world.close_port(faulty),
+        5 => world.lose_entries(faulty),
         _ => {}
     }
     let voters = &world.voters() - &BTreeSet::from([faulty]);

@@ -21,6 +21,10 @@ const MESSAGES_MAX: u32 = 3_000;
 pub(super) struct Network {
     /// The links that lose all messages: from the first node to the second.
     cut: BTreeSet<(u64, u64)>,
+    /// The nodes that get responses but no requests, as behind a firewall.
+    closed: BTreeSet<u64>,
+    /// The nodes whose long requests are lost, as with a wrong MTU.
+    narrow: BTreeSet<u64>,
     /// By receiver, how long messages are under way in addition.
     slow: BTreeMap<u64, Duration>,
     faults: NetworkFaults,
@@ -32,6 +36,16 @@ pub(super) struct Network {
     messages: BTreeMap<(u64, u64), usize>,
     /// The number of snapshot pieces that arrived, without the first of each snapshot.
     pieces: usize,
+}
+
+impl Network {
+    /// Returns `true` if a request is lost although its link is not cut.
+    fn loses(&self, from: u64, to: u64, message: &[u8]) -> bool {
+        let has_entries =
+            |request| matches!(request, Request::Append(rpc) if !rpc.entries.is_empty());
+        self.closed.contains(&to)
+            || self.narrow.contains(&from) && request_in(message).is_some_and(has_entries)
+    }
 }
 
 /// Faults that apply to every link.
@@ -110,6 +124,18 @@ impl World {
         self.inner().network.cut.extend(ids.iter().flat_map(|id| [(node, *id), (*id, node)]));
     }
 
+    /// Loses all requests to `node`.
+    pub(super) fn close_port(&self, node: u64) {
+        note!("the port of node {node} is closed");
+        self.inner().network.closed.insert(node);
+    }
+
+    /// Loses all requests of `node` that have entries.
+    pub(super) fn lose_entries(&self, node: u64) {
+        note!("the entries that node {node} sends are lost");
+        self.inner().network.narrow.insert(node);
+    }
+
     /// Restores all links from and to `node`.
     pub(super) fn reconnect(&self, node: u64) {
         note!("node {node} is reconnected");
@@ -129,6 +155,8 @@ impl World {
             note!("all links are restored");
         }
         network.cut.clear();
+        network.closed.clear();
+        network.narrow.clear();
         network.slow.clear();
     }
 
@@ -157,6 +185,10 @@ impl World {
             return Err(TransportError::NotDelivered("no address".to_owned()));
         };
         self.count_message(from, target);
+        if self.inner().network.loses(from, target, &message) {
+            sleep(within).await;
+            return Err(TransportError::Unknown("lost".to_owned()));
+        }
         self.pass_link(from, target, within).await?;
         if is_further_piece(&message) {
             self.inner().network.pieces += 1;
@@ -224,9 +256,11 @@ impl World {
 
 fn is_further_piece(message: &[u8]) -> bool {
     // Messages with a full piece are longer. A shorter last piece is not counted.
-    let body =
-        (message.len() > PIECE_LEN).then(|| decode_head(message, &(0..=u16::MAX)).ok()).flatten();
-    body.is_some_and(
-        |(_, _, body)| matches!(decode_body(body), Ok(Request::Snapshot(piece)) if piece.offset > 0),
-    )
+    message.len() > PIECE_LEN
+        && matches!(request_in(message), Some(Request::Snapshot(piece)) if piece.offset > 0)
+}
+
+fn request_in(message: &[u8]) -> Option<Request> {
+    let (_, _, body) = decode_head(message, &(0..=u16::MAX)).ok()?;
+    decode_body(body).ok()
 }
