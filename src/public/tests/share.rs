@@ -198,6 +198,9 @@ fn a_download_can_be_repeated_for_two_minutes_and_costs_one_use() {
     // Another press is another use.
     assert_eq!(press(&server, &token, &[BROWSER]).status, 410);
 
+    // A repetition does not extend the time.
+    fixture.clock.set(NOW.plus(119));
+    assert_eq!(server.ask("GET", download, &[BROWSER]).status, 200);
     fixture.clock.set(NOW.plus(120));
     let late = server.ask("GET", download, &[BROWSER]);
     assert_eq!((late.status, late.header("location")), (303, Some(&*page_of(&token))));
