@@ -19,7 +19,7 @@ From one node to three:
        address = \"node1.example.com:7443\"
   2. Twice: on the first node, jeton cluster invite
             on a new machine,  jeton cluster join -
-                               paste the line, and start the node as this says
+                               paste the line; it prints how to start the node
   3. On the first node, both in one change:
        jeton cluster promote ID ID
 

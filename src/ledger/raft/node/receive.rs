@@ -65,6 +65,7 @@ impl RaftLedger {
             self.peers.reports.note_move(from, address.clone());
         }
         self.peers.errors.end(from);
+        self.peers.pauses.note_request();
         Ok(request)
     }
 

@@ -54,7 +54,7 @@ pub(crate) struct Peers {
     /// Why the cluster refuses this node, if it does for another reason than an old disk.
     refused: Mutex<Option<PeerRefusal>>,
     pub(crate) errors: PeerErrors,
-    pauses: Pauses,
+    pub(crate) pauses: Pauses,
 }
 
 /// Why a request has no response.
@@ -268,7 +268,6 @@ impl Peers {
             return Err(Response::Refused(PeerRefusal::OtherSender));
         }
         self.is_reached.store(true, Ordering::Relaxed);
-        self.pauses.note_request();
         let is_known = self.applied.version().check(head.newest_version);
         is_known.map_err(|unknown| Response::Refused(PeerRefusal::StateVersion(unknown)))?;
         let failed = |error: io::Error| Response::Failed(error.to_string());

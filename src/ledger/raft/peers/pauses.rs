@@ -1,8 +1,9 @@
 //! The pauses of a leader that is of no use.
 //!
 //! A voter that hears a leader votes for no other node. So a leader would stay for good although it
-//! hears nothing, reaches only a few voters, loses all long messages, or cannot be reached by those
-//! that forward to it. A sound one applies an entry and gets a request of each voter every second.
+//! hears nothing, reaches only a few voters, loses all long messages, or can be reached by no other
+//! node. A sound one applies an entry and gets a request of each voter every second. One that has
+//! become a learner gets none, and is replaced as well.
 //!
 //! Source: "CheckQuorum" in Ongaro's dissertation, section 6.2. openraft's form of it
 //! (`quorum_loss_probe_interval`) looks only at heartbeats, and begins after 450 ms.
@@ -14,8 +15,8 @@ use openraft::ServerState;
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{LogId, RaftMetrics, Vote};
 
-/// How long such a leader sends before each pause, in milliseconds. Slow disks must not cost a
-/// leader: a vote may take only 300 ms.
+/// How long such a leader sends before each pause, in milliseconds. It is long because disks that
+/// are too slow for an election (300 ms) can still commit.
 const SENDING_MS: u128 = 5_000;
 
 /// How long a pause takes, in milliseconds: more than the lease and three election timeouts.
@@ -23,7 +24,7 @@ const PAUSE_MS: u128 = 2_000;
 
 /// When this node has to pause.
 #[derive(Default)]
-pub(super) struct Pauses(Mutex<Option<Leadership>>);
+pub(crate) struct Pauses(Mutex<Option<Leadership>>);
 
 /// The last signs that a leader is of use.
 struct Leadership {
@@ -31,11 +32,12 @@ struct Leadership {
     applied: Option<LogId>,
     applied_at: Instant,
     reached_at: Instant,
+    is_logged: bool,
 }
 
 impl Pauses {
     /// Notes that a request of another node has arrived.
-    pub(super) fn note_request(&self) {
+    pub(crate) fn note_request(&self) {
         if let Some(leadership) = self.leadership().as_mut() {
             leadership.reached_at = Instant::now();
         }
@@ -54,13 +56,21 @@ impl Pauses {
     fn is_pause_of(&self, vote: Vote, applied: Option<LogId>) -> bool {
         let (mut leadership, now) = (self.leadership(), Instant::now());
         leadership.take_if(|earlier| earlier.vote != vote);
-        let new = Leadership { vote, applied, applied_at: now, reached_at: now };
+        let new = Leadership { vote, applied, applied_at: now, reached_at: now, is_logged: false };
         let leadership = leadership.get_or_insert(new);
         if leadership.applied != applied {
             (leadership.applied, leadership.applied_at) = (applied, now);
         }
-        let useless_for = leadership.applied_at.min(leadership.reached_at).elapsed();
-        useless_for.as_millis() % (SENDING_MS + PAUSE_MS) >= SENDING_MS
+        let (applied, reached) = (leadership.applied_at.elapsed(), leadership.reached_at.elapsed());
+        let is_pause = applied.max(reached).as_millis() % (SENDING_MS + PAUSE_MS) >= SENDING_MS;
+        if is_pause && !std::mem::replace(&mut leadership.is_logged, true) {
+            tracing::warn!(
+                seconds_without_entry = applied.as_secs(),
+                seconds_without_request = reached.as_secs(),
+                "this leader pauses, so that another one can be elected"
+            );
+        }
+        is_pause
     }
 
     fn leadership(&self) -> MutexGuard<'_, Option<Leadership>> {

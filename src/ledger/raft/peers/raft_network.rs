@@ -71,7 +71,7 @@ impl RaftNetworkFactory<TypeConfig> for RaftConnections {
 
 impl RaftConnection {
     async fn ask(&self, request: &Request, within: Duration) -> RpcResult<Response> {
-        // A snapshot would begin again.
+        // Pieces of a snapshot are still sent: an interrupted transfer would start over.
         if matches!(request, Request::Append(_)) && self.peers.is_pause() {
             return Err(Unreachable::from_string("this leader pauses").into());
         }
