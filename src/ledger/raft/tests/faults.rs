@@ -239,6 +239,18 @@ fn an_idle_leader_stays_and_a_sole_voter_never_pauses() {
     }
 }
 
+#[test]
+fn the_time_as_a_sole_voter_does_not_count_toward_a_pause() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        world.node(1).demote(nodes([2, 3])).await.unwrap();
+        sleep(Duration::from_millis(5_500)).await;
+        let began = Instant::now();
+        world.node(1).promote(nodes([2, 3])).await.unwrap();
+        assert!(began.elapsed() < Duration::from_millis(400), "{:?}", began.elapsed());
+    });
+}
+
 /// The simulated network loses messages, and unlike TCP it never retransmits them.
 #[test]
 fn a_node_grants_within_three_seconds_of_a_leader_crash_on_a_lossy_network() {
