@@ -186,8 +186,7 @@ impl World {
         };
         self.count_message(from, target);
         if self.inner().network.loses(from, target, &message) {
-            sleep(within).await;
-            return Err(TransportError::Unknown("lost".to_owned()));
+            return Err(lose(within).await);
         }
         self.pass_link(from, target, within).await?;
         if is_further_piece(&message) {
@@ -244,14 +243,19 @@ impl World {
             (network.faults, network.cut.contains(&(from, to)), slow)
         };
         if is_cut || self.chance(faults.lost_percent) {
-            sleep(within).await;
-            return Err(TransportError::Unknown("lost".to_owned()));
+            return Err(lose(within).await);
         }
         let delay = slow + faults.delay(self);
         self.note_arrival(Instant::now() + delay);
         sleep(delay).await;
         Ok(())
     }
+}
+
+/// Returns the error of a lost message, once its sender has waited for as long as it may.
+async fn lose(within: Duration) -> TransportError {
+    sleep(within).await;
+    TransportError::Unknown("lost".to_owned())
 }
 
 fn is_further_piece(message: &[u8]) -> bool {
