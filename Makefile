@@ -66,7 +66,7 @@ endif
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B tests/planted/run.py $(or $(SEEDS),1000)
 
-planted-sample: ## do that for a third of the faults
+planted-sample: ## plant a third of the known faults, as CI does
 	python3 -B tests/planted/run.py --sample
 
 crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
