@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures_util::future::{join, join_all};
 use tokio::task::JoinHandle;
 
 use super::announcement::Announcement;
@@ -90,6 +91,7 @@ impl Maintenance {
 
     pub(crate) fn start(node: MaintenanceContext) -> Self {
         let panics = node.panics.clone();
+        let persisting = persist_records(node.view.clone(), Arc::clone(&node.peers));
         let mut maintenance = MaintenanceLoop {
             node,
             is_stopped: false,
@@ -98,17 +100,35 @@ impl Maintenance {
             is_unreached_logged: false,
             asked_at: None,
             warmed_at: None,
-            persisted_at: Instant::now(),
             reserved_at: Instant::now(),
             leading: BackgroundJob::default(),
             handing_over: BackgroundJob::default(),
         };
-        Self(spawn(panics.watch(async move {
+        let running = async move {
             loop {
                 maintenance.run().await;
                 sleep(PERIOD).await;
             }
+        };
+        Self(spawn(panics.watch(async {
+            join(running, persisting).await;
         })))
+    }
+}
+
+/// Writes the small files from time to time. A disk that hangs must not stop the other work.
+async fn persist_records(view: View, peers: Arc<Peers>) {
+    sleep(PERSIST_EVERY).await;
+    while view.runs() {
+        let shared = Arc::clone(&peers);
+        if let Err(error) = off_thread(move || shared.incarnations.persist()).await {
+            tracing::warn!(%error, "what the other nodes have acknowledged cannot be written");
+        }
+        let shared = Arc::clone(&peers);
+        if let Err(error) = off_thread(move || shared.clock.persist()).await {
+            tracing::warn!(%error, "the file `clock` cannot be written");
+        }
+        sleep(PERSIST_EVERY).await;
     }
 }
 
@@ -121,7 +141,6 @@ struct MaintenanceLoop {
     is_unreached_logged: bool,
     asked_at: Option<Instant>,
     warmed_at: Option<Instant>,
-    persisted_at: Instant,
     reserved_at: Instant,
     leading: BackgroundJob,
     /// A leader that cannot hand over must go on with its other work.
@@ -175,21 +194,6 @@ impl MaintenanceLoop {
             });
         }
         self.keep_warm();
-        self.persist_records().await;
-    }
-
-    async fn persist_records(&mut self) {
-        if self.persisted_at.elapsed() >= PERSIST_EVERY {
-            self.persisted_at = Instant::now();
-            let peers = Arc::clone(&self.node.peers);
-            if let Err(error) = off_thread(move || peers.incarnations.persist()).await {
-                tracing::warn!(%error, "what the other nodes have acknowledged cannot be written");
-            }
-            let peers = Arc::clone(&self.node.peers);
-            if let Err(error) = off_thread(move || peers.clock.persist()).await {
-                tracing::warn!(%error, "the file `clock` cannot be written");
-            }
-        }
     }
 
     /// Sends requests to the other voters. A leader exchanges messages with them anyway.
@@ -206,7 +210,7 @@ impl MaintenanceLoop {
                 let request = Request::Members;
                 let ask = || peers.ask(&voter, &request, KEEP_WARM);
                 // Only the exchange matters, not the response.
-                futures_util::future::join_all((0..WARM_CONNECTIONS).map(|_| ask())).await;
+                join_all((0..WARM_CONNECTIONS).map(|_| ask())).await;
             });
         }
     }

@@ -28,6 +28,7 @@ mod seeds;
 )]
 mod sim_disk;
 mod simulation;
+mod slowness;
 mod sole_voter;
 mod story;
 pub(super) mod trace;

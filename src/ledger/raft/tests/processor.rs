@@ -54,6 +54,16 @@ struct Inner {
     tasks: Vec<AbortHandle>,
     /// How many tasks may be listed before those that have ended are removed.
     tasks_max: usize,
+    disk_delays: DiskDelays,
+}
+
+/// How much longer than usual a node waits for its disks.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct DiskDelays {
+    /// For each write to the log.
+    pub(super) log: Duration,
+    /// For work on other threads: snapshots and small files.
+    pub(super) files: Duration,
 }
 
 /// Makes a processor the current one until it is dropped.
@@ -160,6 +170,10 @@ impl Processor {
         true
     }
 
+    pub(super) fn set_disk_delays(&self, delays: DiskDelays) {
+        self.inner().disk_delays = delays;
+    }
+
     /// Returns `true` if its tasks run.
     pub(super) fn runs(&self) -> bool {
         let inner = self.inner();
@@ -206,11 +220,18 @@ where
     }
 }
 
-/// Does slow work at once, so that a seed decides all order.
-pub(crate) fn off_thread<T>(
-    work: impl FnOnce() -> io::Result<T>,
-) -> impl Future<Output = io::Result<T>> {
-    std::future::ready(work())
+/// Returns the delays of the node whose code runs.
+pub(super) fn disk_delays() -> DiskDelays {
+    here().map(|processor| processor.inner().disk_delays).unwrap_or_default()
+}
+
+/// Does slow work on this thread, so that a seed decides all order.
+pub(crate) async fn off_thread<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    let delay = disk_delays().files;
+    if !delay.is_zero() {
+        sleep(delay).await;
+    }
+    work()
 }
 
 /// A time of the current processor's monotonic clock.

@@ -20,7 +20,7 @@ use super::super::peers::MESSAGE_FORMATS;
 use super::super::runtime::Runtime;
 use super::super::types::StoredMembership;
 use super::network::{Network, SimTransport};
-use super::processor::{self, Processor};
+use super::processor::{self, DiskDelays, Processor};
 use super::seeded::{random_millis, set_seed};
 use super::sim_disk::{Dice, DiskFailure, SimDisk, Survivors};
 use super::story::{Story, is_quiet, note};
@@ -402,6 +402,12 @@ impl World {
         self.inner().nodes[&node].disks[disk].plan(n, fault);
     }
 
+    /// Makes the disks of a node slow, until its next start.
+    pub(super) fn slow_down_disks(&self, node: u64, delays: DiskDelays) {
+        note!("node {node} has {delays:?}");
+        self.inner().nodes[&node].processor.set_disk_delays(delays);
+    }
+
     /// Cuts the power of a machine, and returns once its tasks have ended. Writes that were not
     /// synced may be lost.
     pub(super) async fn crash(&self, node: u64) {
@@ -530,7 +536,7 @@ impl World {
 
 /// Has the disk write what is in the log's queue. Other nodes, and this one, go on meanwhile.
 fn write_soon(turn: Turn) {
-    let takes = Duration::from_millis(random_millis(WRITE_MAX_MS));
+    let takes = Duration::from_millis(random_millis(WRITE_MAX_MS)) + processor::disk_delays().log;
     processor::spawn(async move {
         processor::sleep(takes).await;
         turn.take();
