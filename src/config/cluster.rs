@@ -8,6 +8,7 @@ use super::document::Settings;
 use super::error::Origin;
 use super::setting::Switchable;
 use crate::cluster::NodeAddress;
+use crate::ledger::raft::ElectionTimeout;
 
 /// The default of `max_staleness_s`.
 const MAX_STALENESS: Duration = Duration::from_secs(10);
@@ -19,6 +20,8 @@ pub struct ClusterConfig {
     pub listener: Option<ClusterListener>,
     /// How long this node keeps delivering profiles without hearing from a majority (`<=`).
     pub max_staleness: Duration,
+    /// How long a candidate waits for votes.
+    pub election_timeout: ElectionTimeout,
 }
 
 /// The cluster door.
@@ -48,7 +51,8 @@ impl ClusterConfig {
         }
         let staleness = settings.take::<NonZeroU32>("cluster.max_staleness_s");
         let staleness = staleness.map(|seconds| Duration::from_secs(seconds.get().into()));
-        Self { listener, max_staleness: staleness.unwrap_or(MAX_STALENESS) }
+        let election_timeout = settings.take("cluster.election_timeout_ms").unwrap_or_default();
+        Self { listener, max_staleness: staleness.unwrap_or(MAX_STALENESS), election_timeout }
     }
 }
 
@@ -69,6 +73,13 @@ mod tests {
     fn without_a_listener_a_node_is_alone() {
         assert_eq!(parse(""), (None, vec![]));
         assert_eq!(parse("listen = \"off\"\naddress = \"a:1\""), (None, vec![]));
+    }
+
+    #[test]
+    fn a_wrong_election_timeout_names_the_allowed_ones() {
+        assert_eq!(parse("election_timeout_ms = 2000"), (None, vec![]));
+        let (_, faults) = parse("election_timeout_ms = 2");
+        assert!(faults[0].contains("from 300 to 2000"), "{faults:?}");
     }
 
     #[test]

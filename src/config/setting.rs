@@ -8,6 +8,7 @@ use std::str::FromStr;
 use toml::de::DeValue;
 
 use crate::cluster::NodeAddress;
+use crate::ledger::raft::ElectionTimeout;
 use crate::token::IpNetwork;
 use crate::token::url::PublicUrl;
 
@@ -140,6 +141,16 @@ impl FromSetting for NonZeroU32 {
                 Err("must be a whole number without quotes".to_owned())
             }
         }
+    }
+}
+
+impl FromSetting for ElectionTimeout {
+    fn from_setting(raw: &Raw) -> Result<Self, String> {
+        let millis = NonZeroU32::from_setting(raw).ok();
+        millis.and_then(|millis| Self::from_millis(millis.get().into())).ok_or_else(|| {
+            let (min, max) = Self::MILLIS.into_inner();
+            format!("must be a whole number from {min} to {max}, without quotes")
+        })
     }
 }
 

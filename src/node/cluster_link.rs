@@ -129,12 +129,13 @@ impl ClusterLink {
 
 /// Returns the options for the ledger of a node that has `link`, or none.
 pub(super) fn options(config: &ClusterConfig, link: Option<&ClusterLink>) -> Options {
-    let max_staleness = config.max_staleness;
+    let ClusterConfig { max_staleness, election_timeout, .. } = *config;
     match link {
         Some(link) => Options {
             transport: Arc::clone(&link.peers) as _,
             address: Some(link.address.to_string()),
             max_staleness,
+            election_timeout,
         },
         None => Options { max_staleness, ..Options::default() },
     }

@@ -52,8 +52,8 @@ pub use node::RaftLedger;
 #[doc(hidden)]
 pub use peers::fuzzing;
 pub use peers::{
-    Alone, MESSAGE_FORMAT, MESSAGE_FORMATS, MESSAGE_LEN_MAX, PeerAddress, Reply, Transport,
-    TransportError,
+    Alone, ElectionTimeout, MESSAGE_FORMAT, MESSAGE_FORMATS, MESSAGE_LEN_MAX, PeerAddress, Reply,
+    Transport, TransportError,
 };
 pub use store::{
     Identity, IdentityError, OpenError, SnapshotFileError, accept_clone, check_clone_guard,

@@ -21,7 +21,8 @@ use crate::ledger::raft::node::{
     Announcement, Maintenance, MaintenanceContext, RaftLedger, Reachability,
 };
 use crate::ledger::raft::peers::{
-    Alone, IncomingSnapshot, MESSAGE_FORMATS, Peers, RaftConnections, Transport, View,
+    Alone, ElectionTimeout, IncomingSnapshot, MESSAGE_FORMATS, Peers, RaftConnections, Transport,
+    View,
 };
 use crate::ledger::raft::runtime::Panics;
 use crate::ledger::raft::spend::{Batcher, Forwarder};
@@ -61,12 +62,19 @@ pub struct Options {
     pub address: Option<String>,
     /// How old the applied state may be for the node to answer, with equality.
     pub max_staleness: Duration,
+    /// How long a candidate waits for votes.
+    pub election_timeout: ElectionTimeout,
 }
 
 impl Default for Options {
     /// Returns the options of a lone node.
     fn default() -> Self {
-        Self { transport: Arc::new(Alone), address: None, max_staleness: Duration::from_secs(10) }
+        Self {
+            transport: Arc::new(Alone),
+            address: None,
+            max_staleness: Duration::from_secs(10),
+            election_timeout: ElectionTimeout::default(),
+        }
     }
 }
 
@@ -175,7 +183,7 @@ impl RaftLedger {
     /// Starts a node: reads its disks, then starts the engine and the tasks around it.
     pub(crate) async fn start(opening: Opening) -> Result<Self, OpenError> {
         let Opening { dir, identity, log, snapshots, home, boot_id, clock, options, .. } = opening;
-        let Options { transport, address, max_staleness } = options;
+        let Options { transport, address, max_staleness, election_timeout: timeout } = options;
         let disks = (log, snapshots);
         let first = (opening.first, opening.newest_version);
         let Recovered { log, log_state, snapshots, applied } =
@@ -186,13 +194,13 @@ impl RaftLedger {
         let log = LogStore::new(Arc::clone(&writer)).map_err(|error| stopped(&error))?;
         let incarnation = (opening.incarnation, log.acknowledged());
         let (incarnations, clock) = remembered(&dir, home, incarnation, (clock, boot_id))?;
-        let messages = (transport, opening.formats);
+        let (messages, state) = ((transport, opening.formats), applied.clone());
         let peers =
-            Peers::new(identity, clock, incarnations, applied.clone(), log.clone(), messages);
+            Peers::new(identity, clock, incarnations, state, log.clone(), messages, timeout);
         let peers = Arc::new(peers);
         let raft = Raft::new(
             identity.node_id,
-            Arc::new(config(opening.kept_entries).map_err(OpenError::engine)?),
+            Arc::new(config(opening.kept_entries, timeout).map_err(OpenError::engine)?),
             RaftConnections(Arc::clone(&peers)),
             log.clone(),
             StateMachine::new(applied.clone(), snapshots.clone()),
@@ -386,15 +394,12 @@ pub(crate) fn check_permissions(dir: &Path) -> Result<(), OpenError> {
     }
 }
 
-fn config(kept_entries: u64) -> Result<Config, openraft::ConfigError> {
+fn config(kept_entries: u64, timeout: ElectionTimeout) -> Result<Config, openraft::ConfigError> {
     Config {
         cluster_name: "jeton".to_owned(),
-        heartbeat_interval: 150,
-        // No election starts before the last leader's lease, which equals the maximum, has expired.
-        // A candidate then needs the minimum and a few round trips. In all this is less than 3 s,
-        // even with round trips of 100 ms and lost packets.
-        election_timeout_min: 300,
-        election_timeout_max: 450,
+        heartbeat_interval: timeout.heartbeat_ms(),
+        election_timeout_min: timeout.min_ms(),
+        election_timeout_max: timeout.max_ms(),
         install_snapshot_timeout: 30_000,
         max_payload_entries: APPEND_ENTRIES_MAX,
         snapshot_policy: SnapshotPolicy::Never,

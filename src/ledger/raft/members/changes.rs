@@ -20,9 +20,6 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(5);
 /// How many entries a learner may be behind when it becomes a voter.
 const LAG_MAX: u64 = 100;
 
-/// How long another voter may take to become the leader.
-const TRANSFER_MAX: Duration = Duration::from_secs(2);
-
 /// How often to check whether a condition holds yet.
 const POLL: Duration = Duration::from_millis(20);
 
@@ -224,7 +221,7 @@ impl Changes {
         };
         let stopped = |_| unavailable(ChangeUnavailable::Stopped);
         self.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
-        let give_up = Instant::now() + TRANSFER_MAX;
+        let give_up = Instant::now() + self.peers.election_timeout.failover();
         while Instant::now() < give_up {
             let leader = self.view.metrics(|metrics| metrics.current_leader);
             let is_other = |leader| leader == target || (to.is_none() && leader != self.own());

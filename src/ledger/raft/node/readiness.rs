@@ -11,7 +11,7 @@ use crate::ledger::{ClockFault, NodeId, Staleness, State, Unavailable, Unready};
 use crate::plain_text::error_chain;
 
 /// How long a leader may be silent before it no longer counts as one, with equality. It sends
-/// heartbeats six times a second; the others miss it after 0.9 seconds at most.
+/// heartbeats at least once a second, and by default six times.
 const LEADER_SILENT_MAX: Duration = Duration::from_secs(3);
 
 impl RaftLedger {

@@ -12,6 +12,7 @@ use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 use thiserror::Error;
 
 use super::echoes::{Echoes, LastReceived, MessageId};
+use super::election_timeout::ElectionTimeout;
 use super::formats::Formats;
 use super::message::{Envelope, PeerRefusal, Request, Response, decode_body, decode_head, encode};
 use super::pauses::Pauses;
@@ -55,6 +56,7 @@ pub(crate) struct Peers {
     refused: Mutex<Option<PeerRefusal>>,
     pub(crate) errors: PeerErrors,
     pub(crate) pauses: Pauses,
+    pub(crate) election_timeout: ElectionTimeout,
 }
 
 /// Why a request has no response.
@@ -110,6 +112,7 @@ impl Peers {
         applied: Applied,
         log: LogStore,
         (transport, formats): (Arc<dyn Transport>, RangeInclusive<u16>),
+        election_timeout: ElectionTimeout,
     ) -> Self {
         Self {
             identity,
@@ -127,7 +130,8 @@ impl Peers {
             forwards: Mutex::default(),
             refused: Mutex::default(),
             errors: PeerErrors::default(),
-            pauses: Pauses::default(),
+            pauses: Pauses::new(election_timeout),
+            election_timeout,
         }
     }
 
@@ -568,6 +572,7 @@ mod tests {
             Applied::new(State::new(now), SnapshotMeta::default(), StateVersion::NEWEST).unwrap(),
             LogStore::new(Arc::new(Writer::start(log, LogState::default()).unwrap())).unwrap(),
             (Arc::new(transport), MESSAGE_FORMATS),
+            ElectionTimeout::default(),
         );
         let known = PeerRecord { incarnation: known, acknowledged: Acknowledged::default() };
         peers.incarnations.check(NodeId(2), known, None).unwrap();

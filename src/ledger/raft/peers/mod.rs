@@ -10,6 +10,7 @@
 //! | `peer_errors` | the last error with each node |
 //! | `reports` | the last clock and version of each node |
 //! | `raft_network` | openraft's network, over [`Peers`] |
+//! | `election_timeout` | the setting from which the time limits of Raft follow |
 //! | `pauses` | when a leader that is of no use is silent, so that another one can be elected |
 //! | `append_stream` | merges the announcement of a commit into the entries that follow it |
 //! | `snapshot_transfer` | a snapshot, sent in pieces |
@@ -17,6 +18,7 @@
 
 mod append_stream;
 mod echoes;
+mod election_timeout;
 mod exchange;
 mod formats;
 pub mod fuzzing;
@@ -29,6 +31,7 @@ mod snapshot_transfer;
 mod transport;
 mod view;
 
+pub use election_timeout::ElectionTimeout;
 pub(crate) use exchange::{CallError, Peers};
 pub(crate) use message::{
     Envelope, MemberChange, PeerRefusal, Request, Response, RoleChange, decode_body, decode_head,

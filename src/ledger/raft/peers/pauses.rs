@@ -12,19 +12,20 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use openraft::ServerState;
 
+use super::election_timeout::ElectionTimeout;
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{LogId, RaftMetrics, Vote};
 
 /// How long such a leader sends before each pause, in milliseconds. It is long because disks that
-/// are too slow for an election (300 ms) can still commit.
+/// are too slow for an election can still commit.
 const SENDING_MS: u128 = 5_000;
 
-/// How long a pause takes, in milliseconds: more than the lease and three election timeouts.
-const PAUSE_MS: u128 = 2_000;
-
 /// When this node has to pause.
-#[derive(Default)]
-pub(crate) struct Pauses(Mutex<Option<Leadership>>);
+pub(crate) struct Pauses {
+    /// How long a pause takes, in milliseconds.
+    pause_ms: u128,
+    leadership: Mutex<Option<Leadership>>,
+}
 
 /// The last signs that a leader is of use.
 struct Leadership {
@@ -36,6 +37,10 @@ struct Leadership {
 }
 
 impl Pauses {
+    pub(super) const fn new(timeout: ElectionTimeout) -> Self {
+        Self { pause_ms: timeout.failover().as_millis(), leadership: Mutex::new(None) }
+    }
+
     /// Notes that a request of another node has arrived.
     pub(crate) fn note_request(&self) {
         if let Some(leadership) = self.leadership().as_mut() {
@@ -62,7 +67,8 @@ impl Pauses {
             (leadership.applied, leadership.applied_at) = (applied, now);
         }
         let (applied, reached) = (leadership.applied_at.elapsed(), leadership.reached_at.elapsed());
-        let is_pause = applied.max(reached).as_millis() % (SENDING_MS + PAUSE_MS) >= SENDING_MS;
+        let is_pause =
+            applied.max(reached).as_millis() % (SENDING_MS + self.pause_ms) >= SENDING_MS;
         if is_pause && !std::mem::replace(&mut leadership.is_logged, true) {
             tracing::warn!(
                 seconds_without_entry = applied.as_secs(),
@@ -74,7 +80,7 @@ impl Pauses {
     }
 
     fn leadership(&self) -> MutexGuard<'_, Option<Leadership>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.leadership.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -94,7 +100,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_leader_sends_and_pauses_in_turns_until_it_is_elected_again() {
-        let pauses = Pauses::default();
+        let pauses = Pauses::new(ElectionTimeout::default());
         for (after_ms, is_pause) in
             [(0, false), (4_999, false), (1, true), (1_999, true), (1, false), (5_000, true)]
         {
@@ -110,7 +116,7 @@ mod tests {
         for (applied, is_reached, is_pause) in
             [(None, true, true), (Some(entry), false, true), (Some(entry), true, false)]
         {
-            let pauses = Pauses::default();
+            let pauses = Pauses::new(ElectionTimeout::default());
             pauses.is_pause_of(vote(1), None);
             advance(Duration::from_secs(5)).await;
             if is_reached {

@@ -26,10 +26,6 @@ use crate::ledger::raft::types::{
     TransferLeaderRequest, TransferLeaderResponse, TypeConfig, Vote, VoteRequest, VoteResponse,
 };
 
-/// How long the other node may take to write entries. A heartbeat has less time: openraft's own
-/// limit.
-const APPEND_WITHIN: Duration = Duration::from_secs(1);
-
 /// How long to wait for a response before the same request is sent again, on another connection.
 /// TCP waits longer before it retransmits a lost packet.
 const RESEND_AFTER: Duration = Duration::from_millis(150);
@@ -70,6 +66,11 @@ impl RaftNetworkFactory<TypeConfig> for RaftConnections {
 }
 
 impl RaftConnection {
+    /// Returns the time limit for entries. A heartbeat has less time: openraft's own limit.
+    fn append_within(&self) -> Duration {
+        self.peers.election_timeout.append()
+    }
+
     async fn ask(&self, request: &Request, within: Duration) -> RpcResult<Response> {
         // Pieces of a snapshot are still sent: an interrupted transfer would start over.
         if matches!(request, Request::Append(_)) && self.peers.is_pause() {
@@ -115,7 +116,7 @@ impl RaftConnection {
             entries: Vec::new(),
             leader_commit: None,
         };
-        let answer = self.ask(&Request::Append(heartbeat), APPEND_WITHIN).await?;
+        let answer = self.ask(&Request::Append(heartbeat), self.append_within()).await?;
         let Response::Append(_) = answer else { return Err(unexpected(answer)) };
         let read = move || snapshot.read(meta).map(|read| (crc32fast::hash(&read.1), read));
         let (crc, snapshot) = off_thread(read).await.map_err(Unreachable::from_string)?;
@@ -140,7 +141,7 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         mut rpc: AppendEntriesRequest,
         option: RPCOption,
     ) -> RpcResult<AppendEntriesResponse> {
-        let within = if rpc.entries.is_empty() { option.hard_ttl() } else { APPEND_WITHIN };
+        let within = if rpc.entries.is_empty() { option.hard_ttl() } else { self.append_within() };
         let is_cut = cut(&mut rpc);
         let last = rpc.entries.last().map(|entry| entry.log_id);
         let is_short = commands(&rpc.entries) <= RESEND_COMMANDS_MAX;

@@ -60,7 +60,7 @@ struct Inner {
 /// How much longer than usual a node waits for its disks.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct DiskDelays {
-    /// For each write to the log.
+    /// For each write to the log, at most: the sync of an earlier write may include it.
     pub(super) log: Duration,
     /// For work on other threads: snapshots and small files.
     pub(super) files: Duration,

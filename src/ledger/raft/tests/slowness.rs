@@ -3,6 +3,7 @@
 use super::processor::DiskDelays;
 use super::world::simulate;
 use super::*;
+use crate::ledger::Membership as _;
 
 #[test]
 fn a_leader_keeps_its_learner_fresh_while_a_small_file_hangs() {
@@ -13,4 +14,41 @@ fn a_leader_keeps_its_learner_fresh_while_a_small_file_hangs() {
         wait_secs(30).await;
         world.node(2).status().ready.unwrap();
     });
+}
+
+/// Returns `true` if a slow cluster grants a use 20 s after the death of its leader. Such a cluster
+/// must also be able to transfer its leadership.
+fn survives_its_leader(seed: u64, timeout_ms: u64, (sync_ms, round_trip_ms): (u64, u64)) -> bool {
+    simulate(seed, |world| async move {
+        world.inner().election_timeout = ElectionTimeout::from_millis(timeout_ms).unwrap();
+        world.create_cluster(3).await;
+        wait_secs(2).await;
+        let sync = Duration::from_millis(sync_ms);
+        for node in world.ids() {
+            world.slow_down_disks(node, DiskDelays { log: sync, files: sync });
+            world.slow_down(node, Duration::from_millis(round_trip_ms / 2));
+        }
+        world.crash(1).await;
+        wait_secs(20).await;
+        let is_granted = matches!(world.node(2).spend(spend(1, 1, 1)).await, Ok(Ok(_)));
+        if is_granted {
+            world.node(2).transfer_leader(None).await.unwrap();
+        }
+        is_granted
+    })
+}
+
+#[test]
+fn nodes_that_are_400_ms_apart_elect_no_leader_by_default() {
+    assert!(!survives_its_leader(1, 300, (0, 400)));
+}
+
+#[test]
+fn a_slow_cluster_elects_a_leader_with_the_advised_timeout() {
+    for delays @ (sync_ms, round_trip_ms) in [(400, 0), (0, 400), (300, 300), (650, 0)] {
+        let advised_ms = 3 * (sync_ms + round_trip_ms);
+        for seed in 0..5 {
+            assert!(survives_its_leader(seed, advised_ms, delays), "{delays:?}, seed {seed}");
+        }
+    }
 }

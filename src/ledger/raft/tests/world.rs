@@ -105,6 +105,8 @@ pub(super) struct Inner {
     nodes: BTreeMap<u64, SimMachine>,
     pub(super) network: Network,
     log_retention: LogRetention,
+    /// For nodes that start from now on.
+    pub(super) election_timeout: ElectionTimeout,
     /// How often machines were suspended.
     suspensions: u32,
 }
@@ -178,6 +180,7 @@ impl World {
             nodes: BTreeMap::new(),
             network: Network::default(),
             log_retention: LogRetention { snapshot_every: SNAPSHOT_EVERY, entries: KEPT_ENTRIES },
+            election_timeout: ElectionTimeout::default(),
             suspensions: 0,
         })))
     }
@@ -296,7 +299,7 @@ impl World {
         let (opening, processor) = {
             let mut inner = self.inner();
             inner.run += 1;
-            let (run, log_retention) = (inner.run, inner.log_retention);
+            let Inner { run, log_retention, election_timeout, .. } = *inner;
             let machine = inner.nodes.get_mut(&node).unwrap();
             machine.run = run;
             machine.processor = Processor::new(node);
@@ -314,7 +317,7 @@ impl World {
                 home,
                 boot_id: "simulated".to_owned(),
                 clock: Arc::clone(&machine.clock) as Arc<dyn Clock>,
-                options: Options { transport, address, ..Options::default() },
+                options: Options { transport, address, election_timeout, ..Options::default() },
                 snapshot_every: log_retention.snapshot_every,
                 kept_entries: log_retention.entries,
                 incarnation: run,
