@@ -39,6 +39,12 @@ const RESEND_COMMANDS_MAX: usize = 256;
 /// commands, and so a small limit.
 const APPEND_COMMANDS_MAX: usize = if cfg!(test) { 8 } else { 8_192 };
 
+/// The lowest rate at which a snapshot is expected to be sent and installed: 800 kbit/s.
+const SNAPSHOT_BYTES_PER_MS: u64 = 100;
+
+/// How many syncs an installation waits for: of the file, of its name, and of the log.
+const SNAPSHOT_SYNCS: u32 = 3;
+
 /// A response, or why there is none, in openraft's types.
 type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
@@ -106,7 +112,7 @@ impl RaftConnection {
         &self,
         vote: Vote,
         Snapshot { meta, snapshot }: Snapshot,
-        within: Duration,
+        within_max: Duration,
     ) -> RpcResult<Vote> {
         // openraft tries five times a second, and a snapshot may be large. A node that is down answers
         // no heartbeat, nor does one that waits for space to install another snapshot.
@@ -120,6 +126,9 @@ impl RaftConnection {
         let Response::Append(_) = answer else { return Err(unexpected(answer)) };
         let read = move || snapshot.read(meta).map(|read| (crc32fast::hash(&read.1), read));
         let (crc, snapshot) = off_thread(read).await.map_err(Unreachable::from_string)?;
+        // By the whole length, because the response to the last piece waits for the installation.
+        let transfer = Duration::from_millis(snapshot.1.len() as u64 / SNAPSHOT_BYTES_PER_MS);
+        let within = within_max.min(SNAPSHOT_SYNCS * self.append_within() + transfer);
         let mut offset = 0;
         loop {
             let piece = SnapshotPiece::of(vote, &snapshot, crc, offset);

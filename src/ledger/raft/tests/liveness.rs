@@ -19,9 +19,9 @@ use crate::ledger::{Ledger as _, NodeId};
 /// How long a majority of a healed cluster may take to grant a use.
 const GRANTS_WITHIN: Duration = Duration::from_secs(5);
 
-/// The same if it needs each of its nodes. One may wait for a snapshot of which a piece was lost, and
-/// that piece has 22.5 s.
-const CATCHES_UP_WITHIN: Duration = Duration::from_secs(30);
+/// The same if it needs each of its nodes. A faulty leader pauses after 5 s, and a node may then
+/// wait 3 s for a lost piece of a snapshot.
+const CATCHES_UP_WITHIN: Duration = Duration::from_secs(20);
 
 /// Ends the faults of all nodes but one, which gets more. Checks that another voter soon grants a
 /// use. Returns `false`, and does nothing, if the majority needs that node.

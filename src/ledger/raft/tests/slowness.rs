@@ -1,7 +1,7 @@
 //! Disks and networks that are slow.
 
 use super::processor::DiskDelays;
-use super::world::simulate;
+use super::world::{LogRetention, simulate};
 use super::*;
 use crate::ledger::Membership as _;
 
@@ -51,4 +51,29 @@ fn a_slow_cluster_elects_a_leader_with_the_advised_timeout() {
             assert!(survives_its_leader(seed, advised_ms, delays), "{delays:?}, seed {seed}");
         }
     }
+}
+
+#[test]
+fn a_lost_piece_of_a_small_snapshot_is_sent_again_within_seconds() {
+    simulate(1, |world| async move {
+        world.set_log_retention(LogRetention { snapshot_every: 2_000, entries: 5 });
+        world.create_cluster(3).await;
+        world.crash(3).await;
+        for number in 0..200 {
+            let _grant = world.node(1).spend(spend(number, 1, 1)).await.unwrap().unwrap();
+        }
+        wait_secs(2).await;
+        let applied = world.node(1).applied.index();
+        world.slow_down(3, Duration::from_millis(20));
+        let lagging = world.start(3).await;
+        while world.pieces() == 0 {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+        world.cut(1, 3);
+        wait_secs(1).await;
+        assert!(lagging.applied.index() < applied);
+        world.heal();
+        wait_secs(5).await;
+        assert!(lagging.applied.index() >= applied);
+    });
 }
