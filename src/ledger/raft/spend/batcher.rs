@@ -13,7 +13,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use super::forward::{BatchResult, Forwarder};
 use crate::ledger::raft::peers::View;
 use crate::ledger::raft::runtime::{Instant, Panics, sleep, spawn, timeout_at};
-use crate::ledger::raft::store::Compactor;
+use crate::ledger::raft::store::{CommandDigest, Compactor, Step, report};
 use crate::ledger::{Command, LedgerError, Outcome, OutcomeUnknown, Unavailable};
 use crate::token::UnixSeconds;
 
@@ -127,6 +127,9 @@ impl PendingCommand {
     /// Answers the caller. If the caller has gone, the outcome is dropped. That can burn a use; it
     /// cannot add one.
     fn answer(self, answer: Result<Outcome, LedgerError>) {
+        if let Ok(outcome) = answer {
+            report(|| Step::Answer(CommandDigest::of(&self.command), outcome));
+        }
         let _ = self.reply.send(answer);
     }
 

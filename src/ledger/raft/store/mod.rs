@@ -29,5 +29,6 @@ pub(crate) use machine::{Applied, Raft, StateMachine};
 pub(crate) use replica_hashes::ReplicaHash;
 pub use snapshot_files::SnapshotFileError;
 pub(crate) use snapshot_files::{Snapshot, SnapshotFiles, SnapshotSource};
+pub(crate) use steps::{CommandDigest, Step, report};
 #[cfg(test)]
-pub(crate) use steps::{EntrySummary, Step, Voters};
+pub(crate) use steps::{EntrySummary, Voters};

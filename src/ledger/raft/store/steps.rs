@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 
 use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 use crate::ledger::raft::types::{LogId, RaftEntry, Vote};
-use crate::ledger::{NodeId, Outcome};
+use crate::ledger::{Command, NodeId, Outcome};
 
 #[cfg(test)]
 pub(crate) use crate::ledger::raft::tests::trace::report;
@@ -29,6 +30,20 @@ pub(crate) enum Step {
     Purge(LogId),
     /// It applied an entry.
     Apply(LogId, Vec<Outcome>),
+    /// It gave the outcome of a command to a client, or to the node that had forwarded it.
+    Answer(CommandDigest, Outcome),
+}
+
+/// Identifies a command without showing it: a request id may be part of a secret address.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(crate) struct CommandDigest(u64);
+
+impl CommandDigest {
+    /// Returns the first 8 bytes of its SHA-256.
+    pub(crate) fn of(command: &Command) -> Self {
+        let hash = Sha256::digest(postcard::to_stdvec(command).unwrap_or_default());
+        Self(hash.first_chunk().copied().map_or(0, u64::from_be_bytes))
+    }
 }
 
 /// One set of voters, or two while they change.
@@ -42,16 +57,22 @@ pub(crate) struct EntrySummary {
     pub(crate) crc: u32,
     /// The voters from this entry on, if it changes the membership.
     pub(crate) voters: Option<Voters>,
+    pub(crate) commands: Vec<CommandDigest>,
 }
 
 impl EntrySummary {
     /// Summarizes an entry with these bytes.
     pub(crate) fn new(entry: &RaftEntry, bytes: &[u8]) -> Self {
-        let voters = match &entry.payload {
-            EntryPayload::Membership(membership) => Some(membership.get_joint_config().clone()),
-            EntryPayload::Blank | EntryPayload::Normal(_) => None,
+        let (voters, commands) = match &entry.payload {
+            EntryPayload::Membership(membership) => {
+                (Some(membership.get_joint_config().clone()), Vec::new())
+            }
+            EntryPayload::Normal(entry) => {
+                (None, entry.commands.iter().map(CommandDigest::of).collect())
+            }
+            EntryPayload::Blank => (None, Vec::new()),
         };
-        Self { id: entry.log_id, crc: crc32fast::hash(bytes), voters }
+        Self { id: entry.log_id, crc: crc32fast::hash(bytes), voters, commands }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Replays the steps of the nodes of a simulation, or of real nodes, as a path of the
 //! [protocol](super::protocol). Also checks what the protocol leaves out: that an entry has one
-//! content and one outcome on all nodes, and that a disk keeps what it has synced.
+//! content and one outcome on all nodes, that a disk keeps what it has synced, and that each answer
+//! is the outcome of its command in a committed entry.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,9 +13,9 @@ use openraft::vote::RaftLeaderId as _;
 
 use super::processor;
 use super::protocol::{Action, Ballot, Log, Node, Protocol};
-use crate::ledger::raft::store::{Acknowledged, EntrySummary, Step, Voters};
+use crate::ledger::raft::store::{Acknowledged, CommandDigest, EntrySummary, Step, Voters};
 use crate::ledger::raft::types::{LogId, Vote};
-use crate::ledger::{NodeId, Outcome};
+use crate::ledger::{Command, Ledger as _, NodeId, Outcome};
 
 thread_local! {
     static TRACE: RefCell<Option<Trace>> = const { RefCell::new(None) };
@@ -66,8 +67,10 @@ struct Trace {
     /// The nodes whose disks were replaced, and those that started without what they had.
     replaced: BTreeSet<NodeId>,
     old: BTreeSet<NodeId>,
-    /// The checksum of each entry.
-    contents: BTreeMap<LogId, u32>,
+    /// Each entry that any log has held.
+    contents: BTreeMap<LogId, EntrySummary>,
+    /// The outcomes of each command in the applied entries. A repeated one has several.
+    outcomes: BTreeMap<CommandDigest, Vec<Outcome>>,
     /// The entries that any node has applied, by their indexes.
     applied: BTreeMap<u64, (LogId, Vec<Outcome>)>,
 }
@@ -104,12 +107,25 @@ impl Trace {
                 self.accept(node, upto);
                 self.sync(node, upto);
             }
-            Step::Apply(id, outcomes) => {
-                self.assert_committed(id);
-                let first = self.applied.entry(id.index).or_insert_with(|| (id, outcomes.clone()));
-                assert_eq!(*first, (id, outcomes), "node {node} has another state");
+            Step::Apply(id, outcomes) => self.apply(node, id, outcomes),
+            Step::Answer(command, outcome) => {
+                let is_decided =
+                    self.outcomes.get(&command).is_some_and(|all| all.contains(&outcome));
+                assert!(is_decided, "node {node} answers {outcome:?}, which no entry has decided");
             }
         }
+    }
+
+    fn apply(&mut self, node: NodeId, id: LogId, outcomes: Vec<Outcome>) {
+        self.assert_committed(id);
+        let first = self.applied.entry(id.index).or_insert_with(|| {
+            let commands = self.contents.get(&id).into_iter().flat_map(|entry| &entry.commands);
+            for (command, outcome) in commands.zip(&outcomes) {
+                self.outcomes.entry(*command).or_default().push(*outcome);
+            }
+            (id, outcomes.clone())
+        });
+        assert_eq!(*first, (id, outcomes), "node {node} has another state");
     }
 
     /// Makes a step of the protocol.
@@ -247,9 +263,10 @@ impl Trace {
     }
 
     /// Checks that the protocol gives a node this entry, and that it is the same in all logs.
-    fn compare(&mut self, node: NodeId, EntrySummary { id, crc, .. }: &EntrySummary) {
+    fn compare(&mut self, node: NodeId, entry @ EntrySummary { id, .. }: &EntrySummary) {
         assert!(self.holds(node, place(*id)), "node {node} has {id}, which no leader sent it");
-        assert_eq!(self.contents.entry(*id).or_insert(*crc), crc, "{id} has two contents");
+        let first = self.contents.entry(*id).or_insert_with(|| entry.clone());
+        assert_eq!(first, entry, "{id} has two contents");
     }
 
     fn holds(&self, node: NodeId, (ballot, len): (Ballot, u64)) -> bool {
@@ -287,6 +304,19 @@ fn the_trace_of_a_simulation_has_each_applied_entry() {
     });
 }
 
+#[test]
+#[should_panic(expected = "answers Granted { used: 1 }, which no entry has decided")]
+fn an_answer_with_the_outcome_of_another_request_is_found() {
+    super::world::simulate(1, |world| async move {
+        world.create_cluster(1).await;
+        let [granted, refused] = [1, 2].map(|request| super::spend(1, 1, request));
+        assert!(world.node(1).spend(granted).await.unwrap().is_ok());
+        assert!(world.node(1).spend(refused.clone()).await.unwrap().is_err());
+        let refused = CommandDigest::of(&Command::Spend(refused));
+        world.read(1, |_| report(|| Step::Answer(refused, Outcome::Granted { used: 1 })));
+    });
+}
+
 /// Checks the trace logs in the directory `JETON_TRACE`.
 #[test]
 #[ignore = "needs logs; the chaos test has them"]
@@ -302,7 +332,7 @@ fn a_step_in_a_log_that_breaks_a_rule_is_found() {
     let directory = tempfile::tempdir().unwrap();
     let id = LogId::new(Vote::new(0, NodeId(1)).leader_id.to_committed(), 0);
     let voters = Some(vec![BTreeSet::from([1, 2].map(NodeId))]);
-    let entry = EntrySummary { id, crc: 0, voters };
+    let entry = EntrySummary { id, crc: 0, voters, commands: Vec::new() };
     let start = Step::Start { vote: None, purged: None, entries: vec![entry] };
     let lead = Step::Vote(Vote::new_committed(1, NodeId(1)));
     // Node 2 never votes.
