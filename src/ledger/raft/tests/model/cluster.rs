@@ -50,6 +50,15 @@ pub(super) struct Cluster {
     /// The node that the others have refused because its disk is an old one.
     refused: Option<u8>,
     crashes: u8,
+    snapshot: Option<SentSnapshot>,
+}
+
+/// The one snapshot that a leader takes. It may reach any node at any time.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+struct SentSnapshot {
+    ballot: u8,
+    /// The entries that it replaces.
+    log: Log,
 }
 
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
@@ -98,6 +107,11 @@ impl Cluster {
                 let commands = scope.commands.iter().copied();
                 actions.extend(commands.map(|command| Action::Write { node, command }));
                 actions.push(Action::Commit { node });
+                if scope.sends_snapshot && self.snapshot.is_none() {
+                    actions.extend(
+                        (1..=log.len()).map(|entries| Action::TakeSnapshot { node, entries }),
+                    );
+                }
             } else if term(ballot) < scope.terms {
                 let others = (0..1 << scope.nodes).filter(|voters| voters & 1 << node == 0);
                 actions.extend(others.map(|voters| Action::Elect { node, voters }));
@@ -105,6 +119,9 @@ impl Cluster {
             for (ballot, leader) in (1..).zip(&self.leaders) {
                 let sent = 1..=leader.log.len();
                 actions.extend(sent.map(|entries| Action::Receive { node, ballot, entries }));
+            }
+            if let Some(SentSnapshot { ballot, log }) = self.snapshot {
+                actions.push(Action::InstallSnapshot { node, ballot, entries: log.len() });
             }
             if synced < log.len() {
                 actions.push(Action::Sync { node });
@@ -136,6 +153,10 @@ impl Cluster {
             Action::Elect { node, voters } => is_possible = next.elect(scope, node, voters),
             Action::Write { node, command } => is_possible = next.write(scope, node, command),
             Action::Receive { node, ballot, entries } => next.receive(scope, node, ballot, entries),
+            Action::TakeSnapshot { node, entries } => next.take_snapshot(scope, node, entries),
+            Action::InstallSnapshot { node, ballot, entries } => {
+                next.install_snapshot(scope, node, ballot, entries)
+            }
             Action::Sync { node } => next.sync(node),
             Action::Commit { node } => next.commit(scope, node),
             Action::Crash { node, entries } => next.crash(scope, node, entries),
@@ -278,6 +299,38 @@ impl Cluster {
         let durable = if is_early { receiver.log.len() } else { receiver.synced };
         let acknowledged = &mut leader.acknowledged[usize::from(node)];
         *acknowledged = durable.min(entries).max(*acknowledged);
+    }
+
+    /// A leader writes a snapshot of committed entries, which its own log may not have synced yet.
+    fn take_snapshot(&mut self, scope: &Scope, node: u8, entries: u8) {
+        let Node { log, ballot, synced, .. } = &mut self.nodes[usize::from(node)];
+        let log = log.prefix(entries);
+        if self.committed.holds(log) || scope.fault == Some(Fault::EarlySnapshots) {
+            *synced = entries.max(*synced);
+            self.snapshot = Some(SentSnapshot { ballot: *ballot, log });
+        }
+    }
+
+    /// A node writes the snapshot of a ballot's leader, and acknowledges it. It keeps later entries
+    /// if its log has the last one of the snapshot. Source: the Raft paper, figure 13.
+    fn install_snapshot(&mut self, scope: &Scope, node: u8, ballot: u8, entries: u8) {
+        if ballot < self.nodes[usize::from(node)].ballot || candidate(ballot) == node {
+            return;
+        }
+        self.receive(scope, node, ballot, entries);
+        let Node { log, synced, .. } = &mut self.nodes[usize::from(node)];
+        if scope.fault == Some(Fault::TruncatingSnapshots) {
+            *log = log.prefix(entries);
+        }
+        *synced = (*synced).clamp(entries, log.len());
+        let acknowledged = &mut self.leader(ballot).acknowledged[usize::from(node)];
+        *acknowledged = entries.max(*acknowledged);
+    }
+
+    /// Returns `true` if a committed entry contradicts the snapshot, which no node can truncate.
+    pub(super) fn contradicts_snapshot(&self) -> bool {
+        let agrees = |log: Log| log.holds(self.committed) || self.committed.holds(log);
+        self.snapshot.is_some_and(|snapshot| !agrees(snapshot.log))
     }
 
     /// A node syncs its log, and acknowledges what it has to the leader of its ballot.

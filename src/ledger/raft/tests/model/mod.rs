@@ -51,6 +51,8 @@ struct Scope {
     sets_clock: bool,
     /// Whether one disk may be put back to an earlier copy.
     copies_disk: bool,
+    /// Whether one leader may take a snapshot and send it.
+    sends_snapshot: bool,
     fault: Option<Fault>,
 }
 
@@ -63,6 +65,10 @@ enum Action {
     Write { node: u8, command: Command },
     /// A node receives the first entries of the log of a ballot's leader.
     Receive { node: u8, ballot: u8, entries: u8 },
+    /// A leader takes a snapshot of its first entries, and sends it.
+    TakeSnapshot { node: u8, entries: u8 },
+    /// A node installs that snapshot.
+    InstallSnapshot { node: u8, ballot: u8, entries: u8 },
     /// A node syncs its log.
     Sync { node: u8 },
     /// A leader considers committed what a majority has acknowledged.
@@ -90,6 +96,12 @@ impl fmt::Display for Action {
             Self::Receive { node, ballot, entries } => {
                 let leader = cluster::candidate(ballot) + 1;
                 write!(f, "node {} receives {entries} entries of node {leader}", node + 1)
+            }
+            Self::TakeSnapshot { node, entries } => {
+                write!(f, "node {} sends a snapshot of {entries} entries", node + 1)
+            }
+            Self::InstallSnapshot { node, .. } => {
+                write!(f, "node {} installs the snapshot", node + 1)
             }
             Self::Sync { node } => write!(f, "node {} syncs its log", node + 1),
             Self::Commit { node } => write!(f, "node {} commits", node + 1),
@@ -131,6 +143,10 @@ enum Fault {
     ShortMessages,
     /// New voters count before the old ones have agreed.
     NoJointVoters,
+    /// A snapshot also replaces the entries after it.
+    TruncatingSnapshots,
+    /// A snapshot has entries that are not committed.
+    EarlySnapshots,
     /// A repeated request is a new one.
     RequestsForgotten,
     /// A request is accepted however late it arrives.
@@ -160,7 +176,7 @@ impl Model for Scope {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always("all leaders commit one log", |_, cluster: &Cluster| {
-                !cluster.is_broken
+                !cluster.is_broken && !cluster.contradicts_snapshot()
             }),
             Property::always(
                 "the verdicts keep their promises",
@@ -192,6 +208,7 @@ const THREE_NODES: Scope = Scope {
     moments: 1,
     sets_clock: false,
     copies_disk: false,
+    sends_snapshot: false,
     fault: None,
 };
 
@@ -229,7 +246,10 @@ const NEW_VOTERS: Scope = Scope {
 
 const THREE_TERMS: Scope = Scope { name: "three terms", terms: 3, ..ONE_REQUEST };
 
-const SCOPES: [Scope; 11] = [
+const SNAPSHOTS: Scope =
+    Scope { name: "a snapshot that arrives at any time", sends_snapshot: true, ..ONE_REQUEST };
+
+const SCOPES: [Scope; 12] = [
     Scope {
         name: "one node, and requests that are repeated",
         nodes: 1,
@@ -256,10 +276,11 @@ const SCOPES: [Scope; 11] = [
     NEW_VOTERS,
     CLOCKS,
     OLD_DISK,
+    SNAPSHOTS,
 ];
 
 /// Each fault, and a scope in which it is found.
-const FAULTS: [(Fault, Scope); 14] = [
+const FAULTS: [(Fault, Scope); 16] = [
     (Fault::UnsyncedEntries, ONE_REQUEST),
     (Fault::VolatileVotes, ONE_REQUEST),
     (Fault::OldBallots, ONE_REQUEST),
@@ -270,7 +291,9 @@ const FAULTS: [(Fault, Scope); 14] = [
     (Fault::OldMessages, ONE_REQUEST),
     (Fault::ShortMessages, ONE_REQUEST),
     (Fault::NoJointVoters, NEW_VOTERS),
+    (Fault::TruncatingSnapshots, SNAPSHOTS),
     (Fault::RequestsForgotten, REPEATS),
+    (Fault::EarlySnapshots, SNAPSHOTS),
     (Fault::LateRequests, LATE_REPEATS),
     (Fault::OldDisks, OLD_DISK),
     (Fault::LeadersClock, CLOCKS),

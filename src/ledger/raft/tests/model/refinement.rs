@@ -11,7 +11,7 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 
 use super::cluster::{Cluster, Node, candidate, members, term};
 use super::log::{Command, Log};
-use super::{Action, FAULTS, Fault, NEW_VOTERS, ONE_REQUEST, REPEATS, Scope};
+use super::{Action, FAULTS, Fault, NEW_VOTERS, ONE_REQUEST, REPEATS, SNAPSHOTS, Scope};
 use crate::ledger::NodeId;
 use crate::ledger::raft::store::Voters;
 use crate::ledger::raft::tests::protocol::{self, Action as Step, Ballot, Protocol, Rule};
@@ -96,13 +96,14 @@ fn steps(before: &Cluster, action: Action, after: &Cluster) -> Vec<(u8, Step)> {
             [(node, Step::Stand(own.0))].into_iter().chain(votes).chain(lead).collect()
         }
         Action::Write { node, command } => vec![(node, Step::Write(voters(command)))],
-        Action::Receive { node, ballot: sender, entries } => {
+        Action::Receive { node, ballot: sender, entries }
+        | Action::InstallSnapshot { node, ballot: sender, entries } => {
             let is_new = before.nodes[usize::from(node)].ballot != sender;
             let hear = is_new.then_some((node, Step::Hear(ballot(sender))));
             let accept = (node, Step::Accept(u64::from(entries) + 1));
             hear.into_iter().chain([accept, synced(node)]).collect()
         }
-        Action::Sync { node } => vec![synced(node)],
+        Action::Sync { node } | Action::TakeSnapshot { node, .. } => vec![synced(node)],
         Action::Crash { node, .. } => {
             let (of, len) = last(now(node).log);
             vec![(node, Step::Restart(of, len))]
@@ -146,7 +147,7 @@ fn replay(scope: Scope) -> (usize, Option<Vec<Action>>) {
 
 #[test]
 fn each_step_of_a_small_model_is_a_path_of_the_protocol() {
-    for scope in [ONE_REQUEST, NEW_VOTERS] {
+    for scope in [ONE_REQUEST, NEW_VOTERS, SNAPSHOTS] {
         assert_eq!(replay(Scope { terms: 1, ..scope }).1, None, "{}", scope.name);
     }
 }
