@@ -21,7 +21,7 @@ use crate::ledger::{
     Issuance, Ledger, LedgerError, NodeId, RequestId, Spend, SpendRefusal, TokenRecord,
 };
 use crate::profile::{
-    Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
+    AuthorityId, Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
 };
 use crate::token::{
     Claims, IpNetwork, KeyPurpose, ProfileKind, Purpose, TimeError, TokenId, UnixSeconds, UseLimit,
@@ -325,17 +325,18 @@ impl Redeemer {
         let profile = self.profiles.load().load(&claims.user, kind, now, max_age)?;
 
         let at = if profile.has_download_keys() { self.date_of_keys(token, now)? } else { now };
-        let certificate_until = profile.certificate_until(now);
-        if attempt.public_key.is_some() && certificate_until.is_none() {
+        let certificate = profile.authority().zip(profile.certificate_until(now));
+        if attempt.public_key.is_some() && certificate.is_none() {
             return Err(Refusal::NotSigned);
         }
 
         let spent = match attempt.intent {
-            Intent::Look => Spent::next(standing.used, uses_left, certificate_until.is_some()),
-            Intent::Spend(id) if let Some(until) = certificate_until => {
+            Intent::Look => Spent::next(standing.used, uses_left, certificate.is_some()),
+            Intent::Spend(id) if let Some((issuer, until)) = certificate => {
                 let record = TokenRecord::of(token.id(), kind, claims);
                 // Boxed, because every redemption would have the size of this future.
-                Box::pin(self.spend_and_issue(attempt, token, record, id, (now, until))).await?
+                Box::pin(self.spend_and_issue(attempt, token, record, id, (issuer, now, until)))
+                    .await?
             }
             Intent::Spend(id) => self.spend(token, id.for_content(profile.text())).await?,
         };
@@ -397,17 +398,17 @@ impl Redeemer {
         Ok(Spent { uses_left: grant.left(), number, issued: None })
     }
 
-    /// Spends one use of a token, and then gets a certificate for it that is valid from `made_at`
-    /// until `not_after`.
+    /// Spends one use of a token, and then has `authority` sign a certificate that is valid from
+    /// `made_at` until `not_after`.
     async fn spend_and_issue(
         &self,
         attempt: Attempt<'_>,
         token: &VerifiedToken,
         record: TokenRecord,
         request_id: RequestId,
-        (made_at, not_after): (UnixSeconds, UnixSeconds),
+        (authority, made_at, not_after): (AuthorityId, UnixSeconds, UnixSeconds),
     ) -> Result<Spent, Refusal> {
-        self.issuing.ready(token.id().key_id).await.map_err(Refusal::NoIssuer)?;
+        self.issuing.ready(token.id().key_id, authority).await.map_err(Refusal::NoIssuer)?;
         let key = self.issuing.key(token.id(), request_id, attempt.public_key);
         let key = key.map_err(Refusal::NoIssuer)?;
         let (public_key, node) = (key.hash(), self.ledger.status().node_id);
@@ -416,7 +417,7 @@ impl Redeemer {
         let grant = grant.inspect_err(|_| self.issuing.drop_key(token.id(), request_id));
         let grant = grant.map_err(|refusal| Refusal::of_spend(refusal, token.claims()))?;
         let certifying =
-            self.issuing.certify((attempt.token, token), request_id, grant.used(), key);
+            self.issuing.certify((attempt.token, token), request_id, grant.used(), key, authority);
         let issued = certifying.await.map_err(Refusal::NotIssued)?;
         let number = UseNumber::Counted(grant.used());
         Ok(Spent { uses_left: grant.left(), number, issued: Some(issued) })

@@ -22,6 +22,7 @@ use super::builder::{self, CertificateUsage, Content};
 use super::signer::Signer;
 use super::{CaError, ClientPublicKey};
 use crate::ledger::{DownloadRecord, TimeRange};
+use crate::profile::AuthorityId;
 use crate::token::UnixSeconds;
 
 /// How long before its issue a certificate is valid, in seconds, so that a server whose clock is
@@ -63,6 +64,13 @@ impl CertificateAuthority {
             return Err(CaError::OtherKey { key, certificate });
         }
         Ok(Self { certificate: parsed, signer })
+    }
+
+    /// Returns the id by which profiles name this authority.
+    #[must_use]
+    pub fn id(&self) -> AuthorityId {
+        let key = self.certificate.tbs_certificate().subject_public_key_info();
+        AuthorityId::of(key.subject_public_key.raw_bytes())
     }
 
     pub(super) const fn certificate(&self) -> &Certificate {

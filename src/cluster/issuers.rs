@@ -11,10 +11,11 @@ use zeroize::Zeroizing;
 
 use super::door::ISSUING_PATH;
 use super::peers::PeerNetwork;
-use crate::issuing::{IssuingAnswer, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply};
+use crate::issuing::{
+    IssuerNeeds, IssuingAnswer, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply,
+};
 use crate::ledger::raft::PeerAddress;
 use crate::ledger::{Membership, NodeId};
-use crate::token::KeyId;
 
 /// How long to wait for an answer.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
@@ -41,8 +42,8 @@ pub struct Issuers {
 #[derive(Clone)]
 struct ReadyIssuer {
     node: PeerAddress,
-    /// The key of tokens that it was asked about.
-    key_id: Option<KeyId>,
+    /// What it was asked for.
+    needs: IssuerNeeds,
     at: Instant,
 }
 
@@ -73,9 +74,9 @@ impl Issuers {
         postcard::from_bytes(&answer).map_err(|error| failed(&error))
     }
 
-    /// Returns the first node that says that it can sign, for tokens of the key `key_id`.
-    async fn find(&self, key_id: Option<KeyId>) -> Result<PeerAddress, IssuingError> {
-        let (others, ready) = (self.others(), &IssuingQuestion::Ready(key_id));
+    /// Returns the first node that says that it can sign, and meets these needs.
+    async fn find(&self, needs: IssuerNeeds) -> Result<PeerAddress, IssuingError> {
+        let (others, ready) = (self.others(), &IssuingQuestion::Ready(needs));
         let asked = others.iter().map(|to| async move { (to, self.ask_one(to, ready).await) });
         let mut answers: FuturesUnordered<_> = asked.collect();
         let mut error = IssuingError::NoIssuer;
@@ -83,7 +84,7 @@ impl Issuers {
             match answer {
                 Ok(IssuingAnswer::Ready) => {
                     *self.last() =
-                        Some(ReadyIssuer { node: from.clone(), key_id, at: Instant::now() });
+                        Some(ReadyIssuer { node: from.clone(), needs, at: Instant::now() });
                     return Ok(from.clone());
                 }
                 Ok(IssuingAnswer::Failed(why)) => error = IssuingError::Peer(why),
@@ -101,11 +102,11 @@ impl Issuers {
         question: &IssuingQuestion,
         within: Duration,
     ) -> Result<PeerAddress, IssuingError> {
-        let key_id = question.key_id();
+        let needs = question.needs();
         let last = self.last().clone().filter(|last| last.at.elapsed() < within);
-        match last.filter(|last| key_id.is_none() || last.key_id == key_id) {
+        match last.filter(|last| needs == IssuerNeeds::default() || last.needs == needs) {
             Some(last) => Ok(last.node),
-            None => self.find(key_id).await,
+            None => self.find(needs).await,
         }
     }
 

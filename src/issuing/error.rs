@@ -27,6 +27,11 @@ pub enum IssuingError {
     /// The node with the authority's key cannot verify the token.
     #[error("it has `profiles.ca_key`, but does not trust the key {0}")]
     UntrustedKey(KeyId),
+    /// The profile has the chain of another authority, so the VPN server would refuse it.
+    #[error(
+        "the issuer has another authority: give all nodes the same `profiles.ca_cert`, and reload them"
+    )]
+    OtherAuthority,
     /// The authority cannot sign.
     #[error("the authority cannot sign")]
     Authority(#[from] CaError),

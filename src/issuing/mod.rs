@@ -31,11 +31,12 @@ use crate::ledger::{
     CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,
     TimeRange,
 };
+use crate::profile::AuthorityId;
 use crate::token::{self, KeyId, Purpose, TokenId, TrustedKeys as _, UnixSeconds, VerifiedToken};
 
 pub use error::IssuingError;
 pub use key::IssuedKey;
-pub use peers::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
+pub use peers::{IssuerNeeds, IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 
 /// How long a delivered key is kept: longer than a client may repeat its request.
 const KEPT: Duration = Duration::from_secs(RequestId::REPEATABLE + 30);
@@ -124,17 +125,25 @@ impl Issuing {
         self.issuer.store(issuer.map(Arc::new));
     }
 
-    /// Checks that a certificate can be issued now, for a token that the key `key_id` has signed.
+    /// Checks that `authority` can issue a certificate now, for a token that the key `key_id` has signed.
     ///
     /// # Errors
     ///
-    /// [`IssuingError::NoIssuer`] or [`IssuingError::Peer`].
-    pub async fn ready(&self, key_id: KeyId) -> Result<(), IssuingError> {
+    /// [`IssuingError::NoIssuer`], [`IssuingError::OtherAuthority`] or [`IssuingError::Peer`].
+    pub async fn ready(&self, key_id: KeyId, authority: AuthorityId) -> Result<(), IssuingError> {
         if self.issuer.load().is_some() {
-            return Ok(());
+            return self.own_issuer(Some(authority)).map(drop);
         }
-        let answer = self.peers.ask(None, IssuingQuestion::Ready(Some(key_id))).await?;
+        let needs = IssuerNeeds { key_id: Some(key_id), authority: Some(authority) };
+        let answer = self.peers.ask(None, IssuingQuestion::Ready(needs)).await?;
         if answer.is_ready() { Ok(()) } else { Err(answer.into()) }
+    }
+
+    /// Returns the issuer of this node, unless another `authority` is needed.
+    fn own_issuer(&self, authority: Option<AuthorityId>) -> Result<Arc<Issuer>, IssuingError> {
+        let issuer = self.issuer.load_full().ok_or(IssuingError::NoIssuer)?;
+        let is_other = authority.is_some_and(|needed| needed != issuer.authority.id());
+        if is_other { Err(IssuingError::OtherAuthority) } else { Ok(issuer) }
     }
 
     /// Returns the key for a request: the client's own, or one that is made here and is the same
@@ -179,15 +188,17 @@ impl Issuing {
         request_id: RequestId,
         number: u32,
         key: Arc<IssuedKey>,
+        authority: AuthorityId,
     ) -> Result<Arc<IssuedKey>, IssuingError> {
         if key.certificate().is_some() {
             return Ok(key);
         }
+        let authority = Some(authority);
         let signed = if self.issuer.load().is_some() {
-            self.sign(token, number, key.public()).await
+            self.sign(token, number, key.public(), authority).await
         } else {
             let (token, public_key) = (text.to_owned().into(), key.public().der().to_vec());
-            let question = IssuingQuestion::Sign { token, number, public_key };
+            let question = IssuingQuestion::Sign { token, number, public_key, authority };
             self.peers.ask(None, question).await?.signed().map(Arc::from)
         };
         match signed {
@@ -226,8 +237,9 @@ impl Issuing {
         token: &VerifiedToken,
         number: u32,
         public_key: &ClientPublicKey,
+        authority: Option<AuthorityId>,
     ) -> Result<Arc<str>, IssuingError> {
-        let issuer = self.issuer.load_full().ok_or(IssuingError::NoIssuer)?;
+        let issuer = self.own_issuer(authority)?;
         let id = DownloadId { token: token.id(), number };
         let mut download = self.applied(id).await.ok_or(IssuingError::NotSpent)?;
         if download.public_key != public_key.hash() {
@@ -361,16 +373,20 @@ impl Issuing {
             (IssuingQuestion::Ready(_), _) if self.ledger.status().staleness.is_stale() => {
                 Err(IssuingError::Stale)
             }
-            (IssuingQuestion::Ready(Some(key_id)), _) if keys.find(key_id).is_none() => {
+            (IssuingQuestion::Ready(IssuerNeeds { key_id: Some(key_id), .. }), _)
+                if keys.find(key_id).is_none() =>
+            {
                 Err(IssuingError::UntrustedKey(key_id))
             }
-            (IssuingQuestion::Ready(_), _) => Ok(IssuingAnswer::Ready),
+            (IssuingQuestion::Ready(needs), _) => {
+                self.own_issuer(needs.authority).map(|_| IssuingAnswer::Ready)
+            }
             (IssuingQuestion::Crl, _) => {
                 self.crl().await.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
-            (IssuingQuestion::Sign { number, public_key, .. }, Some(token)) => {
+            (IssuingQuestion::Sign { number, public_key, authority, .. }, Some(token)) => {
                 let public_key = ClientPublicKey::from_der(public_key);
-                let signed = self.sign(token, number, &public_key).await;
+                let signed = self.sign(token, number, &public_key, authority).await;
                 signed.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
             (IssuingQuestion::Repeat { request_id, .. }, Some(token)) => {

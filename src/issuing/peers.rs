@@ -10,13 +10,14 @@ use zeroize::Zeroizing;
 use super::IssuingError;
 use crate::ledger::{NodeId, RequestId};
 use crate::plain_text::error_chain;
+use crate::profile::AuthorityId;
 use crate::token::{KeyId, UntrustedToken};
 
 /// What one node asks another.
 #[derive(Clone, Deserialize, Serialize)]
 pub enum IssuingQuestion {
-    /// Whether it has the key of an authority, and trusts this key of tokens.
-    Ready(#[serde(deserialize_with = "key_if_any")] Option<KeyId>),
+    /// Whether it has the key of an authority, and meets these needs.
+    Ready(IssuerNeeds),
     /// To sign the certificate of a download.
     Sign {
         /// The text of its token.
@@ -25,6 +26,9 @@ pub enum IssuingQuestion {
         number: u32,
         /// The public key, in DER.
         public_key: Vec<u8>,
+        /// The authority that must sign.
+        #[serde(deserialize_with = "if_sent")]
+        authority: Option<AuthorityId>,
     },
     /// For the key and certificate that it delivered for this request.
     Repeat {
@@ -37,8 +41,19 @@ pub enum IssuingQuestion {
     Crl,
 }
 
-/// Older nodes send no key, and ignore one.
-fn key_if_any<'de, D: Deserializer<'de>>(from: D) -> Result<Option<KeyId>, D::Error> {
+/// What a node needs of an issuer. `None` stands for any.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct IssuerNeeds {
+    /// The key of tokens that it must trust.
+    #[serde(deserialize_with = "if_sent")]
+    pub key_id: Option<KeyId>,
+    /// The authority whose key it must have.
+    #[serde(deserialize_with = "if_sent")]
+    pub authority: Option<AuthorityId>,
+}
+
+/// Reads a field at the end of a question. Older nodes do not send it, and ignore it.
+fn if_sent<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
     Option::deserialize(from).or(Ok(None))
 }
 
@@ -94,13 +109,18 @@ impl IssuingQuestion {
         }
     }
 
-    /// Returns the key that a node must trust to answer.
+    /// Returns what an issuer needs to answer it.
     #[must_use]
-    pub fn key_id(&self) -> Option<KeyId> {
-        if let Self::Ready(key_id) = self {
-            return *key_id;
+    pub fn needs(&self) -> IssuerNeeds {
+        match self {
+            Self::Ready(needs) => *needs,
+            Self::Sign { token, authority, .. } => {
+                let key_id =
+                    UntrustedToken::parse(token).ok().map(|token| token.untrusted_key_id());
+                IssuerNeeds { key_id, authority: *authority }
+            }
+            Self::Repeat { .. } | Self::Crl => IssuerNeeds::default(),
         }
-        Some(UntrustedToken::parse(self.token()?).ok()?.untrusted_key_id())
     }
 }
 
@@ -141,6 +161,7 @@ impl From<IssuingError> for IssuingAnswer {
             | IssuingError::NotAllowed
             | IssuingError::UntrustedKey(_)
             | IssuingError::Authority(_)
+            | IssuingError::OtherAuthority
             | IssuingError::Stale
             | IssuingError::Peer(_) => Self::Failed(error_chain(&error)),
         }

@@ -223,7 +223,7 @@ async fn an_issuer_signs_only_what_was_spent_for_that_key() {
     let (issuer, token) = (&world.nodes[0], token(1, 2));
     let sign = async |number, public_key| {
         let token = token.clone().into();
-        let question = IssuingQuestion::Sign { token, number, public_key };
+        let question = IssuingQuestion::Sign { token, number, public_key, authority: None };
         issuer.ask(None, question).await.unwrap()
     };
     let own = ClientKey::generate().unwrap().public().der().to_vec();
@@ -256,7 +256,7 @@ async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
             let _grant = world.ledger.issue(issuance).await.unwrap().unwrap();
         }
         let (token, public_key) = (token.as_str().to_owned().into(), own.public().der().to_vec());
-        let question = IssuingQuestion::Sign { token, number: 2, public_key };
+        let question = IssuingQuestion::Sign { token, number: 2, public_key, authority: None };
         world.nodes[0].ask(None, question).await.unwrap().signed().is_ok()
     };
     assert!(is_signed(|_| {}, NOW).await);
@@ -274,7 +274,8 @@ async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
     let world = world();
     for (seconds, is_ready) in [(60, false), (0, true)] {
         *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(seconds);
-        let ready = world.nodes[1].issuing().ready(key().verifying_key().id()).await;
+        let authority = world.nodes[0].issuing().own_issuer(None).unwrap().authority.id();
+        let ready = world.nodes[1].issuing().ready(key().verifying_key().id(), authority).await;
         assert_eq!(ready.is_ok(), is_ready, "{seconds} s");
     }
 }
@@ -340,8 +341,27 @@ async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
 }
 
 #[test]
-fn reads_the_question_of_an_older_node_whether_this_one_is_ready() {
-    assert!(matches!(postcard::from_bytes(&[0]), Ok(IssuingQuestion::Ready(None))));
+fn reads_the_questions_of_older_nodes() {
+    let needs = |bytes: &[u8]| postcard::from_bytes::<IssuingQuestion>(bytes).unwrap().needs();
+    assert_eq!(needs(&[0]), IssuerNeeds::default());
+    let key_id = Some(key().verifying_key().id());
+    let ready = postcard::to_stdvec(&(0_u8, key_id));
+    let sign = postcard::to_stdvec(&(1_u8, token(1, 1), 1_u32, vec![7_u8]));
+    for question in [ready, sign] {
+        assert_eq!(needs(&question.unwrap()), IssuerNeeds { key_id, authority: None });
+    }
+}
+
+#[actix_web::test]
+async fn spends_no_use_while_the_issuer_has_another_authority_than_the_profile() {
+    let (world, elsewhere) = (world(), tempfile::tempdir().unwrap());
+    world.nodes[0].issuing().replace_issuer(Some(new_issuer(elsewhere.path())));
+    for node in &world.nodes {
+        let refusal = redeem(node, &token(1, 1), request(1)).await.unwrap_err();
+        let Refusal::NoIssuer(why) = refusal else { panic!("{refusal}") };
+        assert!(why.to_string().contains("the same `profiles.ca_cert`"), "{why}");
+    }
+    assert_eq!(issued(&world), []);
 }
 
 #[actix_web::test]

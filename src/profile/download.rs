@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 use crate::token::text_form;
@@ -95,9 +96,22 @@ pub struct Download<'a> {
     pub at: UnixSeconds,
 }
 
-/// For how long the certificate of a download is valid.
+/// Identifies a certificate authority by its key, which a renewal keeps.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct AuthorityId([u8; 32]);
+
+impl AuthorityId {
+    /// Returns the SHA-256 of the bytes of `subjectPublicKey` (RFC 5280, section 4.1).
+    #[must_use]
+    pub fn of(public_key: &[u8]) -> Self {
+        Self(Sha256::digest(public_key).into())
+    }
+}
+
+/// Which authority signs the certificate of a download, and for how long that is valid.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) struct CertificateTerms {
+    pub(super) authority: AuthorityId,
     /// In seconds.
     pub(super) lifetime: u64,
     /// The first moment at which one of the authorities is no longer valid.

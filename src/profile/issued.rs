@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use super::certificate::Certificate;
-use super::download::CertificateTerms;
+use super::download::{AuthorityId, CertificateTerms};
 use super::pem;
 use super::render::Material;
 use super::shared_files::SharedFiles;
@@ -20,8 +20,8 @@ const USER_LEN_MAX: usize = 55;
 pub struct IssuedProfiles {
     shared: SharedFiles,
     authority: PathBuf,
-    /// The authority's public key at the start. Nodes sign with that key until they are reloaded.
-    public_key: Vec<u8>,
+    /// The authority at the start. Nodes sign with its key until they are reloaded.
+    id: AuthorityId,
     lifetime: u64,
     passwords: Passwords,
 }
@@ -50,8 +50,8 @@ impl IssuedProfiles {
         passwords: Passwords,
     ) -> Result<Self, ProfileError> {
         let own = Certificate::first_in(&file::read_text(&authority)?, &authority)?;
-        let public_key = own.public_key().to_vec();
-        let source = Self { shared, authority, public_key, lifetime, passwords };
+        let id = AuthorityId::of(own.public_key());
+        let source = Self { shared, authority, id, lifetime, passwords };
         source.check().into_iter().next().map_or(Ok(source), Err)
     }
 
@@ -64,7 +64,7 @@ impl IssuedProfiles {
         let text = file::read_text(path)?;
         let (mut roots, mut between) = (String::new(), String::new());
         let own = Certificate::first_in(&text, path)?;
-        if own.public_key() != self.public_key {
+        if AuthorityId::of(own.public_key()) != self.id {
             return Err(ProfileError::AuthorityReplaced { path: path.clone() });
         }
         let mut until = own.not_after();
@@ -117,7 +117,11 @@ impl ProfileSource for IssuedProfiles {
             materials.push(Material { name: "extra-certs", body: &between });
         }
         let profile = self.shared.profile(user, kind, self.passwords, &materials, None)?;
-        let terms = CertificateTerms { lifetime: self.lifetime, authority_until: until };
+        let terms = CertificateTerms {
+            authority: self.id,
+            lifetime: self.lifetime,
+            authority_until: until,
+        };
         Ok(profile.without(&[("cert", &cert), ("key", &key)]).with_certificates(terms))
     }
 

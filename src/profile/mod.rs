@@ -52,7 +52,9 @@ use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 pub use clients::Clients;
 pub use directory::Directory;
-pub use download::{Download, DownloadName, DownloadNameError, IssuedCertificate, UseNumber};
+pub use download::{
+    AuthorityId, Download, DownloadName, DownloadNameError, IssuedCertificate, UseNumber,
+};
 pub use easy_rsa::{EasyRsa, EasyRsaFiles};
 pub use error::ProfileError;
 pub use file::Fingerprint;
@@ -235,6 +237,13 @@ impl Profile {
         self.certificates.map(|terms| terms.until(now))
     }
 
+    /// Returns the authority that must sign the certificate of a download, because this profile has
+    /// its chain; `None` if a download gets no certificate of its own.
+    #[must_use]
+    pub fn authority(&self) -> Option<AuthorityId> {
+        self.certificates.map(|terms| terms.authority)
+    }
+
     /// Returns `true` if each download gets a certificate or a TLS key of its own.
     #[must_use]
     pub const fn has_download_keys(&self) -> bool {
@@ -311,7 +320,11 @@ mod tests {
 
     #[test]
     fn a_profile_is_valid_until_the_authority_that_signs_for_it_expires() {
-        let terms = CertificateTerms { lifetime: 3_600, authority_until: UnixSeconds::new(100) };
+        let terms = CertificateTerms {
+            authority: AuthorityId::of(&[]),
+            lifetime: 3_600,
+            authority_until: UnixSeconds::new(100),
+        };
         let profile = Profile::new(String::new().into(), None).with_certificates(terms);
         assert_eq!([99, 100].map(|now| profile.is_valid_at(UnixSeconds::new(now))), [true, false]);
     }
