@@ -8,10 +8,10 @@ use std::sync::Arc;
 use actix_web::HttpRequest;
 use actix_web::http::header::{self, HeaderName};
 use arc_swap::ArcSwapOption;
+use zeroize::Zeroizing;
 
-use super::error::AdminError;
+use super::error::{AdminError, NoInvitation};
 use super::gate_faults::GateFaults;
-use super::inviter::Inviter;
 use super::request_fault::RequestFault;
 use super::same_origin::{self, Sender};
 use super::session::{Session, Sessions};
@@ -65,10 +65,22 @@ pub trait ServedCertificate: Debug + Send + Sync {
     fn is_refused(&self) -> bool;
 }
 
-/// An admitted operator. Only [`AdminDoor::enter`] creates one, after it has checked the admin
+/// Creates invitations for new nodes.
+pub trait Inviter: Debug + Send + Sync {
+    /// Returns a join line and how long it is valid, in seconds.
+    ///
+    /// # Errors
+    ///
+    /// [`NoInvitation`].
+    fn invite(&self, by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation>;
+}
+
+/// An admitted operator. Only `AdminDoor::enter` creates one, after it has checked the admin
 /// token.
 #[derive(Clone, Debug)]
-pub(super) struct Operator {
+pub struct Operator {
+    token: Arc<VerifiedToken>,
+    ledger: Arc<dyn Ledger>,
     holder: Holder,
     client: IpAddr,
     redeemer: Arc<Redeemer>,
@@ -253,7 +265,7 @@ impl AdminDoor {
     fn admit(
         &self,
         request: &HttpRequest,
-        token: &VerifiedToken,
+        token: &Arc<VerifiedToken>,
         knowledge: Knowledge,
     ) -> Result<Operator, TokenFault> {
         let claims = token.claims();
@@ -278,6 +290,8 @@ impl AdminDoor {
         http_server::exempt_connection(request);
         let (name, key_id) = (claims.user.clone(), token.id().key_id);
         Ok(Operator {
+            token: Arc::clone(token),
+            ledger: Arc::clone(&self.ledger),
             holder: Holder { name, role, key_id, expires_at: claims.expires_at() },
             client,
             redeemer: Arc::clone(&self.redeemer),
@@ -400,8 +414,15 @@ impl Operator {
         &self.holder
     }
 
+    /// Returns `true` while the key of the token is trusted, and this node knows of no revocation.
+    /// The token may have expired: one of the command line lives for a minute.
+    pub(crate) fn is_trusted(&self) -> bool {
+        self.redeemer.keys().find(self.holder.key_id).is_some()
+            && self.ledger.last_known_standing(&self.token).is_ok_and(|standing| !standing.revoked)
+    }
+
     /// Records an action of the operator.
-    fn did(&self, did: &str) {
+    pub(crate) fn did(&self, did: &str) {
         let Holder { name, role, .. } = &self.holder;
         // As a debug value, the name cannot be mistaken for other fields.
         tracing::info!(target: "jeton::audit", operator = ?name.as_str(), %role, did);

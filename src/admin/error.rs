@@ -5,12 +5,12 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, ResponseError};
 use thiserror::Error;
 
-use super::NoInvitation;
 use super::request_fault::RequestFault;
 use crate::api::error::{ErrorBody, ErrorInfo};
 use crate::ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
 use crate::mint::MintError;
 use crate::profile::ProfileError;
+use crate::random::NoRandomness;
 use crate::redeem::Refusal;
 use crate::token::{AdminRole, TimeError, UserNameError};
 
@@ -77,6 +77,18 @@ pub(super) enum AdminError {
     Ledger(#[from] LedgerError),
     #[error(transparent)]
     Profiles(#[from] ProfileError),
+}
+
+/// Why no invitation was created.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum NoInvitation {
+    /// The limit of open invitations is reached.
+    #[error("too many invitations are open")]
+    TooMany,
+    /// There is no randomness for a secret.
+    #[error(transparent)]
+    NoRandomness(#[from] NoRandomness),
 }
 
 /// Work on another thread fails only if it panics, or if the node is stopping.

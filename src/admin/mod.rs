@@ -13,7 +13,6 @@ mod door;
 mod error;
 mod gate_faults;
 mod host;
-mod inviter;
 mod lists;
 mod membership;
 mod node_facts;
@@ -44,11 +43,11 @@ use crate::web_security::security_headers;
 #[doc(hidden)]
 pub use api::fuzzing;
 use door::Exposed;
-pub use door::{AdminDoor, ServedCertificate};
+pub use door::{AdminDoor, Inviter, Operator, ServedCertificate};
 use error::AdminError;
+pub use error::NoInvitation;
 pub(crate) use gate_faults::GateFaults;
 use host::{OwnHosts, check_host};
-pub use inviter::{Inviter, NoInvitation};
 pub(crate) use lists::SOON_S;
 use session::Sessions;
 

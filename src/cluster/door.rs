@@ -189,7 +189,7 @@ impl ClusterDoor {
             tracing::debug!("rejected a request to join without a valid invitation");
             return Err(reject(
                 StatusCode::FORBIDDEN,
-                "the invitation has been used, has expired, or is not from this node",
+                "the invitation has been used, has expired, is revoked, or is not from this node",
                 "create a new one with `jeton cluster invite`. It is valid once, for 15 minutes, \
                  while the inviting node runs",
             ));
@@ -223,6 +223,7 @@ impl ClusterDoor {
         }
         let JoinRequest { node_id, version, .. } = request;
         tracing::info!(%node_id, %address, version, "a node joined");
+        invite.sponsor.joined(node_id, &address);
         Ok(self.welcome())
     }
 

@@ -15,6 +15,7 @@ use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
+use crate::ledger::NodeId;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;
@@ -26,20 +27,30 @@ const PREFIX: &str = "jeton-join:1:";
 #[derive(Clone, Eq, PartialEq)]
 pub struct Secret(Zeroizing<[u8; 32]>);
 
-/// The open invitations of a node: until when each secret's hash is valid.
+/// The open invitations of a node, by the hashes of their secrets.
 #[derive(Debug, Default)]
-pub struct Invites(Mutex<HashMap<[u8; 32], Instant>>);
+pub struct Invites(Mutex<HashMap<[u8; 32], OpenInvite>>);
 
 /// A hundred invitations are open.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 #[error("too many invitations are open")]
 pub struct NoMoreInvites;
 
-/// An invitation in use, which can be given back.
+/// An invitation that has admitted no node yet.
 #[derive(Debug)]
-pub(super) struct TakenInvite {
+pub(super) struct OpenInvite {
     hash: [u8; 32],
     until: Instant,
+    pub(super) sponsor: Box<dyn Sponsor>,
+}
+
+/// The operator who has made an invitation.
+pub trait Sponsor: fmt::Debug + Send + Sync {
+    /// Returns `true` if the operator's access was revoked since, which ends the invitation.
+    fn is_revoked(&self) -> bool;
+
+    /// Records that a node has joined by the invitation.
+    fn joined(&self, node_id: NodeId, address: &NodeAddress);
 }
 
 /// What `jeton cluster invite` prints and `jeton cluster join` takes:
@@ -68,32 +79,31 @@ impl Invites {
     /// # Errors
     ///
     /// Returns [`NoMoreInvites`] if too many are open.
-    pub fn open(&self, secret: &Secret) -> Result<(), NoMoreInvites> {
+    pub fn open(&self, secret: &Secret, sponsor: Box<dyn Sponsor>) -> Result<(), NoMoreInvites> {
         let mut open = self.live();
         if open.len() >= OPEN_MAX {
             return Err(NoMoreInvites);
         }
-        open.insert(secret.hash(), Instant::now() + Self::LIFETIME);
+        let (hash, until) = (secret.hash(), Instant::now() + Self::LIFETIME);
+        open.insert(hash, OpenInvite { hash, until, sponsor });
         Ok(())
     }
 
     /// Takes the invitation for `secret`, if it is open.
-    pub(super) fn take(&self, secret: &Secret) -> Option<TakenInvite> {
-        let hash = secret.hash();
-        let until = self.live().remove(&hash)?;
-        Some(TakenInvite { hash, until })
+    pub(super) fn take(&self, secret: &Secret) -> Option<OpenInvite> {
+        self.live().remove(&secret.hash())
     }
 
     /// Opens a taken invitation again.
-    pub(super) fn give_back(&self, TakenInvite { hash, until }: TakenInvite) {
-        self.live().insert(hash, until);
+    pub(super) fn give_back(&self, invite: OpenInvite) {
+        self.live().insert(invite.hash, invite);
     }
 
-    /// Returns the invitations that have not expired.
-    fn live(&self) -> MutexGuard<'_, HashMap<[u8; 32], Instant>> {
+    /// Returns the invitations that are neither expired nor revoked.
+    fn live(&self) -> MutexGuard<'_, HashMap<[u8; 32], OpenInvite>> {
         let mut open = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
-        open.retain(|_, until| now < *until);
+        open.retain(|_, invite| now < invite.until && !invite.sponsor.is_revoked());
         open
     }
 }
@@ -164,14 +174,15 @@ impl fmt::Debug for JoinLine {
 
 #[cfg(test)]
 mod tests {
+    use super::super::tests::AnyAdmin;
     use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn an_invitation_is_valid_once_and_for_15_minutes() {
         let invites = Invites::default();
         let (one, two) = (Secret::new([1; 32]), Secret::new([2; 32]));
-        invites.open(&one).unwrap();
-        invites.open(&two).unwrap();
+        invites.open(&one, Box::new(AnyAdmin)).unwrap();
+        invites.open(&two, Box::new(AnyAdmin)).unwrap();
         assert!(invites.take(&Secret::new([3; 32])).is_none());
         let taken = invites.take(&one).unwrap();
         assert!(invites.take(&one).is_none());
@@ -188,11 +199,11 @@ mod tests {
     async fn limits_the_open_invitations() {
         let invites = Invites::default();
         for number in 0..100 {
-            invites.open(&Secret::new([number; 32])).unwrap();
+            invites.open(&Secret::new([number; 32]), Box::new(AnyAdmin)).unwrap();
         }
-        assert_eq!(invites.open(&Secret::new([100; 32])), Err(NoMoreInvites));
+        assert_eq!(invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin)), Err(NoMoreInvites));
         invites.take(&Secret::new([7; 32])).unwrap();
-        invites.open(&Secret::new([100; 32])).unwrap();
+        invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin)).unwrap();
     }
 
     #[test]

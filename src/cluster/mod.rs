@@ -39,7 +39,7 @@ pub use address::{AddressError, NodeAddress};
 pub use authority::{Authority, AuthorityError, AuthorityFingerprint};
 pub use certificate::NodeCertificate;
 pub use door::{ClusterDoor, Receive};
-pub use invite::{Invites, JoinLine, JoinLineError, NoMoreInvites, Secret};
+pub use invite::{Invites, JoinLine, JoinLineError, NoMoreInvites, Secret, Sponsor};
 pub use issuers::Issuers;
 pub use join::{JoinError, join};
 pub use listen::{NODE_FILES, run};

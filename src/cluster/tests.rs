@@ -189,10 +189,21 @@ impl TestNode {
 
     fn invite(&self, secret: u8) -> JoinLine {
         let secret = Secret::new([secret; 32]);
-        self.invites.open(&secret).unwrap();
+        self.invites.open(&secret, Box::new(AnyAdmin)).unwrap();
         let (address, fingerprint) = (self.address.clone(), self.authority.fingerprint());
         JoinLine { address, fingerprint, secret }
     }
+}
+
+#[derive(Debug)]
+pub(super) struct AnyAdmin;
+
+impl Sponsor for AnyAdmin {
+    fn is_revoked(&self) -> bool {
+        false
+    }
+
+    fn joined(&self, _node_id: NodeId, _address: &NodeAddress) {}
 }
 
 /// A caller without a certificate.

@@ -8,18 +8,18 @@ use std::time::Duration;
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
-use crate::admin::{Inviter, NoInvitation};
+use crate::admin::{Inviter, NoInvitation, Operator};
 use crate::clock::{Clock as _, SystemClock};
 use crate::cluster::{
     Authority, AuthorityError, ClusterDoor, Invites, Issuers, JoinLine, NodeAddress,
-    NodeCertificate, PeerNetwork, Secret, TrustedKeyFile,
+    NodeCertificate, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
 use crate::config::{ClusterConfig, Config};
 use crate::failure::Failure;
 use crate::issuing::IssuingPeers;
 use crate::keyring;
 use crate::ledger::raft::{Identity, JOINED, Options, RaftLedger};
-use crate::ledger::{Ledger as _, Membership as _, Unready};
+use crate::ledger::{Ledger as _, Membership as _, NodeId, Unready};
 use crate::random;
 use crate::redeem::Redeemer;
 use crate::token::url::PublicUrl;
@@ -184,12 +184,22 @@ struct ClusterInviter {
 }
 
 impl Inviter for ClusterInviter {
-    fn invite(&self) -> Result<(Zeroizing<String>, u64), NoInvitation> {
+    fn invite(&self, by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         let secret = Secret::new(random::bytes()?);
-        self.invites.open(&secret).map_err(|_| NoInvitation::TooMany)?;
+        self.invites.open(&secret, Box::new(by)).map_err(|_| NoInvitation::TooMany)?;
         let (address, fingerprint) = (self.address.clone(), self.authority.fingerprint());
         let line = JoinLine { address, fingerprint, secret };
         Ok((line.to_text(), Invites::LIFETIME.as_secs()))
+    }
+}
+
+impl Sponsor for Operator {
+    fn is_revoked(&self) -> bool {
+        !self.is_trusted()
+    }
+
+    fn joined(&self, node_id: NodeId, address: &NodeAddress) {
+        self.did(&format!("admitted node {node_id} at {address} by an invitation"));
     }
 }
 

@@ -29,9 +29,10 @@ pub(super) async fn invite(
 ) -> Result<Json<Invite>, AdminError> {
     let operator = door.enter(&request, AdminRole::Admin)?;
     Fields::of_body(&request, &body)?.finish()?;
+    let by = operator.clone();
     let invite = |node: Changeable| async move {
         let inviter = node.inviter.ok_or(AdminError::NoClusterDoor)?;
-        inviter.invite().map_err(AdminError::from)
+        inviter.invite(by).map_err(AdminError::from)
     };
     let (line, seconds) = door.change(operator, "invited a node".to_owned(), invite).await?;
     Ok(Json(Invite { line, expires_at: door.now().plus(seconds) }))

@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 
 use super::{World, admin, world};
 use crate::activity::EventKind;
-use crate::admin::{Inviter, NoInvitation};
+use crate::admin::{Inviter, NoInvitation, Operator};
 use crate::ledger::{
     self, MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
     OutcomeUnknown,
@@ -102,7 +102,7 @@ impl Membership for TwoNodes {
 pub(super) struct Invites;
 
 impl Inviter for Invites {
-    fn invite(&self) -> Result<(Zeroizing<String>, u64), NoInvitation> {
+    fn invite(&self, _by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         Ok((Zeroizing::new("jeton-join:1:x".to_owned()), 900))
     }
 }
