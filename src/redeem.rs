@@ -609,6 +609,21 @@ mod tests {
         assert!(matches!(looked.refusal, Refusal::UsedUp));
     }
 
+    /// Otherwise the time of the response could show whether the user exists.
+    #[actix_web::test]
+    async fn looks_up_no_user_for_a_forged_token() {
+        let world = world();
+        for user in ["alice", "absent"] {
+            let signed = text(&Claims { user: UserName::new(user).unwrap(), ..claims(1) });
+            let (mut forged, at) = (signed.clone(), signed.len() - 20);
+            forged.replace_range(at..=at, if &signed[at..=at] == "A" { "B" } else { "A" });
+            for (token, loads) in [(forged, 0), (signed, 1)] {
+                let _ = world.spend(&token).await;
+                assert_eq!(world.loads.swap(0, Ordering::SeqCst), loads, "{user}");
+            }
+        }
+    }
+
     #[actix_web::test]
     async fn does_not_count_an_unlimited_token() {
         let world = world();
