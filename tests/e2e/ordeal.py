@@ -14,7 +14,7 @@ from pathlib import Path
 from chaos import DISK_FAULTS, Fault, Nemesis
 from clocks import Clock
 from cluster import join_command, roles
-from jeton import HERE, must, wait_until
+from jeton import HERE, JETON, must, wait_until
 from linearizability import Operation, forbidden
 from redeemers import Client, mint
 
@@ -78,6 +78,14 @@ class Machines(Nemesis):
     def restart(self, node):
         self.counts["kills"] += self.worlds[node].node.process.returncode < 0
         super().restart(node)
+
+    def finish_upgrade(self):
+        """Upgrades the members that no restart has upgraded yet, one after the other."""
+        for node in self.nodes:
+            if self.worlds[node].program != JETON:
+                self.worlds[node].program = JETON
+                self.take_down(node, is_killed=True)()
+                self.heal()
 
     def resolve_target(self, fault):
         if fault.kind in LINK_FAULTS:
@@ -197,6 +205,8 @@ class Machines(Nemesis):
         for node in joining:
             world = self.worlds[node]
             world.node.kill()
+            # The members may have rules that an older program does not know.
+            world.program = JETON
             line = self.insist("cluster", "invite").strip()
             with tempfile.TemporaryDirectory() as directory:
                 command = join_command(line, directory, world.cluster_port, world.host.address)

@@ -2,6 +2,7 @@
 
 Five voters become three and five again, under load, with the faults of ordeal.py. ORDEAL_FAULTS and
 ORDEAL_TOKENS set the number of faults and of tokens, and JETON_SEED=N repeats a plan.
+JETON_OLD=PROGRAM has the nodes begin with an older jeton, and upgrades them meanwhile.
 """
 
 import collections
@@ -19,7 +20,7 @@ from checks import check_counts, check_same_state, check_steps
 from clocks import remove_shared_memory
 from cluster import promote, start_first, start_member
 from devices import FILE_SYSTEMS, Device
-from jeton import Case
+from jeton import JETON, Case, World
 from namespaces import Network, require_namespaces
 from ordeal import BusyOperator, Machines, plan
 from redeemers import History, LoadGenerator, Probers, mint
@@ -51,9 +52,11 @@ class Ordeal(Case):
                 self.endure(machines, seed)
             finally:
                 (logs / "faults.txt").write_text("".join(f"{one}\n" for one in machines.log))
-        for log in logs.glob("*.log"):
-            correct_dates(log, began)
-        print(f"        checked: {check_steps(logs)}", flush=True)
+        # An older program logs no steps, or others.
+        if World.program == JETON:
+            for log in logs.glob("*.log"):
+                correct_dates(log, began)
+            print(f"        checked: {check_steps(logs)}", flush=True)
         shutil.rmtree(logs)
 
     def endure(self, machines, seed):
@@ -73,6 +76,7 @@ class Ordeal(Case):
             try:
                 load.start()
                 machines.run(plan(machines.rng, FAULTS), after_each)
+                machines.finish_upgrade()
                 operator.wait_for_refusals()
             finally:
                 load.abort()
