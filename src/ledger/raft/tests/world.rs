@@ -328,7 +328,7 @@ impl World {
             };
             (opening, machine.processor.clone())
         };
-        let started = processor.call(RaftLedger::start(opening)).await.unwrap();
+        let started = processor.call(Box::pin(RaftLedger::start(opening))).await.unwrap();
         let ledger = Arc::new(started?);
         self.inner().nodes.get_mut(&node).unwrap().ledger = Some(Arc::clone(&ledger));
         Ok(ledger)

@@ -155,7 +155,7 @@ impl Cluster {
             Action::Receive { node, ballot, entries } => next.receive(scope, node, ballot, entries),
             Action::TakeSnapshot { node, entries } => next.take_snapshot(scope, node, entries),
             Action::InstallSnapshot { node, ballot, entries } => {
-                next.install_snapshot(scope, node, ballot, entries)
+                next.install_snapshot(scope, node, ballot, entries);
             }
             Action::Sync { node } => next.sync(node),
             Action::Commit { node } => next.commit(scope, node),
