@@ -78,9 +78,13 @@ pub(super) fn simulate<F: Future>(seed: u64, simulation: impl FnOnce(World) -> F
         .on_thread_park(processor::note_idle)
         .build()
         .unwrap();
+    let world = {
+        let _virtual_time = runtime.enter();
+        World::new(seed)
+    };
     let output = runtime.block_on(async {
         let (_story, _tracing) = (Story::begin(), Tracing::begin());
-        let mut simulation = pin!(simulation(World::new(seed)));
+        let mut simulation = pin!(simulation(world.clone()));
         poll_fn(|context| {
             assert_eq!(PANICS.get(), 0, "a task of a node panicked");
             MAIN.set(Some(context.waker().clone()));
@@ -89,6 +93,9 @@ pub(super) fn simulate<F: Future>(seed: u64, simulation: impl FnOnce(World) -> F
         .await
     });
     drop(runtime);
+    // The transport of each node holds the world, so neither would ever be freed.
+    let nodes = std::mem::take(&mut world.inner().nodes);
+    drop(nodes);
     assert_eq!(PANICS.get(), 0, "a task of a node panicked");
     output
 }
@@ -562,4 +569,13 @@ async fn close(ledger: Arc<RaftLedger>) {
 
 fn segment_len() -> SegmentLen {
     SegmentLen::new(16 * 1024).unwrap()
+}
+
+#[test]
+fn a_run_frees_its_world() {
+    let world = simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        Arc::downgrade(&world.0)
+    });
+    assert_eq!(world.strong_count(), 0);
 }
