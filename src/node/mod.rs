@@ -325,12 +325,12 @@ impl Services {
 
     /// Closes the ledger and the audit log.
     async fn close(self) {
-        let Self { config, ledger, timed, redeemer, log, admin_door, .. } = self;
+        let Self { config, ledger, timed, redeemer, log, admin_door, link, .. } = self;
         if config.gate_status.is_some() {
             vpn_status::save(&log.activity, &*ledger, &config.ledger.dir).await;
         }
-        // The log closes only when nothing else owns the ledger.
-        drop((timed, redeemer, admin_door));
+        // The log closes only when nothing else owns the ledger. An open invitation does.
+        drop((timed, redeemer, admin_door, link));
         RaftLedger::close_shared(ledger).await;
         if !log.activity.close_audit_log(AUDIT_LOG_TIME) {
             tracing::error!("cannot write the last lines of the audit log in time");

@@ -29,3 +29,8 @@ class Invitations(Case):
             joined = run(join_command(self.line, directory, free_port()))
         self.assertIn("is revoked", joined.stderr)
         self.assertEqual([*status(self.first)], [self.first.id])
+
+    def test_an_open_invitation_does_not_keep_the_log_open_at_a_stop(self):
+        self.first.node.terminate()
+        self.first.node.wait_for_exit()
+        self.assertNotIn("its log is still open", self.first.log.read_text())
