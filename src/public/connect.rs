@@ -5,17 +5,16 @@
 //! Source: openvpn3, `doc/webauth.md`.
 
 use actix_web::http::header::HeaderName;
-use actix_web::web::{self, Data, Payload};
+use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use serde::Deserialize;
 
 use super::door::PublicDoor;
 use super::page::{self, ConnectPage};
 use super::response;
+use super::route::Route;
 use crate::http_server::form;
 use crate::token::url::{SHARE_PATH, token_in_pasted};
-
-const PATH: &str = "/openvpn-api/profile";
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.
 const WEB_AUTH: HeaderName = HeaderName::from_static("ovpn-webauth");
@@ -26,37 +25,24 @@ struct Pasted {
     link: String,
 }
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    let resource = web::resource(PATH)
-        .route(web::get().to(show))
-        .route(web::head().to(show))
-        .route(web::post().to(find))
-        .default_service(web::to(not_allowed));
-    config.service(resource);
+pub(super) fn show(door: &PublicDoor) -> HttpResponse {
+    answer(door, false)
 }
 
-async fn show(door: Data<PublicDoor>) -> HttpResponse {
-    answer(&door, false)
-}
-
-async fn find(request: HttpRequest, door: Data<PublicDoor>, body: Payload) -> HttpResponse {
-    let link = form::read(&request, body).await.map(|Pasted { link }| link).unwrap_or_default();
+pub(super) async fn find(request: &HttpRequest, body: Payload, door: &PublicDoor) -> HttpResponse {
+    let link = form::read(request, body).await.map(|Pasted { link }| link).unwrap_or_default();
     match token_in_pasted(&link) {
         Ok(token) => response::see_other(&door.public_path(&format!("{SHARE_PATH}/{token}"))),
-        Err(_) => answer(&door, true),
+        Err(_) => answer(door, true),
     }
 }
 
 fn answer(door: &PublicDoor, is_wrong: bool) -> HttpResponse {
     let url = door.public_url();
-    let action = door.public_path(PATH);
+    let action = door.public_path(Route::Connect.pattern());
     let mut response = page::connect(&ConnectPage { site: url.host(), action: &action, is_wrong });
     if let Ok(value) = format!("{},external", url.host()).parse() {
         response.headers_mut().insert(WEB_AUTH, value);
     }
     response
-}
-
-async fn not_allowed(request: HttpRequest) -> HttpResponse {
-    response::not_allowed(&request, "GET, HEAD, POST")
 }

@@ -13,25 +13,15 @@ use super::door::PublicDoor;
 use super::response;
 use crate::plain_text::error_chain;
 
-const PATH: &str = "/crl.pem";
-
 /// The bytes of the list that actix gets at a time.
 const PIECE: usize = 16 * 1024;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    let resource = web::resource(PATH)
-        .route(web::get().to(crl))
-        .route(web::head().to(crl))
-        .default_service(web::to(response::only_get_and_head));
-    config.service(resource);
-}
-
-async fn crl(request: HttpRequest, door: web::Data<PublicDoor>) -> HttpResponse {
+pub(super) async fn get(request: &HttpRequest, door: &PublicDoor) -> HttpResponse {
     // Others than VPN servers may ask, too.
-    if let Ok(client) = door.client(&request)
+    if let Ok(client) = door.client(request)
         && door.admit(client).is_err()
     {
-        return response::unavailable(&request);
+        return response::unavailable(request);
     }
     match door.crl().await {
         Ok(pem) => HttpResponse::Ok().content_type("application/x-pem-file").body(in_pieces(pem)),
@@ -42,7 +32,7 @@ async fn crl(request: HttpRequest, door: web::Data<PublicDoor>) -> HttpResponse 
                 let error = error_chain(&error);
                 tracing::warn!(error, "cannot sign the list of revoked certificates");
             }
-            response::unavailable(&request)
+            response::unavailable(request)
         }
     }
 }

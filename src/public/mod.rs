@@ -7,6 +7,7 @@
 //! crl              the certificates of ended downloads
 //! health           whether the node is alive and ready
 //!
+//! dispatch         from a request to one of those; route has their paths
 //! admission        from a request to a redemption
 //! door             what all routes share; limits is what they allow
 //! intent           whether a request may spend a use
@@ -14,17 +15,14 @@
 //! response, page   everything that is not a profile; platform is what a browser runs on
 //! request_log      one log line for each request; request_id names it
 //! redemption_log   one log line, metric and event for each decision
-//! unwanted_body    rejects bodies of GET and HEAD
 //! tls_connection   counts handshakes
 //! ```
-//!
-//! A new route is a new file with its own `configure`, called in [`configure`] below. No route
-//! reads a path that the router has decoded.
 
 mod admission;
 mod attachment;
 mod connect;
 mod crl;
+mod dispatch;
 mod door;
 mod health;
 mod intent;
@@ -38,11 +36,11 @@ mod refusal;
 mod request_id;
 mod request_log;
 mod response;
+mod route;
 mod share;
 #[cfg(test)]
 mod tests;
 mod tls_connection;
-mod unwanted_body;
 
 use std::future::Future;
 use std::io;
@@ -51,7 +49,6 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use actix_web::middleware::from_fn;
 use actix_web::web;
 use rustls::ServerConfig;
 
@@ -66,17 +63,7 @@ pub use crate::rate_limit::Rate;
 
 /// Adds the routes of the public door to an application.
 pub fn configure(config: &mut web::ServiceConfig, door: &Arc<PublicDoor>) {
-    // The middleware that is added last runs first.
-    let routes = web::scope("")
-        .configure(health::configure)
-        .configure(profile::configure)
-        .configure(share::configure)
-        .configure(connect::configure)
-        .configure(crl::configure)
-        .default_service(web::to(response::no_such_page))
-        .wrap(from_fn(unwanted_body::reject))
-        .wrap(from_fn(request_log::log));
-    config.app_data(web::Data::from(Arc::clone(door))).service(routes);
+    config.app_data(web::Data::from(Arc::clone(door))).default_service(web::to(dispatch::dispatch));
 }
 
 /// Serves the public door on `listener` until `shutdown` completes.

@@ -3,8 +3,7 @@
 //! - `GET /rest/GetProfileViaToken?token=T` and `.../T`: the profile, for one use
 //! - `HEAD` on both: the headers that `GET` would return; spends nothing
 
-use actix_web::http::Uri;
-use actix_web::web::{self, Data, ReqData};
+use actix_web::http::{Method, Uri};
 use actix_web::{HttpRequest, HttpResponse};
 
 use super::door::PublicDoor;
@@ -14,36 +13,15 @@ use crate::ledger::RequestId;
 use crate::redeem::Intent;
 use crate::token::url::{REST_PATH, UrlError, token_in_path, token_in_query};
 
-/// Matches any text after the path, so that text that is not a token is refused as such.
-const TOKEN_IN_PATH: &str = "/rest/GetProfileViaToken/{token:.*}";
-
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    for path in [REST_PATH, TOKEN_IN_PATH] {
-        let resource = web::resource(path)
-            .route(web::get().to(get))
-            .route(web::head().to(head))
-            .default_service(web::to(response::only_get_and_head));
-        config.service(resource);
-    }
-}
-
-async fn get(request: HttpRequest, door: Data<PublicDoor>, id: ReqData<RequestId>) -> HttpResponse {
+/// Answers `GET` and `HEAD`.
+pub(super) async fn get(request: &HttpRequest, door: &PublicDoor, id: RequestId) -> HttpResponse {
     let token = token_in(request.uri()).map_err(Denial::Link);
-    match admission::redeem(&request, &door, *id, Intent::Spend(*id), token).await {
+    let is_head = request.method() == Method::HEAD;
+    let intent = if is_head { Intent::Look } else { Intent::Spend(id) };
+    match admission::redeem(request, door, id, intent, token).await {
+        Ok(delivery) if is_head => attachment::head(&delivery),
         Ok(delivery) => attachment::profile(delivery),
-        Err(denial) => response::refusal(&request, &door, &denial),
-    }
-}
-
-async fn head(
-    request: HttpRequest,
-    door: Data<PublicDoor>,
-    id: ReqData<RequestId>,
-) -> HttpResponse {
-    let token = token_in(request.uri()).map_err(Denial::Link);
-    match admission::redeem(&request, &door, *id, Intent::Look, token).await {
-        Ok(delivery) => attachment::head(&delivery),
-        Err(denial) => response::refusal(&request, &door, &denial),
+        Err(denial) => response::refusal(request, door, &denial),
     }
 }
 

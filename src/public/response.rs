@@ -32,14 +32,9 @@ pub(super) fn refusal(request: &HttpRequest, door: &PublicDoor, denial: &Denial)
     one_line(head, request, row.status, &row.text)
 }
 
-/// The response for a route that does not exist.
-pub(super) async fn no_such_page(request: HttpRequest) -> HttpResponse {
-    one_line(HttpResponse::NotFound(), &request, StatusCode::NOT_FOUND, "there is no such page")
-}
-
-/// The response for another method than `GET` and `HEAD`.
-pub(super) async fn only_get_and_head(request: HttpRequest) -> HttpResponse {
-    not_allowed(&request, "GET, HEAD")
+/// Returns the response for a route that does not exist.
+pub(super) fn no_such_page(request: &HttpRequest) -> HttpResponse {
+    one_line(HttpResponse::NotFound(), request, StatusCode::NOT_FOUND, "there is no such page")
 }
 
 /// Leads to another path of this door.

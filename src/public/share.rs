@@ -15,7 +15,7 @@
 //! use is spent, on any node. After that, R leads back to the page.
 
 use actix_web::http::Method;
-use actix_web::web::{self, Bytes, Data, ReqData};
+use actix_web::web::{self, Bytes};
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
 
 use super::door::PublicDoor;
@@ -33,9 +33,6 @@ use crate::redeem::{Delivery, Intent};
 use crate::token::UnixSeconds;
 use crate::token::url::{SHARE_PATH, token_in_path};
 
-/// Matches any text after the path, so that text that is not a token is refused as such.
-const TOKEN_IN_PATH: &str = "/t/{token:.*}";
-
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;
 
@@ -46,61 +43,49 @@ const FILE: &str = "/profile.ovpn";
 /// and the one that delivers it. A verdict is kept for longer than this and the id's time together.
 const CLOCKS_DIFFER: u64 = 10;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    let resource = web::resource(TOKEN_IN_PATH)
-        .route(web::get().to(view))
-        .route(web::head().to(view))
-        .route(web::post().to(press))
-        .default_service(web::to(not_allowed));
-    config.service(resource);
-}
-
-async fn view(
-    request: HttpRequest,
-    door: Data<PublicDoor>,
-    id: ReqData<RequestId>,
-) -> HttpResponse {
-    let (token, begun) = parts(&request);
+/// Answers `GET` and `HEAD`.
+pub(super) async fn view(request: &HttpRequest, door: &PublicDoor, id: RequestId) -> HttpResponse {
+    let (token, begun) = parts(request);
     if let Some(begun) = begun {
-        return download(&request, &door, *id, token, begun).await;
+        return download(request, door, id, token, begun).await;
     }
     if token.is_err()
         && let Some(page) = repaired(request.uri().path())
     {
         return response::see_other(&door.public_path(&page));
     }
-    let delivery = admission::redeem(&request, &door, *id, Intent::Look, token).await;
-    match delivery.and_then(|delivery| render(&request, &door, &delivery)) {
+    let delivery = admission::redeem(request, door, id, Intent::Look, token).await;
+    match delivery.and_then(|delivery| render(request, door, &delivery)) {
         Ok(page) => page,
-        Err(denial) => response::refusal(&request, &door, &denial),
+        Err(denial) => response::refusal(request, door, &denial),
     }
 }
 
 /// Answers the button: leads to the download, unless the link would give none.
-async fn press(
-    request: HttpRequest,
+pub(super) async fn press(
+    request: &HttpRequest,
     body: web::Payload,
-    door: Data<PublicDoor>,
-    id: ReqData<RequestId>,
+    door: &PublicDoor,
+    id: RequestId,
 ) -> HttpResponse {
-    if is_request(&request) {
-        return sign(&request, body, &door, *id).await;
+    if is_request(request) {
+        return sign(request, body, door, id).await;
     }
     let asked = match read_body(body, BODY_LEN_MAX).await {
-        Ok(_) => intent::check(&request, door.public_url()),
+        Ok(_) => intent::check(request, door.public_url()),
         Err(denial) => Err(denial),
     };
-    let token = asked.and_then(|()| parts(&request).0);
-    match admission::redeem(&request, &door, *id, Intent::Look, token).await {
+    let token = asked.and_then(|()| parts(request).0);
+    match admission::redeem(request, door, id, Intent::Look, token).await {
         Ok(_) => {
             // The address of the download is a secret, and the id of this request is in the log.
             let Ok(secret) = door.request_ids.next() else {
-                return response::unavailable(&request);
+                return response::unavailable(request);
             };
             let begun = request_id::to_hex(secret.repeatable(door.now()));
             response::see_other(&format!("{}/{begun}", door.public_path(request.uri().path())))
         }
-        Err(denial) => response::refusal(&request, &door, &denial),
+        Err(denial) => response::refusal(request, door, &denial),
     }
 }
 
@@ -166,10 +151,6 @@ async fn download(
         Ok(delivery) => attachment::profile(delivery),
         Err(denial) => response::refusal(request, door, &denial),
     }
-}
-
-async fn not_allowed(request: HttpRequest) -> HttpResponse {
-    response::not_allowed(&request, "GET, HEAD, POST")
 }
 
 /// Returns the token in the path as it was sent, not as the router decoded it, and the id of the
