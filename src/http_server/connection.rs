@@ -14,6 +14,7 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use actix_web::dev::RequestHead;
+use memchr::memchr_iter;
 use rustls::ProtocolVersion;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep};
@@ -43,6 +44,8 @@ pub(super) struct Connection {
     /// How many bytes of the current head were read.
     head_len: usize,
     held: Vec<u8>,
+    /// An error that waits for the response, as input does.
+    held_error: Option<io::Error>,
 }
 
 /// How much of the current line of a head was read.
@@ -54,6 +57,13 @@ enum Line {
     Empty,
     /// Some of its text.
     Begun,
+}
+
+impl Line {
+    /// Returns the state after more of the line was read. A CR may be half of its end.
+    fn after(self, text: &[u8]) -> Self {
+        if text.iter().all(|byte| *byte == b'\r') { self } else { Self::Begun }
+    }
 }
 
 /// What the requests of a connection share.
@@ -140,11 +150,28 @@ impl Connection {
     ) -> Self {
         progress.ended();
         let transport = Box::new(transport);
-        Self { transport, tls_version, progress, line: Line::First, head_len: 0, held: Vec::new() }
+        Self {
+            transport,
+            tls_version,
+            progress,
+            line: Line::First,
+            head_len: 0,
+            held: Vec::new(),
+            held_error: None,
+        }
     }
-}
 
-impl Connection {
+    /// Reads the next piece of input, unless some is held.
+    fn poll_fill(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        if self.held.is_empty() && self.held_error.is_none() {
+            let mut bytes = [MaybeUninit::uninit(); PIECE];
+            let mut piece = ReadBuf::uninit(&mut bytes);
+            let read = ready!(Pin::new(&mut self.transport).poll_read(context, &mut piece));
+            (self.held, self.held_error) = (piece.filled().to_vec(), read.err());
+        }
+        Poll::Ready(())
+    }
+
     /// Returns how much of the next `len_max` bytes belongs to the current request.
     fn next_len(&mut self, len_max: usize) -> usize {
         let next = self.held.get(..len_max).unwrap_or_default();
@@ -154,27 +181,18 @@ impl Connection {
             self.progress.body.set(body);
             return len;
         }
-        if !next.contains(&b'\n') {
-            // Long lines are only worth a quick look. A single CR may be half of a line's end.
-            if next != b"\r" {
-                self.line = Line::Begun;
+        let mut start = 0;
+        for end in memchr_iter(b'\n', next) {
+            let line = self.line.after(next.get(start..end).unwrap_or_default());
+            start = end + 1;
+            if line == Line::Empty {
+                (self.line, self.head_len) = (Line::First, 0);
+                self.progress.has_head.set(true);
+                return start;
             }
-            self.head_len += len_max;
-            return len_max;
+            self.line = if line == Line::Begun { Line::Empty } else { line };
         }
-        for (index, byte) in next.iter().enumerate() {
-            self.line = match (byte, self.line) {
-                (b'\n', Line::Empty) => {
-                    self.line = Line::First;
-                    self.head_len = 0;
-                    self.progress.has_head.set(true);
-                    return index + 1;
-                }
-                (b'\n', Line::Begun) => Line::Empty,
-                (b'\r' | b'\n', line) => line,
-                _ => Line::Begun,
-            };
-        }
+        self.line = self.line.after(next.get(start..).unwrap_or_default());
         self.head_len += len_max;
         len_max
     }
@@ -194,18 +212,16 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let progress = Rc::clone(&self.progress);
+        // Most clients send nothing ahead, and then the response need not wake this task again.
+        ready!(self.poll_fill(context));
+        let progress = &self.progress;
         let is_waiting = progress.has_head.get() && !progress.has_unread_body();
         if progress.is_blocked.get() || is_waiting {
+            // The end of the input waits for the response, too. The next read finds it again.
             progress.reader.set(Some(context.waker().clone()));
             return Poll::Pending;
         }
-        if self.held.is_empty() {
-            let mut bytes = [MaybeUninit::uninit(); PIECE];
-            let mut piece = ReadBuf::uninit(&mut bytes);
-            ready!(Pin::new(&mut self.transport).poll_read(context, &mut piece))?;
-            self.held = piece.filled().to_vec();
-        }
+        self.held_error.take().map_or(Ok(()), Err)?;
         let len_max = self.held.len().min(buffer.remaining());
         let len = self.next_len(len_max);
         if self.head_len > HEAD_LEN_MAX {
