@@ -21,7 +21,7 @@ type Value = Arc<dyn Any + Send + Sync>;
 pub(crate) struct DigestCache<V>(Cache<KeyDigest, Value>, PhantomData<V>);
 
 /// The SHA-256 of a key.
-#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) struct KeyDigest([u8; 32]);
 
 impl<V: Any + Send + Sync> DigestCache<V> {
@@ -99,6 +99,13 @@ impl KeyDigest {
         let mut hasher = Sha256Hasher(Sha256::new());
         key.hash(&mut hasher);
         Self(hasher.0.finalize().into())
+    }
+}
+
+/// A part of a digest is as well spread as the whole.
+impl Hash for KeyDigest {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write(self.0.split_at(8).0);
     }
 }
 

@@ -40,7 +40,7 @@ mod tls_key;
 mod values;
 
 use std::collections::HashSet;
-use std::fmt;
+use std::fmt::{self, Write as _};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -67,6 +67,9 @@ pub use lint::{Subject, lint};
 pub use server::{ServerConfig, ServerTlsKey};
 pub use shared_files::SharedFiles;
 pub use tls_key::{TlsKeyFile, TlsKeyKind};
+
+/// The most bytes of the line that names a download.
+const NAME_LINE_LEN_MAX: usize = "# jeton download CQkJCQEBAQEBAQEBAQEBAQ/4294967295\n".len();
 
 /// A source of profiles.
 pub trait ProfileSource: fmt::Debug + Send + Sync {
@@ -259,7 +262,6 @@ impl Profile {
         download: &Download<'_>,
         issued: Option<IssuedCertificate<'_>>,
     ) -> Self {
-        let name = format!("# jeton download {}\n", download.name);
         let tls_key = self.server_key.as_ref().map(|server| server.client_key(download));
         let certificate = issued.map(|issued| issued.certificate);
         let blocks = [
@@ -269,10 +271,11 @@ impl Profile {
         ];
         let blocks = || blocks.iter().filter_map(|(name, body)| Some((*name, (*body)?)));
         // The capacity suffices, so no reallocation leaves an unwiped copy.
-        let len = name.len() + self.text().len();
+        let len = NAME_LINE_LEN_MAX + self.text().len();
         let len = blocks().fold(len, |len, (name, body)| len + 2 * name.len() + body.len() + 16);
         let mut text = Zeroizing::new(String::with_capacity(len));
-        text.push_str(&name);
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "# jeton download {}", download.name);
         text.push_str(self.text());
         for (name, body) in blocks() {
             text.extend(["<", name, ">\n", body, "</", name, ">\n"]);

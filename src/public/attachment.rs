@@ -60,16 +60,19 @@ fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {
     head.insert_header((header::CONTENT_TYPE, PROFILE_TYPE))
         .insert_header((header::CONTENT_DISPOSITION, disposition))
         // Each request is a use, so parts cannot be requested one by one.
-        .insert_header((header::ACCEPT_RANGES, HeaderValue::from_static("none")));
+        .insert_header((header::ACCEPT_RANGES, const { HeaderValue::from_static("none") }));
     head
 }
 
 /// Names the file `USER.ovpn` twice: in ASCII for simple clients, then as RFC 8187 has it, because
 /// OpenVPN GUI uses the last name that it understands.
 fn content_disposition(user: &UserName) -> String {
-    let ascii: String = user.as_str().chars().map(plain_or_underscore).collect();
-    let whole = utf8_percent_encode(user.as_str(), ESCAPED);
-    format!("attachment; filename=\"{ascii}.ovpn\"; filename*=utf-8''{whole}.ovpn")
+    let mut value = String::with_capacity(128);
+    value.push_str("attachment; filename=\"");
+    value.extend(user.as_str().chars().map(plain_or_underscore));
+    value.push_str(".ovpn\"; filename*=utf-8''");
+    value.extend(utf8_percent_encode(user.as_str(), ESCAPED));
+    value + ".ovpn"
 }
 
 /// Keeps the characters that every file system and every parser of a quoted string accepts.
