@@ -11,6 +11,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::forward::{BatchResult, Forwarder};
+use super::group_commit::{Concurrency, GroupCommit};
 use crate::ledger::raft::peers::View;
 use crate::ledger::raft::runtime::{Instant, Panics, sleep, spawn, timeout_at};
 use crate::ledger::raft::store::{CommandDigest, Compactor, Step, report};
@@ -19,10 +20,6 @@ use crate::token::UnixSeconds;
 
 /// How many commands may wait before more are rejected.
 const QUEUE_MAX: usize = 16_384;
-
-/// How many commands one entry may carry. The longest has less than 1 KiB, and the log takes
-/// records of up to 1 MiB.
-const ENTRY_MAX: usize = 1_024;
 
 /// How long a caller waits for an outcome.
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -41,7 +38,10 @@ const UNDER_WAY_MAX: u32 = 4;
 
 /// The queue of commands for the log.
 #[derive(Clone, Debug)]
-pub(crate) struct Batcher(mpsc::Sender<PendingCommand>);
+pub(crate) struct Batcher {
+    queue: mpsc::Sender<PendingCommand>,
+    concurrency: Arc<Concurrency>,
+}
 
 /// A command whose caller waits for the outcome.
 #[derive(Debug)]
@@ -70,9 +70,11 @@ impl Batcher {
         forwarder: Arc<Forwarder>,
         compactor: Arc<Compactor>,
     ) -> Self {
-        let (sender, receiver) = mpsc::channel(QUEUE_MAX);
-        spawn(panics.watch(write_entries(view, forwarder, compactor, receiver)));
-        Self(sender)
+        let (queue, receiver) = mpsc::channel(QUEUE_MAX);
+        let concurrency = Arc::default();
+        let batches = GroupCommit::new(receiver, Arc::clone(&concurrency));
+        spawn(panics.watch(write_entries(view, forwarder, compactor, batches)));
+        Self { queue, concurrency }
     }
 
     /// Carries out `command` and returns its outcome once that is durable.
@@ -108,7 +110,8 @@ impl Batcher {
             unknown: None,
             reply,
         };
-        self.0.try_send(pending).map_err(|error| match error {
+        let _guard = self.concurrency.enter();
+        self.queue.try_send(pending).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => LedgerError::Overloaded,
             mpsc::error::TrySendError::Closed(_) => LedgerError::Unavailable(Unavailable::Stopped),
         })?;
@@ -157,18 +160,14 @@ async fn write_entries(
     view: View,
     forwarder: Arc<Forwarder>,
     compactor: Arc<Compactor>,
-    mut queue: mpsc::Receiver<PendingCommand>,
+    mut batches: GroupCommit<PendingCommand>,
 ) {
     let under_way = Arc::new(Semaphore::new(UNDER_WAY_MAX as usize));
-    let mut waiting = Vec::new();
     loop {
         let share = if view.is_lone() { UNDER_WAY_MAX } else { 1 };
         // The semaphore is never closed.
         let Ok(permit) = Arc::clone(&under_way).acquire_many_owned(share).await else { return };
-        if queue.recv_many(&mut waiting, ENTRY_MAX).await == 0 {
-            return;
-        }
-        let mut batch = std::mem::take(&mut waiting);
+        let Some(mut batch) = batches.next().await else { return };
         batch.retain(|one| !one.is_taken.swap(true, Ordering::Relaxed));
         let view = view.clone();
         let (forwarder, compactor) = (Arc::clone(&forwarder), Arc::clone(&compactor));
