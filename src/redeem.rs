@@ -4,28 +4,26 @@
 //! use is spent only after all other checks have passed. A counted profile is delivered only for a
 //! [`Grant`](crate::ledger::Grant). This room does not know HTTP: a request is an [`Attempt`].
 
+mod refusal;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use thiserror::Error;
 
+pub use self::refusal::Refusal;
 use crate::ca::ClientPublicKey;
 use crate::cache::{CacheSizes, Lookups, RenderedProfiles, VerifiedTokens};
-use crate::issuing::{
-    IssuedKey, Issuing, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers,
-};
+use crate::issuing::{IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 use crate::keyring::Keyring;
-use crate::ledger::{
-    Issuance, Ledger, LedgerError, NodeId, RequestId, Spend, SpendRefusal, TokenRecord,
-};
+use crate::ledger::{Issuance, Ledger, NodeId, RequestId, Spend, TokenRecord};
 use crate::profile::{
     AuthorityId, Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
 };
 use crate::token::{
-    Claims, IpNetwork, KeyPurpose, ProfileKind, Purpose, TimeError, TokenId, UnixSeconds, UseLimit,
-    UserName, VerifiedToken, VerifyError,
+    Claims, KeyPurpose, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName,
+    VerifiedToken, VerifyError,
 };
 
 /// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.
@@ -88,70 +86,6 @@ pub struct RefusedAttempt {
     pub refusal: Refusal,
     /// The token, if it was verified.
     pub token: Option<Arc<VerifiedToken>>,
-}
-
-/// Why a redemption gives no profile, in the order of the checks. The enum is exhaustive, so that a
-/// new reason does not compile until it has an HTTP answer, a log level and a metric label.
-#[derive(Debug, Error)]
-pub enum Refusal {
-    /// The text is not a token that a trusted key signed.
-    #[error("token not verified")]
-    Unverified(#[from] VerifyError),
-    /// It is an admin token.
-    #[error("an admin token gives no profile")]
-    NotAProfileToken,
-    /// It becomes valid at this time.
-    #[error("not valid before {0}")]
-    NotYet(UnixSeconds),
-    /// It stopped being valid at this time.
-    #[error("expired at {0}")]
-    Expired(UnixSeconds),
-    /// It may be valid: something contradicts this node's clock, and the answer depends on the
-    /// time.
-    #[error("the clock may be wrong")]
-    ClockUncertain,
-    /// The client is not in the token's network.
-    #[error("the client is not in {0}")]
-    OutsideNetwork(IpNetwork),
-    /// The token, its batch, its user or its key is revoked.
-    #[error("revoked")]
-    Revoked,
-    /// It was issued before this ledger began to count.
-    #[error("issued before this ledger")]
-    BeforeLedger,
-    /// It is for an autologin profile, and its user is not permitted to have one.
-    #[error("the user lacks the autologin privilege")]
-    AutologinDenied,
-    /// There is no profile to deliver.
-    #[error("no profile to deliver")]
-    NoProfile(#[source] ProfileError),
-    /// The files of the profile cannot be read, or have another authority since the last reload.
-    #[error("the profile cannot be read")]
-    ProfileUnreadable(#[source] ProfileError),
-    /// The client has its own key, and the profile's certificate is not issued for each download.
-    #[error("this node signs no certificate requests")]
-    NotSigned,
-    /// No certificate can be issued now; nothing was spent.
-    #[error("no certificate can be issued")]
-    NoIssuer(#[source] IssuingError),
-    /// All its uses are spent.
-    #[error("used up")]
-    UsedUp,
-    /// A token with this nonce and other claims was used before: a minter signed one nonce twice.
-    #[error("another token with this nonce was used before")]
-    ClaimsMismatch,
-    /// The ledger cannot decide now; nothing was spent.
-    #[error("the ledger cannot decide")]
-    LedgerUnavailable(#[source] LedgerError),
-    /// Too many requests wait for the ledger; nothing was spent.
-    #[error("the ledger is overloaded")]
-    LedgerOverloaded,
-    /// The ledger did not answer in time; a use may have been spent.
-    #[error("the ledger did not answer in time")]
-    OutcomeUnknown(#[source] LedgerError),
-    /// A use was spent, and its certificate could not be issued.
-    #[error("the certificate was not issued")]
-    NotIssued(#[source] IssuingError),
 }
 
 impl Redeemer {
@@ -451,48 +385,6 @@ impl IssuingPeers for Redeemer {
     }
 }
 
-impl Refusal {
-    /// Returns the refusal for one of the ledger.
-    const fn of_spend(refusal: SpendRefusal, claims: &Claims) -> Self {
-        match refusal {
-            SpendRefusal::BeforeLedger => Self::BeforeLedger,
-            SpendRefusal::Expired => Self::Expired(claims.expires_at()),
-            SpendRefusal::Revoked => Self::Revoked,
-            SpendRefusal::AutologinDenied => Self::AutologinDenied,
-            SpendRefusal::ClaimsMismatch => Self::ClaimsMismatch,
-            SpendRefusal::UsedUp => Self::UsedUp,
-        }
-    }
-}
-
-impl From<ProfileError> for Refusal {
-    fn from(error: ProfileError) -> Self {
-        if matches!(error, ProfileError::Io { .. } | ProfileError::AuthorityReplaced { .. }) {
-            return Self::ProfileUnreadable(error);
-        }
-        Self::NoProfile(error)
-    }
-}
-
-impl From<LedgerError> for Refusal {
-    fn from(error: LedgerError) -> Self {
-        match error {
-            LedgerError::Overloaded => Self::LedgerOverloaded,
-            LedgerError::Unavailable(_) => Self::LedgerUnavailable(error),
-            LedgerError::OutcomeUnknown(_) => Self::OutcomeUnknown(error),
-        }
-    }
-}
-
-impl From<TimeError> for Refusal {
-    fn from(error: TimeError) -> Self {
-        match error {
-            TimeError::NotYet(at) => Self::NotYet(at),
-            TimeError::Expired(at) => Self::Expired(at),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::num::NonZeroU32;
@@ -502,7 +394,7 @@ mod tests {
     use crate::clock::ManualClock;
     use crate::ledger::volatile::VolatileLedger;
     use crate::ledger::{
-        ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
+        LedgerError, ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
     };
     use crate::profile::fake::FakeProfiles;
     use crate::token::{

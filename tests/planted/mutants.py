@@ -28,7 +28,7 @@ from run import COPY, ROOT, SWITCH, copy_with, lines_of
 Mutant = namedtuple("Mutant", "number file first last name")
 Test = namedtuple("Test", "binary name seconds")
 
-ROOMS = ["src/token", "src/keyring", "src/ledger", "src/redeem.rs"]
+ROOMS = ["src/token", "src/keyring", "src/ledger", "src/redeem.rs", "src/redeem/"]
 OPTIONS = ["--profile=simulation", "--offline", "--message-format=json"]
 # How many simulated runs a change must survive.
 SEEDS = "20"

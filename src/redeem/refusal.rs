@@ -1,0 +1,114 @@
+//! The reasons for which a redemption gives no profile.
+
+use thiserror::Error;
+
+use crate::issuing::IssuingError;
+use crate::ledger::{LedgerError, SpendRefusal};
+use crate::profile::ProfileError;
+use crate::token::{Claims, IpNetwork, TimeError, UnixSeconds, VerifyError};
+
+/// Why a redemption gives no profile, in the order of the checks. The enum is exhaustive, so that a
+/// new reason does not compile until it has an HTTP answer, a log level and a metric label.
+#[derive(Debug, Error)]
+pub enum Refusal {
+    /// The text is not a token that a trusted key signed.
+    #[error("token not verified")]
+    Unverified(#[from] VerifyError),
+    /// It is an admin token.
+    #[error("an admin token gives no profile")]
+    NotAProfileToken,
+    /// It becomes valid at this time.
+    #[error("not valid before {0}")]
+    NotYet(UnixSeconds),
+    /// It stopped being valid at this time.
+    #[error("expired at {0}")]
+    Expired(UnixSeconds),
+    /// It may be valid: something contradicts this node's clock, and the answer depends on the
+    /// time.
+    #[error("the clock may be wrong")]
+    ClockUncertain,
+    /// The client is not in the token's network.
+    #[error("the client is not in {0}")]
+    OutsideNetwork(IpNetwork),
+    /// The token, its batch, its user or its key is revoked.
+    #[error("revoked")]
+    Revoked,
+    /// It was issued before this ledger began to count.
+    #[error("issued before this ledger")]
+    BeforeLedger,
+    /// It is for an autologin profile, and its user is not permitted to have one.
+    #[error("the user lacks the autologin privilege")]
+    AutologinDenied,
+    /// There is no profile to deliver.
+    #[error("no profile to deliver")]
+    NoProfile(#[source] ProfileError),
+    /// The files of the profile cannot be read, or have another authority since the last reload.
+    #[error("the profile cannot be read")]
+    ProfileUnreadable(#[source] ProfileError),
+    /// The client has its own key, and the profile's certificate is not issued for each download.
+    #[error("this node signs no certificate requests")]
+    NotSigned,
+    /// No certificate can be issued now; nothing was spent.
+    #[error("no certificate can be issued")]
+    NoIssuer(#[source] IssuingError),
+    /// All its uses are spent.
+    #[error("used up")]
+    UsedUp,
+    /// A token with this nonce and other claims was used before: a minter signed one nonce twice.
+    #[error("another token with this nonce was used before")]
+    ClaimsMismatch,
+    /// The ledger cannot decide now; nothing was spent.
+    #[error("the ledger cannot decide")]
+    LedgerUnavailable(#[source] LedgerError),
+    /// Too many requests wait for the ledger; nothing was spent.
+    #[error("the ledger is overloaded")]
+    LedgerOverloaded,
+    /// The ledger did not answer in time; a use may have been spent.
+    #[error("the ledger did not answer in time")]
+    OutcomeUnknown(#[source] LedgerError),
+    /// A use was spent, and its certificate could not be issued.
+    #[error("the certificate was not issued")]
+    NotIssued(#[source] IssuingError),
+}
+
+impl Refusal {
+    /// Returns the refusal for one of the ledger.
+    pub(super) const fn of_spend(refusal: SpendRefusal, claims: &Claims) -> Self {
+        match refusal {
+            SpendRefusal::BeforeLedger => Self::BeforeLedger,
+            SpendRefusal::Expired => Self::Expired(claims.expires_at()),
+            SpendRefusal::Revoked => Self::Revoked,
+            SpendRefusal::AutologinDenied => Self::AutologinDenied,
+            SpendRefusal::ClaimsMismatch => Self::ClaimsMismatch,
+            SpendRefusal::UsedUp => Self::UsedUp,
+        }
+    }
+}
+
+impl From<ProfileError> for Refusal {
+    fn from(error: ProfileError) -> Self {
+        if matches!(error, ProfileError::Io { .. } | ProfileError::AuthorityReplaced { .. }) {
+            return Self::ProfileUnreadable(error);
+        }
+        Self::NoProfile(error)
+    }
+}
+
+impl From<LedgerError> for Refusal {
+    fn from(error: LedgerError) -> Self {
+        match error {
+            LedgerError::Overloaded => Self::LedgerOverloaded,
+            LedgerError::Unavailable(_) => Self::LedgerUnavailable(error),
+            LedgerError::OutcomeUnknown(_) => Self::OutcomeUnknown(error),
+        }
+    }
+}
+
+impl From<TimeError> for Refusal {
+    fn from(error: TimeError) -> Self {
+        match error {
+            TimeError::NotYet(at) => Self::NotYet(at),
+            TimeError::Expired(at) => Self::Expired(at),
+        }
+    }
+}
