@@ -17,7 +17,7 @@ use crate::ca::ClientPublicKey;
 use crate::cache::{CacheSizes, Lookups, RenderedProfiles, VerifiedTokens};
 use crate::issuing::{IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 use crate::keyring::Keyring;
-use crate::ledger::{Issuance, Ledger, NodeId, RequestId, Spend, TokenRecord};
+use crate::ledger::{DownloadId, Issuance, Ledger, NodeId, RequestId, Spend, TokenRecord};
 use crate::profile::{
     AuthorityId, Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
 };
@@ -29,6 +29,9 @@ use crate::token::{
 /// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.
 /// Looking at them takes a system call for each.
 const FILES_AGE_MAX: Duration = Duration::from_millis(500);
+
+/// How far a healthy node lags behind the ledger at most, in seconds.
+const LAG_USUAL: u64 = 5;
 
 /// Redeems tokens: the keys, profiles and ledger that a decision needs.
 #[derive(Debug)]
@@ -52,6 +55,14 @@ pub struct Attempt<'a> {
     pub intent: Intent,
     /// The client's own public key, for which a certificate is to be issued.
     pub public_key: Option<&'a ClientPublicKey>,
+}
+
+impl Attempt<'_> {
+    /// Returns `true` if its client can ask for the same download again.
+    fn is_repeatable(&self) -> bool {
+        self.public_key.is_some()
+            || matches!(self.intent, Intent::Spend(id) if id.made_at().is_some())
+    }
 }
 
 /// What an attempt is for.
@@ -244,9 +255,7 @@ impl Redeemer {
         // everywhere, and then no file is read.
         // Only a client that repeats its request may still get what that request spent.
         let uses_left = standing.uses_left(claims.uses);
-        let repeats = attempt.public_key.is_some()
-            || matches!(attempt.intent, Intent::Spend(id) if id.made_at().is_some());
-        if uses_left == Some(0) && !repeats {
+        if uses_left == Some(0) && !attempt.is_repeatable() {
             return Err(Refusal::UsedUp);
         }
 
@@ -258,7 +267,8 @@ impl Redeemer {
         let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
         let profile = self.profiles.load().load(&claims.user, kind, now, max_age)?;
 
-        let at = if profile.has_download_keys() { self.date_of_keys(token, now)? } else { now };
+        let dates =
+            profile.has_download_keys().then(|| self.dates_of_keys(token, now)).transpose()?;
         let certificate = profile.authority().zip(profile.certificate_until(now));
         if attempt.public_key.is_some() && certificate.is_none() {
             return Err(Refusal::NotSigned);
@@ -277,19 +287,15 @@ impl Redeemer {
 
         let TokenId { key_id, nonce } = token.id();
         let name = DownloadName { token: nonce, number: spent.number };
+        let at = dates.map_or(now, |dates| dates.of(spent.begun_at));
         let download = Download { name, key_id, kind, user: &claims.user, at };
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let profile = profile.for_download(&download, issued);
         Ok(Delivery { token: Arc::clone(token), kind, profile, name, uses_left: spent.uses_left })
     }
 
-    /// Returns the date for the TLS key of a download: when this node last knew all revocations. If
-    /// it has missed a revocation of the user, that one is later and ends this download, too.
-    fn date_of_keys(
-        &self,
-        token: &VerifiedToken,
-        now: UnixSeconds,
-    ) -> Result<UnixSeconds, Refusal> {
+    /// Returns the dates that the TLS key of a download may have.
+    fn dates_of_keys(&self, token: &VerifiedToken, now: UnixSeconds) -> Result<KeyDates, Refusal> {
         let status = self.ledger.status();
         // A key or a certificate from the future would not work, or could not be ended.
         if status.clock_fault.is_some() {
@@ -299,7 +305,7 @@ impl Redeemer {
         if self.ledger.standing(token)?.revoked {
             return Err(Refusal::Revoked);
         }
-        Ok(now.minus(status.staleness.seconds()).max(token.claims().issued_at.min(now)))
+        Ok(KeyDates { issued_at: token.claims().issued_at, now, lag: status.staleness.seconds() })
     }
 
     /// Verifies a token. The signature of a cached token is not checked again.
@@ -320,16 +326,17 @@ impl Redeemer {
 
     /// Spends one use of a token, if its uses are counted.
     async fn spend(&self, token: &VerifiedToken, request_id: RequestId) -> Result<Spent, Refusal> {
+        let begun_at = request_id.made_at();
         let Some(spend) = Spend::of(token.id(), token.claims(), request_id) else {
             // A repeatable id begins with its time.
             let [.., a, b, c, d] = request_id.0;
             let number = UseNumber::Random(u32::from_be_bytes([a, b, c, d]));
-            return Ok(Spent { uses_left: None, number, issued: None });
+            return Ok(Spent { uses_left: None, number, begun_at, issued: None });
         };
         let grant = self.ledger.spend(spend).await?;
         let grant = grant.map_err(|refusal| Refusal::of_spend(refusal, token.claims()))?;
         let number = UseNumber::Counted(grant.used());
-        Ok(Spent { uses_left: grant.left(), number, issued: None })
+        Ok(Spent { uses_left: grant.left(), number, begun_at, issued: None })
     }
 
     /// Spends one use of a token, and then has `authority` sign a certificate that is valid from
@@ -354,7 +361,10 @@ impl Redeemer {
             self.issuing.certify((attempt.token, token), request_id, grant.used(), key, authority);
         let issued = certifying.await.map_err(Refusal::NotIssued)?;
         let number = UseNumber::Counted(grant.used());
-        Ok(Spent { uses_left: grant.left(), number, issued: Some(issued) })
+        let id = DownloadId { token: token.id(), number: grant.used() };
+        let record = if attempt.is_repeatable() { self.issuing.applied(id).await } else { None };
+        let begun_at = record.map(|record| record.made_at);
+        Ok(Spent { uses_left: grant.left(), number, begun_at, issued: Some(issued) })
     }
 }
 
@@ -363,6 +373,8 @@ struct Spent {
     /// `None` if they are unlimited.
     uses_left: Option<u32>,
     number: UseNumber,
+    /// When the download began, if its client can repeat it.
+    begun_at: Option<UnixSeconds>,
     issued: Option<Arc<IssuedKey>>,
 }
 
@@ -374,7 +386,32 @@ impl Spent {
         } else {
             UseNumber::Random(0)
         };
-        Self { uses_left, number, issued: None }
+        Self { uses_left, number, begun_at: None, issued: None }
+    }
+}
+
+/// What decides the date in the TLS key of a download.
+#[derive(Clone, Copy)]
+struct KeyDates {
+    /// Of the token. An earlier key would be ended by revocations that spare the token.
+    issued_at: UnixSeconds,
+    now: UnixSeconds,
+    /// Of this node, in seconds.
+    lag: u64,
+}
+
+impl KeyDates {
+    /// Returns a time at which this node knew all revocations. If it has missed one of the user, that
+    /// one is later and ends this download, too.
+    ///
+    /// A download that can be repeated gets the same date each time, on each node whose lag is at most
+    /// [`LAG_USUAL`].
+    fn of(self, begun_at: Option<UnixSeconds>) -> UnixSeconds {
+        let here = self.now.minus(self.lag);
+        // A random id may look like a repeatable one of any time.
+        let begun_at = begun_at.filter(|at| self.now <= at.plus(2 * RequestId::REPEATABLE));
+        let anywhere = begun_at.map_or(here, |at| at.minus(LAG_USUAL));
+        here.min(anywhere).max(self.issued_at.min(self.now))
     }
 }
 
@@ -477,7 +514,9 @@ mod tests {
     fn a_download_is_dated_before_each_revocation_that_its_node_may_lack() {
         let world = world();
         let token = world.redeemer.verify(&text(&claims(1))).unwrap();
-        let date = |now| world.redeemer.date_of_keys(&token, UnixSeconds::new(now)).unwrap().get();
+        let date = |now| {
+            world.redeemer.dates_of_keys(&token, UnixSeconds::new(now)).unwrap().of(None).get()
+        };
         assert_eq!(date(NOW + 60), NOW + 60);
         *world.ledger.cut_off.lock().unwrap() = Duration::from_millis(4_200);
         assert_eq!(date(NOW + 60), NOW + 55);
@@ -606,6 +645,24 @@ mod tests {
             drop(world.spend(&token).await.unwrap());
             assert_eq!(loads.load(Ordering::SeqCst), expected);
         }
+    }
+
+    #[test]
+    fn a_key_is_dated_between_its_token_and_what_the_node_knows() {
+        let date = |now, lag, begun_at: Option<u64>| {
+            let dates =
+                KeyDates { issued_at: UnixSeconds::new(100), now: UnixSeconds::new(now), lag };
+            dates.of(begun_at.map(UnixSeconds::new)).get()
+        };
+        assert_eq!(date(200, 3, None), 197);
+        for (now, lag) in [(200, 0), (200, 5), (440, 1)] {
+            assert_eq!(date(now, lag, Some(200)), 195, "each repetition has the same date");
+        }
+        assert_eq!(date(200, 3, Some(500)), 197, "a client chooses no later date");
+        assert_eq!(date(200, 3, Some(50)), 100);
+        assert_eq!(date(441, 0, Some(200)), 441, "no client repeats after so long");
+        assert_eq!(date(200, 9, Some(200)), 191);
+        assert_eq!(date(99, 0, None), 99);
     }
 
     #[actix_web::test]

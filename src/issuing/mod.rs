@@ -125,7 +125,7 @@ impl Issuing {
         self.issuer.store(issuer.map(Arc::new));
     }
 
-    /// Checks that `authority` can issue a certificate now, for a token that the key `key_id` has signed.
+    /// Checks that `authority` can issue a certificate now, for a token signed by `key_id`.
     ///
     /// # Errors
     ///
@@ -275,8 +275,8 @@ impl Issuing {
             && standing.is_ok_and(|standing| !standing.revoked && !standing.before_ledger)
     }
 
-    /// Returns a download once this node has applied it.
-    async fn applied(&self, id: DownloadId) -> Option<DownloadRecord> {
+    /// Returns a download once this node has applied it; `None` if that takes more than 3 s.
+    pub async fn applied(&self, id: DownloadId) -> Option<DownloadRecord> {
         let began = Instant::now();
         loop {
             let download = self.ledger.download(id);

@@ -92,7 +92,7 @@ pub struct Download<'a> {
     pub kind: ProfileKind,
     /// The user.
     pub user: &'a UserName,
-    /// When it is delivered, or some seconds before if the node lags.
+    /// When it began, or some seconds before: a node may lag.
     pub at: UnixSeconds,
 }
 

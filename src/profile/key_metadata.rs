@@ -20,7 +20,7 @@ const MARK: [u8; 3] = *b"jt1";
 /// What the key of a download says of it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct KeyMetadata {
-    /// When it was delivered.
+    /// When its download began, or some seconds before.
     pub made_at: UnixSeconds,
     /// Its token.
     pub token: TokenId,

@@ -210,7 +210,10 @@ class Devices(Beside):
         curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
         new = ["openssl", "req", "-new", *curve, "-nodes", "-subj", "/CN=x", "-keyout"]
         body = must([*new, self.dir / "own.key"]).encode()
-        first, again = (self.ask(token, body) for _ in range(2))
+        first = self.ask(token, body)
+        # Dates are whole seconds.
+        time.sleep(1.1)
+        again = self.ask(token, body)
         self.assertEqual((first.status, first.body), (200, again.body))
         self.assertEqual(len(self.issued()), 1)
 
