@@ -3,9 +3,12 @@
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::os::fd::AsRawFd as _;
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use rustix::fs::{Dir, Mode, OFlags, open};
+use rustix::process::geteuid;
 use tempfile::TempDir;
 
 use super::layout::{LEDGER, Layout};
@@ -21,9 +24,49 @@ const FULL_OR_FORBIDDEN: &str =
 pub(in crate::cli) struct Staging {
     hidden: TempDir,
     /// The one for the ledger, if it moves to another target.
-    hidden_state: Option<TempDir>,
+    hidden_state: Option<PinnedDir>,
     target: TargetDir,
     layout: Layout,
+}
+
+/// A hidden directory in that of a service. An intruder in the service can replace its name by a link,
+/// which root must not follow. So it is reached by its descriptor.
+#[derive(Debug)]
+struct PinnedDir {
+    descriptor: File,
+    name: PathBuf,
+}
+
+impl PinnedDir {
+    fn hidden_in(dir: &Path) -> Result<Self, Failure> {
+        Self::pin(hidden_in(dir)?.keep()).map_err(|error| cannot("write to", dir, &error))
+    }
+
+    fn pin(name: PathBuf) -> io::Result<Self> {
+        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let descriptor = File::from(open(&name, flags, Mode::empty())?);
+        let found = descriptor.metadata()?;
+        // Each directory lists itself and its parent.
+        let is_empty = Dir::read_from(&descriptor)?.count() <= 2;
+        if found.uid() != geteuid().as_raw() || found.mode() & 0o077 != 0 || !is_empty {
+            return Err(io::Error::other("another process has replaced a new directory in it"));
+        }
+        Ok(Self { descriptor, name })
+    }
+
+    /// Only the packages for Linux have a directory for the service.
+    fn path(&self) -> PathBuf {
+        format!("/proc/self/fd/{}", self.descriptor.as_raw_fd()).into()
+    }
+}
+
+impl Drop for PinnedDir {
+    fn drop(&mut self) {
+        // Fails if the ledger was published.
+        let _ = fs::remove_dir_all(self.path().join(LEDGER));
+        // Fails if the name is now that of a directory with files.
+        let _ = fs::remove_dir(&self.name);
+    }
 }
 
 /// The directory for which files are created.
@@ -55,14 +98,14 @@ impl Staging {
         };
         let target = TargetDir { path: target.to_owned(), is_ours };
         let hidden = hidden_in(&target.path)?;
-        let hidden_state = layout.state_dir().map(hidden_in).transpose()?;
+        let hidden_state = layout.state_dir().map(PinnedDir::hidden_in).transpose()?;
         Ok(Self { hidden, hidden_state, target, layout: layout.clone() })
     }
 
     /// Returns the path of `name` in its hidden directory.
     pub(in crate::cli) fn path(&self, name: &str) -> PathBuf {
         let state = self.hidden_state.as_ref().filter(|_| name == LEDGER);
-        state.unwrap_or(&self.hidden).path().join(name)
+        state.map_or_else(|| self.hidden.path().to_owned(), PinnedDir::path).join(name)
     }
 
     /// Writes a file. Directories above it are created for their owner only.
@@ -152,6 +195,30 @@ mod tests {
         assert!(target.exists());
         drop(staging);
         assert!(!target.exists());
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn writes_through_no_link_that_replaces_the_hidden_directory() {
+        let [state, victim] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let replace = |name: &Path| {
+            fs::rename(name, name.with_extension("moved")).unwrap();
+            std::os::unix::fs::symlink(victim.path(), name).unwrap();
+        };
+        let [early, late] = [(); 2].map(|()| hidden_in(state.path()).unwrap().keep());
+        replace(&early);
+        PinnedDir::pin(early).unwrap_err();
+
+        let pinned = PinnedDir::pin(late.clone()).unwrap();
+        replace(&late);
+        fs::create_dir(pinned.path().join(LEDGER)).unwrap();
+        assert_eq!(fs::read_dir(victim.path()).unwrap().count(), 0);
+
+        // Only an empty directory is taken, because its content is removed in the end.
+        let moved = late.with_extension("moved");
+        PinnedDir::pin(moved.clone()).unwrap_err();
+        drop(pinned);
+        assert_eq!(fs::read_dir(moved).unwrap().count(), 0);
     }
 
     #[test]
