@@ -24,8 +24,8 @@ use crate::random;
 use crate::redeem::Redeemer;
 use crate::token::url::PublicUrl;
 
-/// The time limit for transferring the leadership when a leader stops.
-const TRANSFER_MAX: Duration = Duration::from_secs(3);
+/// How much longer than a failover a leader that stops waits for the transfer of its leadership.
+const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
 /// What a node needs to be a member of a cluster. A single node has none.
 #[derive(Debug)]
@@ -169,7 +169,8 @@ pub(super) async fn transfer_leadership(ledger: &RaftLedger) {
     if has_stopped || status.leader != Some(status.node_id) || is_alone(ledger) {
         return;
     }
-    match tokio::time::timeout(TRANSFER_MAX, ledger.transfer_leader(None)).await {
+    let within = ledger.failover_time() + TRANSFER_MARGIN;
+    match tokio::time::timeout(within, ledger.transfer_leader(None)).await {
         Ok(Ok(())) => tracing::info!("leadership transferred"),
         Ok(Err(error)) => tracing::warn!(%error, "cannot transfer the leadership"),
         Err(_) => tracing::warn!("the leadership was not transferred in time"),

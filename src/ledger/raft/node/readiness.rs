@@ -65,6 +65,12 @@ impl RaftLedger {
         Staleness { age: age.filter(|_| self.vouch().is_ok()), max: self.max_staleness }
     }
 
+    /// Returns how long the voters may need for a new leader: 2 s by default, and at most 12.2 s.
+    #[must_use]
+    pub fn failover_time(&self) -> Duration {
+        self.peers.election_timeout.failover()
+    }
+
     /// Returns the leader, if it was heard from recently. openraft itself names a leader that is
     /// gone until there is another one.
     pub(crate) fn live_leader(&self) -> Option<NodeId> {
