@@ -40,6 +40,7 @@ struct Shared {
     node: u64,
     inner: Mutex<Inner>,
     power_failed: Notify,
+    disks_changed: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -58,7 +59,7 @@ struct Inner {
 }
 
 /// How much longer than usual a node waits for its disks.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) struct DiskDelays {
     /// For each write to the log, at most: the sync of an earlier write may include it.
     pub(super) log: Duration,
@@ -170,8 +171,13 @@ impl Processor {
         true
     }
 
-    pub(super) fn set_disk_delays(&self, delays: DiskDelays) {
-        self.inner().disk_delays = delays;
+    /// Returns `true` if the delays have changed. Writes under way then end at once.
+    pub(super) fn set_disk_delays(&self, delays: DiskDelays) -> bool {
+        let has_changed = std::mem::replace(&mut self.inner().disk_delays, delays) != delays;
+        if has_changed {
+            self.0.disks_changed.notify_waiters();
+        }
+        has_changed
     }
 
     /// Returns `true` if its tasks run.
@@ -220,17 +226,18 @@ where
     }
 }
 
-/// Returns the delays of the node whose code runs.
-pub(super) fn disk_delays() -> DiskDelays {
-    here().map(|processor| processor.inner().disk_delays).unwrap_or_default()
+/// Waits for one of the delays of the node whose code runs.
+pub(super) async fn wait_for_disk(delay: fn(DiskDelays) -> Duration) {
+    let Some(processor) = here() else { return };
+    let delay = delay(processor.inner().disk_delays);
+    if !delay.is_zero() {
+        let _ = timeout(delay, processor.0.disks_changed.notified()).await;
+    }
 }
 
 /// Does slow work on this thread, so that a seed decides all order.
 pub(crate) async fn off_thread<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-    let delay = disk_delays().files;
-    if !delay.is_zero() {
-        sleep(delay).await;
-    }
+    wait_for_disk(|delays| delays.files).await;
     work()
 }
 

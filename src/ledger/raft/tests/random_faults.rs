@@ -11,6 +11,7 @@ use super::super::RaftLedger;
 use super::super::store::{Acknowledged, PeerRecord};
 use super::history::ClientHistory;
 use super::network::NetworkFaults;
+use super::processor::DiskDelays;
 use super::sim_disk::{DiskFailure, SimDisk};
 use super::story::note;
 use super::world::World;
@@ -61,6 +62,8 @@ pub(super) enum FaultKind {
     Crash,
     /// So it does after a failure of one of its disks.
     DiskFailure,
+    /// The disks of a node take up to 4 s for a write.
+    SlowDisk,
     /// All machines lose their power together, and start in any order.
     Blackout,
     /// A node starts from an old copy of its disks.
@@ -98,7 +101,7 @@ pub(super) enum FaultKind {
 }
 
 impl FaultKind {
-    pub(super) const ALL: [Self; 22] = [
+    pub(super) const ALL: [Self; 23] = [
         Self::Isolation,
         Self::Cut,
         Self::Partition,
@@ -106,6 +109,7 @@ impl FaultKind {
         Self::LateMessages,
         Self::Crash,
         Self::DiskFailure,
+        Self::SlowDisk,
         Self::Blackout,
         Self::OldDisk,
         Self::LyingDisk,
@@ -138,6 +142,7 @@ impl FaultKind {
             | Self::Cut
             | Self::Crash
             | Self::DiskFailure
+            | Self::SlowDisk
             | Self::OldDisk
             | Self::LyingDisk
             | Self::FlippedBit
@@ -230,6 +235,7 @@ impl FaultInjector {
                 let failure = if world.chance(50) { DiskFailure::PowerFailure } else { full };
                 self.crash_and_restart(node, Some(failure)).await;
             }
+            FaultKind::SlowDisk => self.slow_down_disks(node),
             FaultKind::Blackout => self.black_out().await,
             FaultKind::OldDisk | FaultKind::LyingDisk => {
                 has_effect = self.start_old_disk(node, kind).await;
@@ -301,6 +307,7 @@ impl FaultInjector {
         for node in self.world.ids().into_iter().filter(|node| Some(*node) != faulty) {
             self.world.set_clock(node, 0);
             self.world.resume(node);
+            self.world.slow_down_disks(node, DiskDelays::default());
             if self.world.running(node).is_none() {
                 self.world.start(node).await;
             }
@@ -366,6 +373,14 @@ impl FaultInjector {
         world.crash(node).await;
         sleep(Duration::from_millis(world.roll(3_000) as u64)).await;
         world.start(node).await;
+    }
+
+    fn slow_down_disks(&self, node: u64) {
+        let [log, files] = [(); 2].map(|()| {
+            let max_ms = [50, 500, 4_000][self.world.roll(3)];
+            Duration::from_millis(self.world.roll(max_ms) as u64)
+        });
+        self.world.slow_down_disks(node, DiskDelays { log, files });
     }
 
     async fn black_out(&self) {

@@ -414,8 +414,9 @@ impl World {
 
     /// Makes the disks of a node slow, until its next start.
     pub(super) fn slow_down_disks(&self, node: u64, delays: DiskDelays) {
-        note!("node {node} has {delays:?}");
-        self.inner().nodes[&node].processor.set_disk_delays(delays);
+        if self.inner().nodes[&node].processor.set_disk_delays(delays) {
+            note!("node {node} has {delays:?}");
+        }
     }
 
     /// Cuts the power of a machine, and returns once its tasks have ended. Writes that were not
@@ -546,9 +547,10 @@ impl World {
 
 /// Has the disk write what is in the log's queue. Other nodes, and this one, go on meanwhile.
 fn write_soon(turn: Turn) {
-    let takes = Duration::from_millis(random_millis(WRITE_MAX_MS)) + processor::disk_delays().log;
+    let takes = Duration::from_millis(random_millis(WRITE_MAX_MS));
     processor::spawn(async move {
         processor::sleep(takes).await;
+        processor::wait_for_disk(|delays| delays.log).await;
         turn.take();
     });
 }
