@@ -11,7 +11,7 @@ use super::transport::PeerAddress;
 use crate::ledger::NodeId;
 use crate::ledger::raft::runtime::Panics;
 use crate::ledger::raft::store::Raft;
-use crate::ledger::raft::types::{LeaderId, Member, RaftMetrics, StoredMembership};
+use crate::ledger::raft::types::{LeaderId, Member, MetricsWatch, RaftMetrics, StoredMembership};
 
 /// How recently a member must have answered to be promoted or to become the leader.
 const ANSWERED: Duration = Duration::from_secs(2);
@@ -20,18 +20,19 @@ const ANSWERED: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(crate) struct View {
     raft: Raft,
+    watch: MetricsWatch,
     /// This node.
     own: NodeId,
     panics: Panics,
 }
 
 impl View {
-    pub(crate) const fn new(raft: Raft, own: NodeId, panics: Panics) -> Self {
-        Self { raft, own, panics }
+    pub(crate) fn new(raft: Raft, own: NodeId, panics: Panics) -> Self {
+        Self { watch: raft.metrics(), raft, own, panics }
     }
 
     pub(crate) fn metrics<T>(&self, read: impl FnOnce(&RaftMetrics) -> T) -> T {
-        read(&self.raft.metrics().borrow_watched())
+        read(&self.watch.borrow_watched())
     }
 
     /// Returns `true` while the engine runs, see [`View::why_stopped`].
