@@ -26,6 +26,9 @@ SWITCH = Path(__file__).with_name("switch.rs")
 FIRST_SEEDS = [0, 100_000, 200_000]
 SIMULATION = "simulated_faults_never"
 
+# How many seeds must pass without a fault. `make test` runs more.
+CONTROL_SEEDS = 20
+
 # How long one search may take. A run that does not end fails.
 TIMEOUT_S = 1_200
 
@@ -116,6 +119,14 @@ def failure(binary, number, test, first=0, seeds_max=0):
     return int(seed[1]) - first + 1 if seed else 0, why[1] if why else "it does not end"
 
 
+def check_without_faults(binary, faults):
+    """Exits unless the checks pass without a fault. One that always fails would find each fault."""
+    tests = {fault.get("test", SIMULATION) for fault in faults}
+    environment = os.environ | {"JETON_SEEDS": str(CONTROL_SEEDS)}
+    if subprocess.run([binary, "--quiet", *tests], env=environment).returncode:
+        sys.exit("error: a check fails without a planted fault")
+
+
 def search(binary, number, fault, firsts, seeds_max):
     """Returns the middle number of seeds of the searches, and why a run failed, or None."""
     if "test" in fault:
@@ -141,6 +152,7 @@ def main():
     if is_check:
         return
     binary = build()
+    check_without_faults(binary, faults)
     missed = 0
     print("| fault | found by | runs | seconds |")
     for number, fault in enumerate(faults):
