@@ -5,15 +5,18 @@ of them. Exits with 1 if a fault is not found in SEEDS runs (default 1,000).
 
 usage: run.py [SEEDS] [PART OF A NAME]
        run.py --sample             only every third fault, each with one search
+       run.py --build              only builds, so that the next run begins at once
        run.py --check              only checks that each fault still has its place in the sources
 """
 
+import hashlib
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import tomllib
 from pathlib import Path
@@ -33,9 +36,9 @@ CONTROL_SEEDS = 20
 TIMEOUT_S = 1_200
 
 
-def plant(number, fault):
+def plant(copy, number, fault):
     """Replaces the good code by a choice between it and the bad code."""
-    path = COPY / fault["file"]
+    path = copy / fault["file"]
     text, context = path.read_text(), fault.get("after", "")
     start = text.find(context) + len(context)
     pattern = re.compile(r"\s+".join(map(re.escape, fault["good"].split())))
@@ -53,20 +56,31 @@ def lines_of(*command):
     return result.stdout.splitlines()
 
 
-def copy_with(faults):
+def copy_with(faults, copy=COPY):
     """Copies the sources, with all faults in them."""
-    shutil.rmtree(COPY, ignore_errors=True)
+    shutil.rmtree(copy, ignore_errors=True)
     for name in lines_of("git", "ls-files", "--cached", "--others", "--exclude-standard"):
-        (COPY / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, COPY / name)
+        (copy / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, copy / name)
     (metadata,) = lines_of("cargo", "metadata", "--locked", "--format-version=1")
     packages = json.loads(metadata)["packages"]
     (openraft,) = [package for package in packages if package["name"] == "openraft"]
-    shutil.copytree(Path(openraft["manifest_path"]).parent, COPY / "openraft")
+    shutil.copytree(Path(openraft["manifest_path"]).parent, copy / "openraft")
     for number, fault in enumerate(faults):
-        plant(number, fault)
+        plant(copy, number, fault)
         if "also" in fault:
-            plant(number, fault | fault["also"])
+            plant(copy, number, fault | fault["also"])
+
+
+def keep_dates_if_unchanged():
+    """Dates the copy at the time when its content last changed, so that cargo builds only then."""
+    files = sorted(path for path in COPY.rglob("*") if path.is_file() and path.suffix != ".md")
+    digest = hashlib.sha256(b"".join(map(Path.read_bytes, files))).hexdigest()
+    last = COPY.with_suffix(".sha256")
+    if not last.exists() or last.read_text() != digest:
+        last.write_text(digest)
+    for path in COPY.rglob("*"):
+        os.utime(path, (last.stat().st_mtime,) * 2)
 
 
 def build():
@@ -77,9 +91,11 @@ def build():
     manifest, patches = COPY / "Cargo.toml", "[patch.crates-io]\n"
     patch = 'openraft = { path = "openraft" }\n'
     manifest.write_text(manifest.read_text().replace(patches, patches + patch))
+    keep_dates_if_unchanged()
     # The patch changes the lock file, and nothing else in it.
     command = "cargo test --offline --profile simulation --no-default-features --features raft --lib"
-    environment = os.environ | {"CARGO_TARGET_DIR": str(ROOT / "target")}
+    # A directory of its own, so that other builds can run meanwhile.
+    environment = os.environ | {"CARGO_TARGET_DIR": f"{COPY}-build"}
     built = subprocess.run(
         [*command.split(), "--no-run", "--message-format=json"],
         cwd=COPY, env=environment, stdout=subprocess.PIPE, text=True,
@@ -90,9 +106,7 @@ def build():
             print(message["message"]["rendered"], file=sys.stderr)
     if built.returncode:
         sys.exit("error: the sources with the faults do not compile")
-    built = next(message["executable"] for message in messages if message.get("executable"))
-    # A build of the sources themselves would replace it.
-    return shutil.copy(built, COPY)
+    return next(message["executable"] for message in messages if message.get("executable"))
 
 
 def failure(binary, number, test, first=0, seeds_max=0):
@@ -123,7 +137,7 @@ def check_without_faults(binary, faults):
     """Exits unless the checks pass without a fault. One that always fails would find each fault."""
     tests = {fault.get("test", SIMULATION) for fault in faults}
     environment = os.environ | {"JETON_SEEDS": str(CONTROL_SEEDS)}
-    if subprocess.run([binary, "--quiet", *tests], env=environment).returncode:
+    if subprocess.run([binary, "--quiet", *tests], env=environment, timeout=TIMEOUT_S).returncode:
         sys.exit("error: a check fails without a planted fault")
 
 
@@ -141,17 +155,21 @@ def search(binary, number, fault, firsts, seeds_max):
 
 
 def main():
-    is_check, is_sample = (sys.argv[1:] == [flag] for flag in ("--check", "--sample"))
-    arguments = [] if is_check or is_sample else sys.argv[1:]
+    flags = [sys.argv[1:] == [flag] for flag in ("--check", "--build", "--sample")]
+    is_check, is_build, is_sample = flags
+    arguments = [] if any(flags) else sys.argv[1:]
     seeds_max = int(arguments[0]) if arguments else 1_000
     part = arguments[1] if len(arguments) > 1 else ""
     firsts = FIRST_SEEDS[:1] if is_sample else FIRST_SEEDS
     with open(Path(__file__).with_name("faults.toml"), "rb") as table:
         faults = tomllib.load(table)["fault"]
-    copy_with(faults)
     if is_check:
-        return
+        with tempfile.TemporaryDirectory() as copy:
+            return copy_with(faults, Path(copy))
+    copy_with(faults)
     binary = build()
+    if is_build:
+        return
     check_without_faults(binary, faults)
     missed = 0
     print("| fault | found by | runs | seconds |")
