@@ -155,7 +155,7 @@ client-options: ## read what clients do with each option: make client-options OP
 	python3 -B tests/e2e/client_options.py $(OPENVPN) $(OPENVPN3)
 
 scaling: ## simulate the capacity of a group of nodes from measured costs
-	$(CARGO) run --release --locked --quiet --example scaling
+	$(CARGO) run --release --locked --quiet --no-default-features --example scaling
 
 instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
 	python3 -B benches/instructions.py $(if $(ACCEPT),--accept)

@@ -66,8 +66,14 @@ const MEASURED: Costs = Costs {
 /// How many batches may be in flight (`ledger/raft/spend/batcher.rs`).
 const IN_FLIGHT_MAX: u32 = 4;
 
-/// The most spends in an entry (same file).
-const ENTRY_MAX: usize = 2_048;
+/// The most spends in an entry (`ledger/raft/spend/group_commit.rs`).
+const ENTRY_MAX: usize = 1_024;
+
+/// For how many spends a batch waits at most (same file).
+const EXPECTED_MAX: usize = 256;
+
+/// How long after the last batch it stops waiting (same file), with the timer's mean delay.
+const INTERVAL_MAX: Nanos = 4_500 * MICRO;
 
 /// The most entries in a message to a follower (`ledger/raft/life/open.rs`).
 const APPEND_MAX: usize = 64;
@@ -220,6 +226,7 @@ struct Spend {
 enum Event {
     Click,
     SpendReady { node: usize, clicked: Nanos },
+    BatchDue { node: usize },
     ForwardArrived { message: usize },
     ForwardRead { message: usize },
     Appended { entry: usize },
@@ -238,6 +245,12 @@ struct Node {
     busy: Nanos,
     waiting: VecDeque<Spend>,
     in_flight: u32,
+    /// The spends in the batches in flight.
+    sent: usize,
+    /// The most spends without an answer at once, since the last batch.
+    peak: usize,
+    /// When the next batch stops waiting.
+    due: Nanos,
     /// The number of entries received and of those that are durable.
     received: usize,
     synced: usize,
@@ -246,6 +259,23 @@ struct Node {
     /// flight.
     acknowledged: usize,
     is_replicating: bool,
+}
+
+impl Node {
+    /// Takes the next batch, unless it has to wait.
+    fn next_batch(&mut self, now: Nanos, in_flight_max: u32) -> Option<Vec<Spend>> {
+        let count = self.waiting.len().min(ENTRY_MAX);
+        let pending = self.sent + self.waiting.len();
+        self.peak = self.peak.max(pending);
+        let is_early = now < self.due && count < self.peak.min(EXPECTED_MAX);
+        if count == 0 || is_early || self.in_flight == in_flight_max {
+            return None;
+        }
+        self.in_flight += 1;
+        self.sent += count;
+        (self.peak, self.due) = (pending, now + INTERVAL_MAX);
+        Some(self.waiting.drain(..count).collect())
+    }
 }
 
 struct Message {
@@ -330,6 +360,7 @@ impl<'a> Simulation<'a> {
                 self.nodes[node].waiting.push_back(Spend { clicked, message: None });
                 self.send_batches(node);
             }
+            Event::BatchDue { node } => self.send_batches(node),
             Event::ForwardArrived { message } => {
                 let done = self.handle_message(0, self.messages[message].clicks.len());
                 self.schedule(done, Event::ForwardRead { message });
@@ -364,6 +395,7 @@ impl<'a> Simulation<'a> {
             Event::ResponseRead { message } => {
                 let node = self.messages[message].node;
                 for clicked in std::mem::take(&mut self.messages[message].clicks) {
+                    self.nodes[node].sent -= 1;
                     self.deliver(clicked);
                 }
                 self.nodes[node].in_flight -= 1;
@@ -387,10 +419,9 @@ impl<'a> Simulation<'a> {
     /// Sends the waiting spends of a node to the leader; on the leader, appends them.
     fn send_batches(&mut self, node: usize) {
         let in_flight_max = if self.group.nodes == 1 { 1 } else { IN_FLIGHT_MAX };
-        while self.nodes[node].in_flight < in_flight_max && !self.nodes[node].waiting.is_empty() {
-            let count = self.nodes[node].waiting.len().min(ENTRY_MAX);
-            let batch: Vec<_> = self.nodes[node].waiting.drain(..count).collect();
-            self.nodes[node].in_flight += 1;
+        while let Some(batch) = self.nodes[node].next_batch(self.now, in_flight_max) {
+            let count = batch.len();
+            self.schedule(self.nodes[node].due, Event::BatchDue { node });
             if node == 0 {
                 let cost = self.costs.entry + self.costs.spend * count as u64;
                 self.engine_free_at = self.engine_free_at.max(self.now) + cost;
@@ -465,6 +496,7 @@ impl<'a> Simulation<'a> {
         let committed = durable[(durable.len() - 1) / 2];
         for entry in self.committed..committed {
             for spend in std::mem::take(&mut self.entries[entry]) {
+                self.nodes[0].sent -= 1;
                 self.answer(spend);
             }
             self.nodes[0].in_flight -= 1;
