@@ -76,11 +76,10 @@ crashes: ## cut the power at each operation of a simulated disk, with many outco
 mutants: ## change the code in one place at a time, and list what no test notices: make mutants F=src/ledger/log
 	python3 -B tests/planted/mutants.py $(F)
 
-coverage: ## measure what the tests reach of the token and the ledger (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
-	JETON_SEEDS=100 $(CARGO) llvm-cov --locked --profile simulation --no-default-features --features raft \
-	    --lib --test ledger_state --test token_properties --test token_vectors --test fuzz_seeds \
-	    --test ledger_crash --test key_files --summary-only \
-	    --ignore-filename-regex '(src/[a-z_]+\.rs|src/(profile|keyring)/|/tests/)'
+coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
+	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --lib --test 'ledger_*' --test 'token_*' --test fuzz_seeds \
+	    --json --skip-functions --output-path target/coverage.json
+	python3 -B tests/planted/regions.py target/coverage.json
 
 e2e: ## test the running program with real openvpn, easy-rsa, curl, openssl, Chromium
 	tests/e2e/install.sh
