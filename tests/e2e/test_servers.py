@@ -4,6 +4,7 @@ import re
 import shlex
 import shutil
 import tempfile
+import time
 from pathlib import Path
 
 import installers
@@ -176,6 +177,18 @@ class OfAnInstaller(Beside):
         # A new link works again.
         new = self.download(world, world.mint(), 1)
         vpn.with_server(self, self.dir, "server", vpn.connects(new))
+
+    def test_a_download_that_is_repeated_later_is_the_same_file(self):
+        world = self.world()
+        world.serve()
+        for uses in 1, "unlimited":
+            token = world.mint(uses=uses)
+            address = world.get(f"/t/{token.token}", method="POST").header("Location")
+            first = world.get(address).body
+            # The TLS key has a date, in whole seconds.
+            time.sleep(1.1)
+            self.assertIn(b"<tls-crypt-v2>", first)
+            self.assertEqual(world.get(address).body, first)
 
     def test_profiles_connect_unedited_and_each_has_its_own_key(self):
         vpn.require_tunnel()
