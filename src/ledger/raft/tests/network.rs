@@ -214,6 +214,10 @@ impl World {
     }
 
     async fn receive(&self, from: u64, target: u64, message: &[u8]) -> Option<Vec<u8>> {
+        // It may have been sent before the port was closed.
+        if self.inner().network.closed.contains(&target) {
+            return None;
+        }
         self.call(target, async |ledger| ledger.receive(NodeId(from), message).await).await
     }
 
