@@ -399,8 +399,13 @@ impl World {
         self.call(node, transfer).await;
         let Some((ledger, processor)) = self.running_on(node) else { return };
         self.inner().nodes.get_mut(&node).unwrap().ledger = None;
+        let writer = Arc::downgrade(&ledger.writer);
         processor.call(close(ledger)).await;
         processor.power_off();
+        if writer.strong_count() > 0 {
+            // A task that waits for a slow disk holds the log until tokio drops it.
+            tokio::task::yield_now().await;
+        }
     }
 
     /// Makes one of the next operations of one disk fail; in three of five cases, the disk is that
