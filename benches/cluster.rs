@@ -215,7 +215,7 @@ impl Drop for Node {
 
 /// Runs one node, which executes commands from stdin.
 fn node(dir: &Path, id: u64, role: &str) {
-    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let runtime = support::runtime();
     let ledger_dir = dir.join(format!("node-{id}"));
     let clock = Arc::new(SystemClock);
     let ledger_id = if role == "alone" { [2; 16] } else { LEDGER };

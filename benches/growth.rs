@@ -46,8 +46,11 @@ const RESTART: &str = "restart";
 /// The copy with all counters and no verdicts, which a ledger forgets within 40 seconds.
 const AT_REST: &str = "at-rest";
 
-#[tokio::main]
-async fn main() {
+fn main() {
+    support::runtime().block_on(run());
+}
+
+async fn run() {
     let arguments: Vec<String> = env::args().skip(1).collect();
     if let [part, dir] = arguments.as_slice()
         && part == RESTART

@@ -8,12 +8,14 @@ use std::fs;
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
+use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use jeton::clock::{Clock as _, SystemClock};
 use jeton::ledger::raft::{Identity, Options, RaftLedger, create};
 use jeton::ledger::{Ledger, NodeId, RequestId, Spend};
 use jeton::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use tokio::runtime::{Builder, Runtime};
 
 /// Runs `clients` tasks for `time`. Each spends one use of a new token at a time and waits for its
 /// grant. Returns the number of grants.
@@ -41,6 +43,12 @@ pub(crate) async fn spend_for<L: Ledger + ?Sized + 'static>(
         granted += task.await.unwrap();
     }
     granted
+}
+
+/// Returns a runtime with as many threads as that of `jeton serve`.
+pub(crate) fn runtime() -> Runtime {
+    let threads = available_parallelism().unwrap().get().div_ceil(2);
+    Builder::new_multi_thread().worker_threads(threads).enable_all().build().unwrap()
 }
 
 /// The directory that [`lone_ledger`] creates.
