@@ -21,18 +21,20 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use aws_lc_rs::digest::{SHA256, digest};
+use aws_lc_rs::signature::Ed25519KeyPair;
 use ed25519_dalek::Signer as _;
 use jeton::cache::CacheSizes;
 use jeton::clock::{Clock as _, SystemClock};
 use jeton::keyring::Keyring;
 use jeton::ledger::{Ledger, RequestId};
+use jeton::mint::Minter;
 use jeton::profile::{Profile, ProfileError, ProfileSource};
 use jeton::redeem::{Attempt, Intent, Redeemer};
 use jeton::token::{
     Batch, Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, Token,
     TrustedKey, UnixSeconds, UseLimit, UserName, sign, verify,
 };
-use sha2::{Digest as _, Sha256};
 
 use self::support::figures::{is_filtered, print_rates, report, size};
 use self::support::{lone_ledger, spend_for};
@@ -42,7 +44,7 @@ fn main() {
         return;
     }
     println!("{:<50} {:>12} {:>12} {:>8}", "jeton | its bound", "jeton", "bound", "ratio");
-    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let runtime = support::runtime();
     let token = sign(&claims(), &key()).unwrap();
     let dir = tempfile::tempdir_in(".").unwrap();
     let ledger: Arc<dyn Ledger> = runtime.block_on(lone_ledger(dir.path()));
@@ -55,11 +57,12 @@ fn main() {
         || per_second(2_000, || drop(black_box(verify(black_box(token.as_str()), &keys)))),
         || per_second(2_000, || drop(black_box(public.verify_strict(&message, &signature)))),
     );
-    let (key, raw_key) = (key(), ed25519_dalek::SigningKey::from_bytes(&[7; 32]));
+    let minter = Minter::new(&key(), "https://vpn.example.com".parse().unwrap());
+    let raw_key = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
     let claims = claims();
     pair(
-        "mint a token | dalek's sign",
-        || per_second(2_000, || drop(black_box(sign(black_box(&claims), &key)))),
+        "mint a token, in the program | aws-lc's sign",
+        || per_second(2_000, || drop(black_box(minter.sign(black_box(&claims))))),
         || per_second(2_000, || _ = black_box(raw_key.sign(black_box(&message)))),
     );
     report_shared("sign", &|| _ = black_box(raw_key.sign(black_box(&message))));
@@ -69,7 +72,7 @@ fn main() {
         || per_second(20_000, || drop(black_box(redeemer.verify(black_box(token.as_str()))))),
         || {
             per_second(20_000, || {
-                black_box(Sha256::digest(black_box(token.as_str())));
+                black_box(digest(&SHA256, black_box(token.as_str().as_bytes())));
             })
         },
     );

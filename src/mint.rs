@@ -3,6 +3,7 @@
 //! Minting needs a private key, a time and random bytes, but no network and no node. The command
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
+use aws_lc_rs::signature::Ed25519KeyPair;
 use thiserror::Error;
 
 use crate::ledger::TokenRecord;
@@ -11,7 +12,7 @@ use crate::random::NoRandomness;
 use crate::token::url::PublicUrl;
 use crate::token::{
     AdminRole, Batch, Claims, ClaimsError, IpNetwork, KeyId, Lifetime, NewUserName, Nonce,
-    ProfileKind, Purpose, SigningKey, Token, UnixSeconds, UseLimit, sign,
+    ProfileKind, Purpose, SigningKey, Token, UnixSeconds, UseLimit, sign, sign_with,
 };
 
 /// How many tokens are minted together.
@@ -60,7 +61,9 @@ pub struct Links {
 /// Mints profile tokens with one private key, for links to one public URL.
 #[derive(Debug)]
 pub struct Minter {
-    key: SigningKey,
+    key_id: KeyId,
+    /// aws-lc makes the same signatures as [`sign`], and is faster.
+    key: Ed25519KeyPair,
     public_url: PublicUrl,
 }
 
@@ -78,14 +81,30 @@ pub enum MintError {
 impl Minter {
     /// Makes a minter that signs with `key`, for links to `public_url`.
     #[must_use]
-    pub const fn new(key: SigningKey, public_url: PublicUrl) -> Self {
-        Self { key, public_url }
+    pub fn new(key: &SigningKey, public_url: PublicUrl) -> Self {
+        let (seed, public) = (key.dangerous_seed(), key.verifying_key());
+        #[expect(clippy::expect_used, reason = "the public half was derived from this seed")]
+        let key = Ed25519KeyPair::from_seed_and_public_key(&*seed, &public.to_bytes())
+            .expect("the halves of a key match");
+        Self { key_id: public.id(), key, public_url }
     }
 
     /// Returns the id of the signing key.
     #[must_use]
-    pub fn key_id(&self) -> KeyId {
-        self.key.verifying_key().id()
+    pub const fn key_id(&self) -> KeyId {
+        self.key_id
+    }
+
+    /// Signs `claims`, as [`sign`] does.
+    ///
+    /// # Errors
+    ///
+    /// As [`sign`].
+    pub fn sign(&self, claims: &Claims) -> Result<Token, ClaimsError> {
+        #[expect(clippy::expect_used, reason = "RFC 8032, section 5.1.6")]
+        sign_with(claims, self.key_id, |message| {
+            self.key.sign(message).as_ref().try_into().expect("a signature has 64 bytes")
+        })
     }
 
     /// Mints one token for each order, in parts, so that any number of them needs little memory:
@@ -103,8 +122,10 @@ impl Minter {
     ) -> Result<impl Iterator<Item = Result<Vec<Minted>, MintError>> + Send + 'a, MintError> {
         let batch = Batch(draw(&mut random)?);
         Ok(orders.chunks(PART).map(move |part| {
-            let with_nonce = |order| Ok((order, Nonce::new(batch, draw(&mut random)?)));
-            let part = part.iter().map(with_nonce).collect::<Result<Vec<_>, NoRandomness>>()?;
+            let mut drawn = vec![[0; _]; part.len()];
+            random(drawn.as_flattened_mut())?;
+            let nonces = drawn.into_iter().map(|bytes| Nonce::new(batch, bytes));
+            let part: Vec<_> = part.iter().zip(nonces).collect();
             let mint = |(order, nonce): &(&Order, Nonce)| self.mint_with(*nonce, order, now);
             let shares =
                 processors::share(&part, 1, |share| share.iter().map(mint).collect::<Vec<_>>());
@@ -142,7 +163,7 @@ impl Minter {
             user: order.user.name().clone(),
             network: order.network,
         };
-        let token = sign(&claims, &self.key)?;
+        let token = self.sign(&claims)?;
         let links = Links::of(&self.public_url, &token);
         Ok(Minted { kind: order.kind, claims, token, links })
     }
@@ -212,10 +233,11 @@ pub(crate) mod tests {
 
     /// Returns a minter for links to `https://vpn.example.com`.
     pub(crate) fn minter() -> Minter {
-        Minter {
-            key: SigningKey::from_seed(&[7; 32]),
-            public_url: "https://vpn.example.com".parse().unwrap(),
-        }
+        Minter::new(&key(), "https://vpn.example.com".parse().unwrap())
+    }
+
+    fn key() -> SigningKey {
+        SigningKey::from_seed(&[7; 32])
     }
 
     /// Returns an order for `user`: one use within an hour.
@@ -236,12 +258,14 @@ pub(crate) mod tests {
         parts.flat_map(Result::unwrap).collect()
     }
 
-    /// Returns a source that fills the first buffer with 1s, the second with 2s, and so on.
+    /// Returns a source that gives 1s for the batch, 2s for the first nonce, and so on.
     pub(crate) fn counting() -> impl FnMut(&mut [u8]) -> Result<(), NoRandomness> + Send {
         let mut draw = 0_u8;
         move |bytes| {
-            draw = draw.wrapping_add(1);
-            bytes.fill(draw);
+            for bytes in bytes.chunks_mut(12) {
+                draw = draw.wrapping_add(1);
+                bytes.fill(draw);
+            }
             Ok(())
         }
     }
@@ -249,7 +273,7 @@ pub(crate) mod tests {
     #[test]
     fn mints_a_verifiable_token_for_each_order_in_one_batch() {
         let minted = mint(&[order("alice"), order("bob")], 1_795_435_200);
-        let key = *minter().key.verifying_key();
+        let key = *key().verifying_key();
         let trusted = TrustedKey { purpose: KeyPurpose::Profile, key };
         let trusted = Keyring::new([("key.pem".into(), trusted)]).unwrap();
         for (minted, (user, byte)) in minted.iter().zip([("alice", 2), ("bob", 3)]) {
@@ -261,6 +285,14 @@ pub(crate) mod tests {
             assert!(minted.links.import.ends_with(minted.token.as_str()));
         }
         assert_eq!(minted.len(), 2);
+    }
+
+    #[test]
+    fn signs_exactly_as_the_library_does() {
+        let orders: Vec<_> = (1..=128).map(|len| order(&"x".repeat(len))).collect();
+        for minted in mint(&orders, 1_795_435_200) {
+            assert_eq!(minted.token, sign(&minted.claims, &key()).unwrap());
+        }
     }
 
     #[test]

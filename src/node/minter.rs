@@ -29,7 +29,7 @@ pub(crate) fn open(
         return Ok(None);
     }
     let key = read(path, trusted, &PassphraseArgs::default().read()?)?;
-    Ok(Some(Minter::new(key, public_url.clone())))
+    Ok(Some(Minter::new(&key, public_url.clone())))
 }
 
 pub(super) fn is_gone(path: &Path) -> bool {

@@ -11,6 +11,9 @@ use super::{
     CLOCK_ALLOWANCE, ClaimsError, IpNetwork, KeyPurpose, Nonce, TimeError, UnixSeconds, UserName,
 };
 
+/// Most encoded claims have fewer bytes.
+const LEN_USUAL: usize = 64;
+
 /// The claims of a token, in the order in which they are encoded.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Claims {
@@ -68,7 +71,7 @@ impl Claims {
     pub(super) fn encode(&self) -> Vec<u8> {
         // A growing vector takes all bytes, and postcard can encode the type of every claim.
         #[expect(clippy::expect_used, reason = "cannot fail, see above")]
-        postcard::to_stdvec(self).expect("claims always encode")
+        postcard::to_extend(self, Vec::with_capacity(LEN_USUAL)).expect("claims always encode")
     }
 
     /// Decodes claims. Accepts only the bytes that [`Claims::encode`] returns for them.

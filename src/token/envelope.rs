@@ -73,10 +73,7 @@ impl UntrustedToken {
 
 /// Returns the signed part of an envelope: version, key id and claims.
 pub(super) fn signed_part(key_id: KeyId, claims: &Claims) -> Vec<u8> {
-    let mut signed = vec![VERSION];
-    signed.extend_from_slice(&key_id.0);
-    signed.extend_from_slice(&claims.encode());
-    signed
+    [&[VERSION], key_id.0.as_slice(), &claims.encode()].concat()
 }
 
 /// Returns the bytes that the signature of this signed part covers.

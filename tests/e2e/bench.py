@@ -123,7 +123,8 @@ def operations(report):
     report.table("limits", ["jeton", "its limit, or a peer", "ratio of the rates"], rows)
     verify = [1 / ratio for ratio in figures["verify a token | dalek's verify_strict"]]
     report.goal("time to verify a token / `verify_strict`", verify, "<= 1.03")
-    report.goal("rate of minting / of signing", figures["mint a token | dalek's sign"], ">= 0.95")
+    mint = figures["mint a token, in the program | aws-lc's sign"]
+    report.goal("rate of minting / of signing", mint, ">= 0.95")
     return seconds
 
 

@@ -95,7 +95,7 @@ pub(super) fn world() -> World {
 pub(super) fn minting_world() -> World {
     let world = world();
     let public_url = "https://vpn.example.com".parse().unwrap();
-    let minter = Minter::new(key(KeyPurpose::Profile), public_url);
+    let minter = Minter::new(&key(KeyPurpose::Profile), public_url);
     world.door.mint_with(Some(minter));
     world
 }

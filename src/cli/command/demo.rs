@@ -115,7 +115,7 @@ async fn link_for_alice(
         uses: UseLimit::ONCE,
         network: None,
     };
-    let minter = Minter::new(keys.profile_key, public_url);
+    let minter = Minter::new(&keys.profile_key, public_url);
     Ok(minter.mint_one(&order, SystemClock.now(), random::fill)?)
 }
 

@@ -56,7 +56,7 @@ impl MinterArgs {
         };
         let key =
             key_choice::choose(self.key.as_ref(), KeyPurpose::Profile, &config, &self.passphrase)?;
-        Ok(Minter::new(key, public_url))
+        Ok(Minter::new(&key, public_url))
     }
 }
 
