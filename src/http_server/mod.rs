@@ -3,9 +3,9 @@
 //! A connection needs a slot of the [`ConnectionLimit`] before its TLS handshake begins, and is
 //! closed when it loses that slot. actix-web's own server has no place for such a step.
 
+pub(crate) mod body;
 mod client_address;
 mod connection;
-pub(crate) mod form;
 mod proxy_header;
 mod unread_body;
 

@@ -5,11 +5,15 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use actix_web::body::{BodySize, MessageBody};
+use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::web::Bytes;
-use actix_web::{HttpResponse, HttpResponseBuilder};
+use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+use super::door::PublicDoor;
+use super::refusal::Denial;
+use super::response;
 use crate::profile::Profile;
 use crate::redeem::Delivery;
 use crate::token::UserName;
@@ -35,14 +39,23 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
 const USES_LEFT: HeaderName = HeaderName::from_static("jeton-uses-left");
 const EXPIRES: HeaderName = HeaderName::from_static("jeton-expires");
 
-/// Returns the response with the profile.
-pub(super) fn profile(delivery: Delivery) -> HttpResponse {
-    profile_head(&delivery).body(Bytes::from_owner(ProfileBytes(delivery.profile)))
+/// Returns the response to a request for a profile.
+pub(super) fn respond(
+    request: &HttpRequest,
+    door: &PublicDoor,
+    decision: Result<Delivery, Denial>,
+) -> HttpResponse {
+    match decision {
+        Ok(delivery) if request.method() == Method::HEAD => head(&delivery),
+        Ok(delivery) => {
+            profile_head(&delivery).body(Bytes::from_owner(ProfileBytes(delivery.profile)))
+        }
+        Err(denial) => response::refusal(request, door, &denial),
+    }
 }
 
-/// Returns the response of [`profile`] without the profile, with the uses that are left and the
-/// expiry.
-pub(super) fn head(delivery: &Delivery) -> HttpResponse {
+/// Returns the response without the profile, with the uses that are left and the expiry.
+fn head(delivery: &Delivery) -> HttpResponse {
     profile_head(delivery)
         .insert_header((USES_LEFT, uses_left(delivery)))
         .insert_header((EXPIRES, delivery.token.claims().expires_at().to_string()))

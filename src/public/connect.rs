@@ -4,8 +4,8 @@
 //!
 //! Source: openvpn3, `doc/webauth.md`.
 
+use actix_web::dev::Payload;
 use actix_web::http::header::HeaderName;
-use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use serde::Deserialize;
 
@@ -13,7 +13,7 @@ use super::door::PublicDoor;
 use super::page::{self, ConnectPage};
 use super::response;
 use super::route::Route;
-use crate::http_server::form;
+use crate::http_server::body::read_form;
 use crate::token::url::{SHARE_PATH, token_in_pasted};
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.
@@ -30,7 +30,7 @@ pub(super) fn show(door: &PublicDoor) -> HttpResponse {
 }
 
 pub(super) async fn find(request: &HttpRequest, body: Payload, door: &PublicDoor) -> HttpResponse {
-    let link = form::read(request, body).await.map(|Pasted { link }| link).unwrap_or_default();
+    let link = read_form(request, body).await.map(|Pasted { link }| link).unwrap_or_default();
     match token_in_pasted(&link) {
         Ok(token) => response::see_other(&door.public_path(&format!("{SHARE_PATH}/{token}"))),
         Err(_) => answer(door, true),

@@ -1,12 +1,13 @@
 //! From a request to the handler of its [`Route`].
 //!
-//! This is one function and not actix's router with middleware, which allocates a future for each
-//! layer of each request.
+//! This is one function and not actix's router with its extractors, which allocates and moves a
+//! future for each layer of each request.
 
+use std::sync::Arc;
 use std::time::Instant;
 
+use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::http::{Method, header};
-use actix_web::web::{Data, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 
 use super::door::PublicDoor;
@@ -15,31 +16,30 @@ use super::{connect, crl, health, profile, request_log, response, share};
 use crate::ledger::RequestId;
 
 /// Gives a request an id, handles it, and logs it.
-pub(super) async fn dispatch(
-    request: HttpRequest,
-    body: Payload,
-    door: Data<PublicDoor>,
-) -> HttpResponse {
+pub(super) async fn dispatch(request: ServiceRequest, door: &Arc<PublicDoor>) -> ServiceResponse {
+    let (request, body) = request.into_parts();
     let begun = Instant::now();
-    let id = match door.request_ids.next() {
-        Ok(id) => id,
+    let response = match door.request_ids.next() {
+        Ok(id) => {
+            // This path is percent-decoded, so no handler takes a token from it.
+            let route = Route::of(request.match_info().as_str());
+            let response = handle(route, &request, body, door, id).await;
+            request_log::write_line(route, request.method(), response.status(), id, begun);
+            response
+        }
         Err(error) => {
             tracing::error!(target: "jeton::request", %error, "no randomness for a request id");
-            return response::unavailable(&request);
+            response::unavailable(&request)
         }
     };
-    // This path is percent-decoded, so no handler takes a token from it.
-    let route = Route::of(request.match_info().as_str());
-    let response = handle(route, &request, body, &door, id).await;
-    request_log::write_line(route, request.method(), response.status(), id, begun);
-    response
+    ServiceResponse::new(request, response)
 }
 
 async fn handle(
     route: Option<Route>,
     request: &HttpRequest,
     body: Payload,
-    door: &PublicDoor,
+    door: &Arc<PublicDoor>,
     id: RequestId,
 ) -> HttpResponse {
     if has_unwanted_body(request) {

@@ -130,20 +130,19 @@ impl PublicDoor {
     /// spent would be missing from the log. Its profile is dropped then. That can burn a use; it
     /// cannot add one.
     pub(super) async fn redeem(
-        &self,
+        self: &Arc<Self>,
         token: &str,
         client: IpAddr,
         public_key: Option<ClientPublicKey>,
         context: RequestContext,
     ) -> Result<Delivery, Denial> {
-        let redeemer = Arc::clone(&self.redeemer);
-        let log = self.log.clone();
+        let door = Arc::clone(self);
         let token = Zeroizing::new(token.to_owned());
         let task = run_to_end(async move {
             let (intent, public_key) = (context.intent, public_key.as_ref());
             let attempt = Attempt { token: &token, client, intent, public_key };
-            let decision = redeemer.redeem(attempt).await.map_err(Denial::Redemption);
-            log.decided(&decision, context, redeemer.now());
+            let decision = door.redeemer.redeem(attempt).await.map_err(Denial::Redemption);
+            door.log.decided(&decision, context, door.now());
             decision
         });
         task.await.unwrap_or_else(|| {

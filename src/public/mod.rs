@@ -46,9 +46,11 @@ use std::future::Future;
 use std::io;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
+use actix_service::fn_service;
 use actix_web::web;
 use rustls::ServerConfig;
 
@@ -63,7 +65,12 @@ pub use crate::rate_limit::Rate;
 
 /// Adds the routes of the public door to an application.
 pub fn configure(config: &mut web::ServiceConfig, door: &Arc<PublicDoor>) {
-    config.app_data(web::Data::from(Arc::clone(door))).default_service(web::to(dispatch::dispatch));
+    // Each worker counts its own references.
+    let door = Rc::new(Arc::clone(door));
+    config.default_service(fn_service(move |request| {
+        let door = Rc::clone(&door);
+        async move { Ok(dispatch::dispatch(request, &door).await) }
+    }));
 }
 
 /// Serves the public door on `listener` until `shutdown` completes.

@@ -3,29 +3,31 @@
 //! - `GET /rest/GetProfileViaToken?token=T` and `.../T`: the profile, for one use
 //! - `HEAD` on both: the headers that `GET` would return; spends nothing
 
+use std::sync::Arc;
+
 use actix_web::http::{Method, Uri};
 use actix_web::{HttpRequest, HttpResponse};
 
 use super::door::PublicDoor;
 use super::refusal::Denial;
-use super::{admission, attachment, response};
+use super::{admission, attachment};
 use crate::ledger::RequestId;
 use crate::redeem::Intent;
 use crate::token::url::{REST_PATH, UrlError, token_in_path, token_in_query};
 
 /// Answers `GET` and `HEAD`.
-pub(super) async fn get(request: &HttpRequest, door: &PublicDoor, id: RequestId) -> HttpResponse {
+pub(super) async fn get(
+    request: &HttpRequest,
+    door: &Arc<PublicDoor>,
+    id: RequestId,
+) -> HttpResponse {
     let token = token_in(request.uri()).map_err(Denial::Link);
     let is_head = request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(id) };
-    match admission::redeem(request, door, id, intent, token).await {
-        Ok(delivery) if is_head => attachment::head(&delivery),
-        Ok(delivery) => attachment::profile(delivery),
-        Err(denial) => response::refusal(request, door, &denial),
-    }
+    attachment::respond(request, door, admission::redeem(request, door, id, intent, token).await)
 }
 
-/// Returns the token in the request target as it was sent. The router's copy of the path is
+/// Returns the token in the request target as it was sent. actix's copy of the path is
 /// percent-decoded, so it is not used.
 fn token_in(uri: &Uri) -> Result<&str, UrlError> {
     if uri.path() == REST_PATH {

@@ -14,8 +14,11 @@
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
 //! use is spent, on any node. After that, R leads back to the page.
 
-use actix_web::http::Method;
-use actix_web::web::{self, Bytes};
+use std::sync::Arc;
+
+use actix_web::dev::Payload;
+use actix_web::http::{Method, StatusCode};
+use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
 
 use super::door::PublicDoor;
@@ -24,7 +27,7 @@ use super::platform::Platform;
 use super::refusal::Denial;
 use super::{admission, attachment, intent, request_id, response};
 use crate::ca::{ClientPublicKey, REQUEST_LEN_MAX};
-use crate::http_server::BODY_TIME;
+use crate::http_server::body;
 use crate::humanize::{KindWords, Moment};
 use crate::ledger::RequestId;
 use crate::percent::{self, Plus};
@@ -44,7 +47,11 @@ const FILE: &str = "/profile.ovpn";
 const CLOCKS_DIFFER: u64 = 10;
 
 /// Answers `GET` and `HEAD`.
-pub(super) async fn view(request: &HttpRequest, door: &PublicDoor, id: RequestId) -> HttpResponse {
+pub(super) async fn view(
+    request: &HttpRequest,
+    door: &Arc<PublicDoor>,
+    id: RequestId,
+) -> HttpResponse {
     let (token, begun) = parts(request);
     if let Some(begun) = begun {
         return download(request, door, id, token, begun).await;
@@ -64,8 +71,8 @@ pub(super) async fn view(request: &HttpRequest, door: &PublicDoor, id: RequestId
 /// Answers the button: leads to the download, unless the link would give none.
 pub(super) async fn press(
     request: &HttpRequest,
-    body: web::Payload,
-    door: &PublicDoor,
+    body: Payload,
+    door: &Arc<PublicDoor>,
     id: RequestId,
 ) -> HttpResponse {
     if is_request(request) {
@@ -98,8 +105,8 @@ fn is_request(request: &HttpRequest) -> bool {
 /// spends no further use: the key identifies the request.
 async fn sign(
     request: &HttpRequest,
-    body: web::Payload,
-    door: &PublicDoor,
+    body: Payload,
+    door: &Arc<PublicDoor>,
     id: RequestId,
 ) -> HttpResponse {
     let body = read_body(body, REQUEST_LEN_MAX).await;
@@ -107,16 +114,14 @@ async fn sign(
         let key = ClientPublicKey::from_request(&body?).map_err(Denial::CertificateRequest)?;
         Ok((parts(request).0?, Some(key)))
     };
-    match admission::redeem_for_key(request, door, id, Intent::Spend(id), asked).await {
-        Ok(delivery) => attachment::profile(delivery),
-        Err(denial) => response::refusal(request, door, &denial),
-    }
+    let delivery = admission::redeem_for_key(request, door, id, Intent::Spend(id), asked).await;
+    attachment::respond(request, door, delivery)
 }
 
 /// Delivers the download that the button began.
 async fn download(
     request: &HttpRequest,
-    door: &PublicDoor,
+    door: &Arc<PublicDoor>,
     id: RequestId,
     token: Result<&str, Denial>,
     begun: RequestId,
@@ -146,14 +151,10 @@ async fn download(
         let token = parts(request).0;
         delivery = admission::redeem(request, door, id, Intent::Spend(begun), token).await;
     }
-    match delivery {
-        Ok(delivery) if is_head => attachment::head(&delivery),
-        Ok(delivery) => attachment::profile(delivery),
-        Err(denial) => response::refusal(request, door, &denial),
-    }
+    attachment::respond(request, door, delivery)
 }
 
-/// Returns the token in the path as it was sent, not as the router decoded it, and the id of the
+/// Returns the token in the path as it was sent, not as actix decoded it, and the id of the
 /// download behind it.
 fn parts(request: &HttpRequest) -> (Result<&str, Denial>, Option<RequestId>) {
     let path = request.uri().path();
@@ -198,12 +199,10 @@ fn repaired(path: &str) -> Option<String> {
 }
 
 /// Reads the body of a request, which may have up to `len_max` bytes.
-async fn read_body(body: web::Payload, len_max: usize) -> Result<Bytes, Denial> {
-    let body = tokio::time::timeout(BODY_TIME, body.to_bytes_limited(len_max)).await;
-    match body {
-        Ok(Ok(Ok(body))) => Ok(body),
-        Ok(Err(_too_large)) => Err(Denial::BodyTooLarge),
+async fn read_body(body: Payload, len_max: usize) -> Result<Bytes, Denial> {
+    body::read(body, len_max).await.map_err(|status| match status {
+        StatusCode::PAYLOAD_TOO_LARGE => Denial::BodyTooLarge,
         // The connection broke, or was too slow.
-        Ok(Ok(Err(_))) | Err(_) => Err(Denial::BodyIncomplete),
-    }
+        _ => Denial::BodyIncomplete,
+    })
 }

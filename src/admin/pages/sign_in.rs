@@ -20,7 +20,7 @@ use super::response::{html, see_other};
 use crate::admin::door::TokenFault;
 use crate::admin::same_origin::{self, Sender};
 use crate::admin::{AdminDoor, AdminError};
-use crate::http_server::form;
+use crate::http_server::body::read_form;
 use crate::humanize::Moment;
 use crate::random;
 use crate::token::url::token_in_pasted;
@@ -116,7 +116,7 @@ pub(super) async fn submit(
     if same_origin::sender(request.headers()) == Sender::Other {
         return Err(AdminError::CrossSite.into());
     }
-    let form = match form::read::<SignInForm>(&request, body).await {
+    let form = match read_form::<SignInForm>(&request, body.into_inner()).await {
         Ok(form) => form,
         Err(status) => {
             let problem = Some(Problem::form(status));
