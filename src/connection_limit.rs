@@ -13,7 +13,7 @@
 //! it sends without completing a request.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -40,7 +40,7 @@ struct Slots {
     taken: usize,
     /// How many times a connection was accepted, or completed a step of the handshake or a request.
     events: u64,
-    networks: HashMap<Network, Holders>,
+    networks: BTreeMap<Network, Holders>,
     /// All networks, in the order in which they lose a connection.
     in_order: BTreeMap<Turn, Network>,
 }
@@ -50,7 +50,7 @@ struct Slots {
 type Turn = (bool, Reverse<usize>, u64);
 
 /// Connections that compete with each other for slots before they compete with those of others.
-#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 struct Network {
     address: IpAddr,
     is_spared: bool,

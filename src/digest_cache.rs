@@ -11,6 +11,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
+use aws_lc_rs::digest::{self, SHA256, SHA256_OUTPUT_LEN};
 use moka::policy::EvictionPolicy;
 use moka::sync::{Cache, CacheBuilder};
 use sha2::{Digest as _, Sha256};
@@ -99,6 +100,14 @@ impl KeyDigest {
         let mut hasher = Sha256Hasher(Sha256::new());
         key.hash(&mut hasher);
         Self(hasher.0.finalize().into())
+    }
+
+    /// Returns the digest of a text, which differs from that of [`KeyDigest::of`]. On a processor
+    /// without instructions for SHA-256, this is faster for a text as long as a token.
+    pub(crate) fn of_text(text: &str) -> Self {
+        let mut digest = [0; SHA256_OUTPUT_LEN];
+        digest.copy_from_slice(digest::digest(&SHA256, text.as_bytes()).as_ref());
+        Self(digest)
     }
 }
 
