@@ -1,8 +1,7 @@
 //! The server side of [`RaftLedger`]: what it does with a message of another node.
 
 use std::io;
-
-use openraft::type_config::async_runtime::watch::WatchReceiver as _;
+use std::sync::Arc;
 
 use super::RaftLedger;
 use crate::ledger::raft::peers::{
@@ -74,9 +73,9 @@ impl RaftLedger {
     /// A leader need not be a known member: this node may be the one that is behind. Nor need a
     /// candidate whose log reaches at least to this node's membership.
     fn check_member(&self, from: NodeId, request: &Request) -> Result<(), PeerRefusal> {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let membership = &metrics.membership_config;
+        let (membership, leader) = self
+            .view
+            .metrics(|metrics| (Arc::clone(&metrics.membership_config), metrics.current_leader));
         let is_member = membership.get_node(&from).is_some();
         let known: Option<LogId> = *membership.log_id();
         match request {
@@ -89,7 +88,7 @@ impl RaftLedger {
             Request::Vote(rpc) | Request::PreVote(rpc) => is_by(&rpc.vote, from),
             // Only the leader handles these, and it knows all members.
             Request::Forward(..) | Request::Change(_) | Request::Members
-                if !is_member && metrics.current_leader == Some(self.identity.node_id) =>
+                if !is_member && leader == Some(self.identity.node_id) =>
             {
                 Err(PeerRefusal::NotMember)
             }
@@ -141,7 +140,7 @@ impl RaftLedger {
     }
 
     async fn take_piece(&self, piece: SnapshotPiece) -> Response {
-        let (sender, own) = (piece.vote, self.raft.metrics().borrow_watched().vote);
+        let (sender, own) = (piece.vote, self.view.metrics(|metrics| metrics.vote));
         if own > sender {
             return Response::Snapshot(SnapshotProgress::Installed(own));
         }

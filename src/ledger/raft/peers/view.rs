@@ -75,7 +75,11 @@ impl View {
     /// Returns `true` if this node is the only voter, so that no other node has to confirm its
     /// decisions.
     pub(crate) fn is_sole_voter(&self) -> bool {
-        self.metrics(|metrics| metrics.membership_config.voter_ids().all(|id| id == self.own))
+        // Each download asks this, and `voter_ids` would allocate.
+        self.metrics(|metrics| {
+            let configs = metrics.membership_config.membership().get_joint_config();
+            configs.iter().flatten().all(|id| *id == self.own)
+        })
     }
 
     /// Returns the leader, which may be this node.
