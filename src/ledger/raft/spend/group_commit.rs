@@ -2,8 +2,9 @@
 //!
 //! An entry costs a sync on each node and a message to each, however few commands it has. A fast disk
 //! would make an entry of almost each command. So a batch waits briefly for as many commands as were
-//! pending at once since the last batch. A single client never waits, and neither does a node whose
-//! last batch is older than [`INTERVAL_MAX`]. PostgreSQL's `commit_delay` has the same purpose.
+//! pending at once since the last batch. So a single client waits at most once, right after others, and
+//! no batch waits if the last one is older than [`INTERVAL_MAX`]. PostgreSQL's `commit_delay` has the
+//! same purpose.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
