@@ -90,6 +90,13 @@ pub struct Delivery {
     pub uses_left: Option<u32>,
 }
 
+impl Delivery {
+    /// Returns how many uses are left, or `unlimited`.
+    pub(crate) fn uses_left_text(&self) -> String {
+        self.uses_left.map_or_else(|| "unlimited".to_owned(), |left| left.to_string())
+    }
+}
+
 /// A refused attempt.
 #[derive(Debug)]
 pub struct RefusedAttempt {

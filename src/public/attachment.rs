@@ -57,14 +57,9 @@ pub(super) fn respond(
 /// Returns the response without the profile, with the uses that are left and the expiry.
 fn head(delivery: &Delivery) -> HttpResponse {
     profile_head(delivery)
-        .insert_header((USES_LEFT, uses_left(delivery)))
+        .insert_header((USES_LEFT, delivery.uses_left_text()))
         .insert_header((EXPIRES, delivery.token.claims().expires_at().to_string()))
         .body(OmittedBody(delivery.profile.text().len()))
-}
-
-/// Returns how many uses are left, or `unlimited`.
-pub(super) fn uses_left(delivery: &Delivery) -> String {
-    delivery.uses_left.map_or_else(|| "unlimited".to_owned(), |left| left.to_string())
 }
 
 fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tracing::field;
 
 use super::refusal::{Denial, RefusalRow, Severity};
-use super::{attachment, request_id};
+use super::request_id;
 use crate::activity::{Activity, Event, EventKind, TokenSeen};
 use crate::ledger::RequestId;
 use crate::metrics::Metrics;
@@ -98,7 +98,7 @@ fn write_delivery(delivery: &Delivery, context: RequestContext, left_out: u64) {
         user = %claims.user,
         kind = %delivery.kind,
         client = context.client.map(field::display),
-        uses_left = attachment::uses_left(delivery),
+        uses_left = delivery.uses_left_text(),
         request_id = request_id::to_hex(context.request_id),
         left_out = (left_out > 0).then_some(left_out),
     );
