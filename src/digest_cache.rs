@@ -102,8 +102,8 @@ impl KeyDigest {
         Self(hasher.0.finalize().into())
     }
 
-    /// Returns the digest of a text, which differs from that of [`KeyDigest::of`]. On a processor
-    /// without instructions for SHA-256, this is faster for a text as long as a token.
+    /// Returns the digest of a token's text, faster than [`KeyDigest::of`] on a processor without SHA
+    /// instructions. The two digests differ, so a cache must use only one of them.
     pub(crate) fn of_text(text: &str) -> Self {
         let mut digest = [0; SHA256_OUTPUT_LEN];
         digest.copy_from_slice(digest::digest(&SHA256, text.as_bytes()).as_ref());

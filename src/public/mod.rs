@@ -65,7 +65,7 @@ pub use crate::rate_limit::Rate;
 
 /// Adds the routes of the public door to an application.
 pub fn configure(config: &mut web::ServiceConfig, door: &Arc<PublicDoor>) {
-    // Each worker counts its own references.
+    // Each request clones this. An `Rc` belongs to one worker, so workers do not contend for its count.
     let door = Rc::new(Arc::clone(door));
     config.default_service(fn_service(move |request| {
         let door = Rc::clone(&door);

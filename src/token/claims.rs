@@ -11,7 +11,7 @@ use super::{
     CLOCK_ALLOWANCE, ClaimsError, IpNetwork, KeyPurpose, Nonce, TimeError, UnixSeconds, UserName,
 };
 
-/// Most encoded claims have fewer bytes.
+/// A capacity, in bytes, that holds most encoded claims.
 const LEN_USUAL: usize = 64;
 
 /// The claims of a token, in the order in which they are encoded.

@@ -44,7 +44,7 @@ pub fn sign(claims: &Claims, key: &SigningKey) -> Result<Token, ClaimsError> {
     sign_with(claims, key.verifying_key().id(), |message| key.sign(message))
 }
 
-/// Signs as [`sign`] does, with the Ed25519 `signature` of the key `key_id`.
+/// Signs as [`sign`] does. `signature` signs a message with the Ed25519 key whose id is `key_id`.
 pub(crate) fn sign_with(
     claims: &Claims,
     key_id: KeyId,
