@@ -15,9 +15,6 @@ use crate::token::{
     ProfileKind, Purpose, SigningKey, Token, UnixSeconds, UseLimit, sign, sign_with,
 };
 
-/// How many tokens are minted together.
-const PART: usize = 1_000;
-
 /// An order for one token.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Order {
@@ -107,30 +104,27 @@ impl Minter {
         })
     }
 
-    /// Mints one token for each order, in parts, so that any number of them needs little memory:
-    /// each part is minted when it is asked for. All are issued at `now` and in one batch, so that
-    /// one revocation covers them all. `random` must fill a buffer with fresh random bytes.
+    /// Mints one token for each order, on all processors. All are issued at `now` and in `batch`, so
+    /// that one revocation covers them all. `random` must fill a buffer with fresh random bytes.
     ///
     /// # Errors
     ///
-    /// [`MintError`] if the tokens, or those of a part, cannot be minted.
-    pub fn mint<'a>(
-        &'a self,
-        orders: &'a [Order],
+    /// [`MintError`] if the tokens cannot be minted.
+    pub fn mint(
+        &self,
+        orders: &[Order],
+        batch: Batch,
         now: UnixSeconds,
-        mut random: impl FnMut(&mut [u8]) -> Result<(), NoRandomness> + Send + 'a,
-    ) -> Result<impl Iterator<Item = Result<Vec<Minted>, MintError>> + Send + 'a, MintError> {
-        let batch = Batch(draw(&mut random)?);
-        Ok(orders.chunks(PART).map(move |part| {
-            let mut drawn = vec![[0; _]; part.len()];
-            random(drawn.as_flattened_mut())?;
-            let nonces = drawn.into_iter().map(|bytes| Nonce::new(batch, bytes));
-            let part: Vec<_> = part.iter().zip(nonces).collect();
-            let mint = |(order, nonce): &(&Order, Nonce)| self.mint_with(*nonce, order, now);
-            let shares =
-                processors::share(&part, 1, |share| share.iter().map(mint).collect::<Vec<_>>());
-            shares.into_iter().flatten().collect()
-        }))
+        random: impl FnOnce(&mut [u8]) -> Result<(), NoRandomness>,
+    ) -> Result<Vec<Minted>, MintError> {
+        let mut drawn = vec![[0; _]; orders.len()];
+        random(drawn.as_flattened_mut())?;
+        let nonces = drawn.into_iter().map(|bytes| Nonce::new(batch, bytes));
+        let orders: Vec<_> = orders.iter().zip(nonces).collect();
+        let mint = |(order, nonce): &(&Order, Nonce)| self.mint_with(*nonce, order, now);
+        let shares =
+            processors::share(&orders, 1, |share| share.iter().map(mint).collect::<Vec<_>>());
+        shares.into_iter().flatten().collect()
     }
 
     /// Mints one token in a batch of its own; see [`Minter::mint`].
@@ -253,9 +247,9 @@ pub(crate) mod tests {
 
     /// Mints for `orders` with [`minter`] and [`counting`] bytes, at the given second.
     pub(crate) fn mint(orders: &[Order], now: u64) -> Vec<Minted> {
-        let minter = minter();
-        let parts = minter.mint(orders, UnixSeconds::new(now), counting()).unwrap();
-        parts.flat_map(Result::unwrap).collect()
+        let mut random = counting();
+        let batch = Batch(draw(&mut random).unwrap());
+        minter().mint(orders, batch, UnixSeconds::new(now), random).unwrap()
     }
 
     /// Returns a source that gives 1s for the batch, 2s for the first nonce, and so on.
@@ -296,8 +290,8 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn all_parts_are_of_one_batch_and_in_order() {
-        let orders: Vec<_> = (0..=PART).map(|number| order(&number.to_string())).collect();
+    fn the_tokens_of_all_processors_are_of_one_batch_and_in_order() {
+        let orders: Vec<_> = (0..=100).map(|number| order(&number.to_string())).collect();
         let minted = mint(&orders, 1);
         assert!(minted.iter().all(|one| one.claims.nonce.batch() == Batch([1; 4])));
         assert!(minted.iter().map(|one| &one.claims.user).eq(orders.iter().map(|o| o.user.name())));
@@ -320,7 +314,9 @@ pub(crate) mod tests {
     #[test]
     fn mints_nothing_without_random_bytes() {
         let failing = |_: &mut [u8]| Err(NoRandomness::example());
-        assert!(minter().mint(&[order("alice")], UnixSeconds::new(1), failing).is_err());
+        assert!(
+            minter().mint(&[order("alice")], Batch([1; 4]), UnixSeconds::new(1), failing).is_err()
+        );
     }
 
     #[test]

@@ -7,7 +7,7 @@ import json
 import time
 
 import codes
-from jeton import REST, Case, World, directory_source
+from jeton import JETON, REST, Case, World, directory_source, run
 from operators import Operator
 
 PEOPLE = """\
@@ -97,6 +97,25 @@ class Bulk(Case):
 
     def test_names_users_with_several_links(self):
         self.assertIn("Users with several links: alice (2)", self.bulk(PEOPLE).stderr)
+
+    def test_a_long_table_is_not_kept_in_memory(self):
+        def kibibytes(lines):
+            table = self.file("user,remark\n" + f"alice,{'x' * 2_000}\n" * lines)
+            mint = [JETON, "--config", self.world.config, "mint", "--unchecked", "--csv", table]
+            done = run(["/usr/bin/time", "-f", "%M", *mint, "--format", "url"], timeout=600)
+            self.assertEqual(len(set(done.stdout.splitlines())), lines, done.stderr)
+            return int(done.stderr.split()[-1])
+
+        # The longer table has 24 MB more.
+        self.assertLess(kibibytes(16_000) - kibibytes(4_000), 12_000)
+
+    def test_only_a_long_table_needs_a_temporary_file(self):
+        def mint(table):
+            command = [JETON, "--config", self.world.config, "mint", "--csv", self.file(table)]
+            return run(["env", "TMPDIR=/nowhere", *command])
+
+        self.assertEqual(mint("user\nalice\n").returncode, 0)
+        self.assert_failed(mint(f"user,remark\nalice,{'x' * 5_000_000}\n"), "temporary file", "TMPDIR")
 
     def test_json_has_the_same_fields_as_the_table(self):
         done = self.bulk(PEOPLE, "--format", "json")

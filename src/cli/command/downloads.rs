@@ -264,7 +264,7 @@ mod tests {
                 order.uses.count().unwrap(),
             )
         };
-        orders.orders.iter().map(fields).collect()
+        orders.rows.map(|row| fields(&row.unwrap().0)).collect()
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! `jeton mint`: mints tokens offline, for users or for each line of a file.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind::PermissionDenied;
 use std::iter;
 use std::path::{Path, PathBuf};
@@ -13,7 +12,7 @@ use crate::cli::configured::LazyConfig;
 use crate::cli::global::Global;
 use crate::cli::minting::expiry::Expiry;
 use crate::cli::minting::order_check::OrderCheck;
-use crate::cli::minting::orders_csv::Orders;
+use crate::cli::minting::orders_csv::{OrderRow, Orders};
 use crate::cli::minting::permission::{PermissionArgs, Permissions};
 use crate::cli::minting::recording::RecordArgs;
 use crate::cli::minting::{self, MinterArgs, orders_csv, sheet};
@@ -24,7 +23,7 @@ use crate::cli::terminal::{moment, output, progress, qr};
 use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::humanize::counted;
-use crate::mint::{MintError, Minted, Order};
+use crate::mint::{Minted, Minter, Order};
 use crate::node::source;
 use crate::plain_text::error_chain;
 use crate::profile::{Passwords, ProfileError};
@@ -54,11 +53,19 @@ If jeton.toml on this machine has [profiles], a user without a profile is refuse
 Minting needs a signing key and the public URL, but no network. Send users the share
 link: previews and scanners that open it spend no use.";
 
-/// The most users with several links that are named.
-const REPEATED_NAMED_MAX: usize = 5;
+/// How many links are minted together.
+const PART_LEN: usize = 1_000;
+
+/// Some links of a batch.
+#[derive(Default)]
+struct MintedPart {
+    links: Vec<Minted>,
+    /// For each link, its cells in the columns that jeton does not know.
+    other_cells: Vec<Vec<String>>,
+}
 
 /// The links of one batch, in parts.
-type MintedParts<'a> = Box<dyn Iterator<Item = Result<Vec<Minted>, MintError>> + Send + 'a>;
+type MintedParts<'a> = Box<dyn Iterator<Item = Result<MintedPart, Failure>> + Send + 'a>;
 
 /// Mint links to the profiles of users, offline
 ///
@@ -132,41 +139,33 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let passwords = minting::passwords(global);
     let check = if args.unchecked { check.without_profiles() } else { check };
     let check = check.with_passwords(passwords);
-    let orders = args.orders(&check, now)?;
+    let Orders { rows, count, other_columns, remarks } = args.orders(&check, now)?;
     let minter = args.minter.open(global)?;
-    let mut parts = minter.mint(&orders.orders, now, random::fill)?.peekable();
+    let batch = Batch(random::bytes()?);
+    let mut parts = mint_in_parts(&minter, rows, batch, now).peekable();
     if let Some(recorder) = recorder.as_ref().filter(|_| !args.unchecked)
         && let Some(Ok(part)) = parts.peek()
-        && let Some(first) = part.first()
+        && let Some(first) = part.links.first()
     {
         recorder.check(first, is_given)?;
     }
     let mut parts: MintedParts<'_> = Box::new(parts);
     // Write the sheet first: if this fails, no link was shown.
     if let Some(path) = &args.sheet {
-        let minted = write_sheet(path, parts, orders.orders.len(), passwords)?;
+        let minted = write_sheet(path, parts, count, passwords)?;
         parts = Box::new(iter::once(Ok(minted)));
     }
-    // The first token names the batch. Only the node needs all of them.
-    let kept = if recorder.is_some() { orders.orders.len() } else { 1 };
-    let tokens = args.show(parts, &orders, kept)?;
+    let tokens = args.show(parts, count, &other_columns, recorder.is_some())?;
     if args.format() == Some(MintFormat::Text) {
         output::remark(
             "Anyone who has a link can use it. Send the share link: a preview that opens it spends \
              no use.",
         );
     }
-    if let Some(first) = tokens.first()
-        && (args.csv.is_some() || args.sheet.is_some())
-    {
-        output::remark(&batch_remark(orders.orders.len(), first.id().nonce.batch()));
+    if args.csv.is_some() || args.sheet.is_some() {
+        output::remark(&batch_remark(count, batch));
     }
-    orders.remarks().for_each(|remark| output::remark(&remark));
-    if args.csv.is_some()
-        && let Some(repeated) = repeated_users(&orders.orders)
-    {
-        output::remark(&repeated);
-    }
+    remarks.iter().for_each(|remark| output::remark(remark));
     let Some(recorder) = recorder else { return Ok(()) };
     if tokens.len() > 1 {
         output::remark(
@@ -218,11 +217,11 @@ impl MintArgs {
     }
 
     /// Returns the orders of the command line or of the file.
-    fn orders(&self, check: &OrderCheck, now: UnixSeconds) -> Result<Orders, Failure> {
+    fn orders(&self, check: &OrderCheck, now: UnixSeconds) -> Result<Orders<'_>, Failure> {
         let lifetime = self.expires.lifetime(now).map_err(|error| {
             Failure::new(&error, "--expires takes a span such as 1h or 7d, or a time in the future")
         })?;
-        let order = |user: &NewUserName| Order {
+        let order = move |user: &NewUserName| Order {
             user: user.clone(),
             kind: self.profile_type,
             lifetime,
@@ -234,34 +233,38 @@ impl MintArgs {
             None => {
                 let orders: Vec<_> = self.users.iter().map(order).collect();
                 orders.iter().try_for_each(|order| check.accept(order))?;
-                Ok(Orders { orders, ..Orders::default() })
+                Ok(orders.into())
             }
         }
     }
 
-    /// Shows each part of the links while the next one is minted. Returns the first `kept` tokens.
+    /// Shows each part of the links while the next one is minted. Returns the tokens if they
+    /// `are_kept`.
     fn show(
         &self,
         parts: MintedParts<'_>,
-        orders: &Orders,
-        kept: usize,
+        count: usize,
+        other_columns: &[String],
+        are_kept: bool,
     ) -> Result<Vec<Token>, Failure> {
-        let (mut shown, mut tokens) = (0, Vec::new());
+        let (mut is_first, mut tokens) = (true, Vec::new());
         let bar = if output::is_to_file() {
-            progress::bar(orders.orders.len(), "minting")
+            progress::bar(count, "minting")
         } else {
             ProgressBar::hidden()
         };
-        let mut show = |part: Vec<Minted>| -> Result<(), Failure> {
+        let mut show = |part: MintedPart| -> Result<(), Failure> {
             if let Some(format) = self.format() {
-                output::show(&formatted(&part, format, orders, shown)?)?;
+                output::show(&formatted(&part, format, other_columns, is_first)?)?;
             }
             if self.qr {
-                draw(&part)?;
+                draw(&part.links)?;
             }
-            shown += part.len();
-            bar.inc(part.len() as u64);
-            tokens.extend(part.into_iter().map(|one| one.token).take(kept - tokens.len()));
+            is_first = false;
+            bar.inc(part.links.len() as u64);
+            if are_kept {
+                tokens.extend(part.links.into_iter().map(|one| one.token));
+            }
             Ok(())
         };
         processors::prefetch(parts, |mut parts| parts.try_for_each(|part| show(part?)))?;
@@ -280,22 +283,40 @@ impl MintArgs {
     }
 }
 
+/// Mints each part when it is asked for, so that any number of links needs little memory.
+fn mint_in_parts(
+    minter: &Minter,
+    mut rows: impl Iterator<Item = Result<OrderRow, Failure>>,
+    batch: Batch,
+    now: UnixSeconds,
+) -> impl Iterator<Item = Result<MintedPart, Failure>> {
+    let mut next = move || {
+        let (orders, other_cells): (Vec<_>, _) =
+            rows.by_ref().take(PART_LEN).collect::<Result<_, _>>()?;
+        let links = minter.mint(&orders, batch, now, random::fill)?;
+        Ok((!links.is_empty()).then_some(MintedPart { links, other_cells }))
+    };
+    iter::from_fn(move || next().transpose())
+}
+
 /// Mints all `count` links and writes them to a sheet.
 fn write_sheet(
     path: &Path,
     parts: MintedParts<'_>,
     count: usize,
     passwords: Passwords,
-) -> Result<Vec<Minted>, Failure> {
+) -> Result<MintedPart, Failure> {
     let bar = progress::bar(count, "minting");
-    let mut minted = Vec::new();
+    let mut minted = MintedPart::default();
     for part in parts {
-        minted.extend(part?);
-        bar.set_position(minted.len() as u64);
+        let part = part?;
+        minted.links.extend(part.links);
+        minted.other_cells.extend(part.other_cells);
+        bar.set_position(minted.links.len() as u64);
     }
     bar.set_message("drawing");
     bar.set_position(0);
-    sheet::write(path, &minted, passwords, &bar)?;
+    sheet::write(path, &minted.links, passwords, &bar)?;
     bar.finish_and_clear();
     if count > sheet::CARDS_EASY_MAX {
         output::remark(&large_sheet(count));
@@ -316,23 +337,6 @@ fn batch_remark(count: usize, batch: Batch) -> String {
     format!("{links}, batch {batch}. To revoke all of them: jeton revoke --batch {batch}")
 }
 
-/// Returns a remark that names the users with several links.
-fn repeated_users(orders: &[Order]) -> Option<String> {
-    let mut links = BTreeMap::<_, usize>::new();
-    for order in orders {
-        *links.entry(order.user.name()).or_default() += 1;
-    }
-    links.retain(|_user, links| *links > 1);
-    let named =
-        links.iter().take(REPEATED_NAMED_MAX).map(|(user, links)| format!("{user} ({links})"));
-    let named: Vec<_> = named.collect();
-    let more = match links.len() - named.len() {
-        0 => String::new(),
-        more => format!(" and {}", counted(more, "other")),
-    };
-    (!links.is_empty()).then(|| format!("Users with several links: {}{more}", named.join(", ")))
-}
-
 fn draw(minted: &[Minted]) -> Result<(), Failure> {
     for minted in minted {
         output::remark(&format!("{}:", minted.claims.user));
@@ -341,22 +345,21 @@ fn draw(minted: &[Minted]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Formats a part of the links, which comes after `before` others.
+/// Formats a part of the links.
 fn formatted(
-    minted: &[Minted],
+    MintedPart { links: minted, other_cells }: &MintedPart,
     format: MintFormat,
-    orders: &Orders,
-    before: usize,
+    other_columns: &[String],
+    is_first: bool,
 ) -> Result<String, Failure> {
-    let others = orders.other_cells.get(before..).unwrap_or_default();
-    let table = || table(minted).with_others(&orders.other_columns, others);
+    let table = || table(minted).with_others(other_columns, other_cells);
     match format {
         MintFormat::Text => {
             let blocks: Vec<_> = minted.iter().map(block).collect();
-            Ok(if before == 0 { "" } else { "\n" }.to_owned() + &blocks.join("\n"))
+            Ok(if is_first { "" } else { "\n" }.to_owned() + &blocks.join("\n"))
         }
         MintFormat::Json => table().to_json_lines(),
-        MintFormat::Csv => table().csv(before == 0),
+        MintFormat::Csv => table().csv(is_first),
         MintFormat::Url => {
             Ok(minted.iter().map(|minted| format!("{}\n", minted.links.import)).collect())
         }
@@ -414,7 +417,7 @@ mod tests {
 
     use super::*;
     use crate::cli::minting::permission::Permissions;
-    use crate::mint::tests::{mint, order};
+    use crate::mint::tests::{mint, minter, order};
     use crate::token::UnixSeconds;
 
     const NOW: u64 = 1_795_435_200;
@@ -424,46 +427,44 @@ mod tests {
         mint(&["alice", "bob"].map(order), NOW)
     }
 
-    fn whole(minted: &[Minted], format: MintFormat) -> String {
-        formatted(minted, format, &Orders::default(), 0).unwrap()
+    fn whole(links: Vec<Minted>, format: MintFormat) -> String {
+        formatted(&MintedPart { links, other_cells: Vec::new() }, format, &[], true).unwrap()
     }
 
     #[test]
     fn the_parts_join_to_the_whole() {
-        let orders = Orders {
-            other_columns: vec!["email".to_owned()],
-            other_cells: vec![vec!["a@x".to_owned()], vec!["b@x".to_owned()]],
-            ..Orders::default()
-        };
-        let minted = minted();
         for format in MintFormat::value_variants() {
-            let part = |links, before| formatted(links, *format, &orders, before).unwrap();
-            assert_eq!(part(&minted[..1], 0) + &part(&minted[1..], 1), part(&minted, 0));
+            let part = |start, end| {
+                let other_cells = (start..end).map(|at| vec![format!("{at}@x")]).collect();
+                let part = MintedPart { links: minted().drain(start..end).collect(), other_cells };
+                formatted(&part, *format, &["email".to_owned()], start == 0).unwrap()
+            };
+            assert_eq!(part(0, 1) + &part(1, 2), part(0, 2));
         }
     }
 
     #[test]
+    fn all_parts_are_of_one_batch_and_keep_the_order_and_the_cells() {
+        let names = || (0..=PART_LEN).map(|number| number.to_string());
+        let rows = names().map(|name| Ok((order(&name), vec![name])));
+        let (minter, batch) = (minter(), Batch([1; 4]));
+        let parts = mint_in_parts(&minter, rows, batch, UnixSeconds::new(NOW)).map(Result::unwrap);
+        let found = parts.flat_map(|part| part.links.into_iter().zip(part.other_cells));
+        let found = found.map(|(Minted { claims, .. }, cells)| {
+            (claims.nonce.batch(), claims.user.to_string(), cells)
+        });
+        assert!(found.eq(names().map(|name| (batch, name.clone(), vec![name]))));
+    }
+
+    #[test]
     fn the_url_format_is_the_import_link_alone() {
+        let url = whole(minted(), MintFormat::Url);
         let minted = minted();
-        let url = whole(&minted, MintFormat::Url);
         let lines: Vec<_> = url.lines().collect();
         let prefix =
             "openvpn://import-profile/https://vpn.example.com/rest/GetProfileViaToken?token=";
         assert_eq!(lines[0], format!("{prefix}{}", minted[0].token.as_str()));
         assert_eq!(lines.len(), 2);
-    }
-
-    #[test]
-    fn names_users_with_several_links() {
-        let remark = |users: &[&str]| {
-            let orders: Vec<_> = users.iter().map(|user| order(user)).collect();
-            repeated_users(&orders)
-        };
-        assert_eq!(remark(&["alice", "bob"]), None);
-        let repeated = remark(&["bob", "alice", "bob", "carol", "alice", "bob"]);
-        assert_eq!(repeated.as_deref(), Some("Users with several links: alice (2), bob (3)"));
-        let many: Vec<_> = "aabbccddeeffgg".split("").filter(|name| !name.is_empty()).collect();
-        assert!(remark(&many).unwrap().ends_with("e (2) and 2 others"));
     }
 
     #[test]
@@ -475,18 +476,18 @@ mod tests {
             Order { kind: ProfileKind::Autologin, ..order("J\u{fc}rgen, \"J\"") },
         ];
         let mut file = tempfile::NamedTempFile::new().unwrap();
-        file.write_all(whole(&mint(&orders, NOW), MintFormat::Csv).as_bytes()).unwrap();
+        file.write_all(whole(mint(&orders, NOW), MintFormat::Csv).as_bytes()).unwrap();
         let check = OrderCheck::offline(Permissions::Vouched);
         let order_for = |user: &NewUserName| order(user.name().as_str());
         let again =
             orders_csv::read(file.path(), order_for, &check, UnixSeconds::new(NOW)).unwrap();
-        assert_eq!(again.orders, orders);
+        assert_eq!(again.rows.map(|row| row.unwrap().0).collect::<Vec<_>>(), orders);
     }
 
     #[test]
     fn the_json_format_has_one_object_a_line() {
+        let json = whole(minted(), MintFormat::Json);
         let minted = minted();
-        let json = whole(&minted, MintFormat::Json);
         let first: serde_json::Value = serde_json::from_str(json.lines().next().unwrap()).unwrap();
         for (field, value) in [
             ("id", "AQEBAQICAgICAgICAgICAg"),
@@ -505,8 +506,8 @@ mod tests {
 
     #[test]
     fn the_text_format_has_the_links_and_the_expiry() {
+        let text = whole(minted(), MintFormat::Text);
         let minted = minted();
-        let text = whole(&minted, MintFormat::Text);
         let plain = anstream::adapter::strip_str(&text).to_string();
         let share = format!("share     https://vpn.example.com/t/{}", minted[0].token.as_str());
         for line in [share.as_str(), "user      alice", "user      bob", "uses      unlimited"] {

@@ -18,10 +18,11 @@ pub fn orders(data: &[u8]) {
         network: None,
     };
     let (check, now) = (OrderCheck::offline(Permissions::Unknown), UnixSeconds::new(1_795_435_200));
-    let Ok(table) = orders_csv::parse(data, order_for, &check, now) else { return };
+    let Ok(table) = orders_csv::parse(&mut &*data, order_for, &check, now) else { return };
     let line_ends = data.iter().filter(|byte| b"\r\n".contains(byte)).count();
-    assert!(table.orders.len() <= line_ends, "more orders than lines");
-    for order in table.orders {
+    assert!(table.count <= line_ends, "more orders than lines");
+    for row in table.rows {
+        let Ok((order, _cells)) = row else { panic!("a line that was checked is rejected") };
         assert_ne!(order.kind, ProfileKind::Autologin);
         assert!(!order.user.name().as_str().contains(steers));
     }

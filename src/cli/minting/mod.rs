@@ -12,6 +12,7 @@ pub(crate) mod order_check;
 pub(crate) mod orders_csv;
 pub(crate) mod permission;
 pub(crate) mod recording;
+mod repeated_users;
 pub(crate) mod sheet;
 mod spreadsheet;
 pub(crate) mod users_file;

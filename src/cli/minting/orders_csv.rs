@@ -3,20 +3,23 @@
 //! The first line names the columns; only `user` is required. The options of the command line apply
 //! to empty cells. If any cell is bad, nothing is minted. Columns that jeton does not know, such as
 //! an e-mail address, are kept for the result.
+//!
+//! The table is read twice, to check it and to mint, so memory does not grow with its length.
 
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::str::FromStr;
 
-use csv::{ErrorKind, ReaderBuilder, StringRecord, Trim};
+use csv::{ErrorKind, Reader, StringRecord};
 use strsim::damerau_levenshtein;
 use thiserror::Error;
 
 use super::expiry::Expiry;
 use super::order_check::{OrderCheck, OrderError};
-use super::spreadsheet::{self, TextError};
+use super::repeated_users::RepeatedUsers;
+use super::spreadsheet::{Spreadsheet, TextError};
 use crate::cli::terminal::table::without_apostrophe;
 use crate::failure::Failure;
 use crate::mint::Order;
@@ -65,15 +68,13 @@ const HINT_UTF8: &str = "save it as `CSV UTF-8`, which spreadsheets offer beside
 
 const HINT_FILE: &str = "name a readable file, or `-` for stdin";
 
+const HINT_COPY: &str = "set TMPDIR to a directory with room for the table, or split the table";
+
 /// Why a file of orders was rejected.
 #[derive(Debug, Error)]
 pub(super) enum OrdersError {
-    #[error("cannot be read")]
-    Io(#[from] io::Error),
     #[error(transparent)]
     Text(#[from] TextError),
-    #[error("line {line} has an opening quote without a closing one")]
-    OpenQuote { line: u64 },
     #[error("line {line} cannot be parsed")]
     Syntax { line: u64 },
     #[error("empty: the line with the names of the columns is missing")]
@@ -108,35 +109,24 @@ struct LineError {
     hint: Option<String>,
 }
 
-/// The orders of a table.
-#[derive(Debug, Default)]
-pub(crate) struct Orders {
-    pub(crate) orders: Vec<Order>,
+/// An order, and its cells in the columns that jeton does not know.
+pub(crate) type OrderRow = (Order, Vec<String>);
+
+/// Orders that have all passed their checks.
+pub(crate) struct Orders<'a> {
+    pub(crate) rows: Box<dyn Iterator<Item = Result<OrderRow, Failure>> + Send + 'a>,
+    pub(crate) count: usize,
     /// The names of the columns that jeton does not know.
     pub(crate) other_columns: Vec<String>,
-    /// Their cells, for each order.
-    pub(crate) other_cells: Vec<Vec<String>>,
-    /// The columns that are among [`IGNORED`].
-    pub(crate) ignored_columns: Vec<&'static str>,
+    /// What may be a mistake in the table.
+    pub(crate) remarks: Vec<String>,
 }
 
-impl Orders {
-    /// Returns remarks on the columns that had no effect on the links.
-    pub(crate) fn remarks(&self) -> impl Iterator<Item = String> {
-        let (others, ignored) = (self.other_columns.join(", "), self.ignored_columns.join(", "));
-        let remarks = [
-            (!others.is_empty()).then(|| {
-                let others = without_steering(&others);
-                format!("Kept as they are, without a meaning for jeton: {others}")
-            }),
-            (!ignored.is_empty()).then(|| {
-                format!(
-                    "Left out, because jeton writes such columns itself: {ignored}. Only the columns \
-                     expires and network, or their options, limit the new links."
-                )
-            }),
-        ];
-        remarks.into_iter().flatten()
+impl From<Vec<Order>> for Orders<'_> {
+    fn from(orders: Vec<Order>) -> Self {
+        let count = orders.len();
+        let rows = Box::new(orders.into_iter().map(|order| Ok((order, Vec::new()))));
+        Self { rows, count, other_columns: Vec::new(), remarks: Vec::new() }
     }
 }
 
@@ -151,73 +141,37 @@ struct Columns {
 
 /// Reads the orders in the file at `path`, or on stdin for `-`. `order_for` gives the defaults for
 /// empty cells. Spans count from `now`. Each order must pass `check`.
-pub(crate) fn read(
+pub(crate) fn read<'a>(
     path: &Path,
-    order_for: impl Fn(&NewUserName) -> Order,
+    order_for: impl Fn(&NewUserName) -> Order + Send + 'a,
     check: &OrderCheck,
     now: UnixSeconds,
-) -> Result<Orders, Failure> {
-    let (name, text) = if path == Path::new("-") {
-        ("stdin".to_owned(), whole(io::stdin().lock()))
+) -> Result<Orders<'a>, Failure> {
+    let parse = |file: &mut dyn BufRead| parse(file, order_for, check, now);
+    let (name, orders) = if path == Path::new("-") {
+        ("stdin".to_owned(), parse(&mut io::stdin().lock()))
     } else {
-        (path.display().to_string(), File::open(path).and_then(whole))
+        let file = File::open(path).map_err(|error| TextError::Read(error).into());
+        (path.display().to_string(), file.and_then(|file| parse(&mut BufReader::new(file))))
     };
-    let orders = text.map_err(OrdersError::from);
-    let orders = orders.and_then(|text| parse(&text, order_for, check, now));
     orders.map_err(|error| Failure::say(format!("{name}: {}", error_chain(&error)), error.hint()))
 }
 
-fn whole(mut from: impl Read) -> io::Result<Vec<u8>> {
-    let mut text = Vec::new();
-    from.read_to_end(&mut text)?;
-    Ok(text)
-}
-
-pub(super) fn parse(
-    file: &[u8],
-    order_for: impl Fn(&NewUserName) -> Order,
+pub(super) fn parse<'a>(
+    file: &mut dyn BufRead,
+    order_for: impl Fn(&NewUserName) -> Order + Send + 'a,
     check: &OrderCheck,
     now: UnixSeconds,
-) -> Result<Orders, OrdersError> {
-    let text = spreadsheet::decode(file)?;
-    let separator = spreadsheet::separator(&text);
-    if let Some(line) = spreadsheet::open_quote(&text, separator) {
-        return Err(OrdersError::OpenQuote { line });
-    }
-    let mut lines = ReaderBuilder::new()
-        .has_headers(false)
-        .flexible(true)
-        .delimiter(separator)
-        .trim(Trim::All)
-        .from_reader(text.as_bytes());
+) -> Result<Orders<'a>, OrdersError> {
+    let (head, mut lines) = split_head(Spreadsheet::decode(file)?)?;
+    let columns = Columns::of(&head)?;
+    let (mut count, mut users, mut errors) = (0, RepeatedUsers::default(), LineErrors::default());
     let mut line = StringRecord::new();
-    let mut has_head = lines.read_record(&mut line).map_err(syntax)?;
-    // This line tells Excel the separator.
-    if line.iter().next().is_some_and(|cell| cell.to_ascii_lowercase().starts_with("sep=")) {
-        has_head = lines.read_record(&mut line).map_err(syntax)?;
-    }
-    if !has_head {
-        return Err(OrdersError::Empty);
-    }
-    let columns = Columns::of(&line)?;
-    let cells = |line: &StringRecord| {
-        let cells = columns.others.iter().map(|at| line.get(*at).unwrap_or_default());
-        cells.map(|cell| without_apostrophe(cell).to_owned()).collect::<Vec<_>>()
-    };
-    let is_in_head = |column: &&str| line.iter().any(|name| column.eq_ignore_ascii_case(name));
-    let ignored_columns = IGNORED.into_iter().filter(is_in_head).collect();
-    let mut read = Orders { other_columns: cells(&line), ignored_columns, ..Orders::default() };
-    let mut errors = LineErrors::default();
-    while lines.read_record(&mut line).map_err(syntax)? {
-        if line.iter().all(str::is_empty) {
-            continue;
-        }
+    while next_line(&mut lines, &mut line)? {
+        count += 1;
         match columns.order(&line, &order_for, now) {
             Ok(order) => match check.check(&order) {
-                Ok(()) => {
-                    read.orders.push(order);
-                    read.other_cells.push(cells(&line));
-                }
+                Ok(()) => users.add(order.user.into()),
                 Err(error) => {
                     // The hint compares the names of all users.
                     let hint = errors.has_room().then(|| check.explain(&error).hint().to_owned());
@@ -230,7 +184,65 @@ pub(super) fn parse(
     if !errors.reported.is_empty() {
         return Err(errors.into());
     }
-    if read.orders.is_empty() { Err(OrdersError::NoOrder) } else { Ok(read) }
+    if count == 0 {
+        return Err(OrdersError::NoOrder);
+    }
+
+    let other_columns = columns.other_cells(&head);
+    let remarks = remarks(&head, &other_columns).chain(users.remarks()).collect();
+    let (_head, mut lines) = split_head(lines.into_inner())?;
+    let rows = (0..count).map(move |_| {
+        let order = match next_line(&mut lines, &mut line) {
+            Ok(true) => columns.order(&line, &order_for, now).ok(),
+            Ok(false) | Err(_) => None,
+        };
+        let lost = || Failure::say("cannot read the temporary copy of the table", HINT_COPY);
+        Ok((order.ok_or_else(lost)?, columns.other_cells(&line)))
+    });
+    Ok(Orders { rows: Box::new(rows), count, other_columns, remarks })
+}
+
+/// Returns the names of the columns, and a reader of the lines after them.
+fn split_head(table: Spreadsheet) -> Result<(StringRecord, Reader<Spreadsheet>), OrdersError> {
+    let (mut head, mut lines) = (StringRecord::new(), table.into_lines()?);
+    let mut has_head = lines.read_record(&mut head).map_err(syntax)?;
+    // This line tells Excel the separator.
+    if head.iter().next().is_some_and(|cell| cell.to_ascii_lowercase().starts_with("sep=")) {
+        has_head = lines.read_record(&mut head).map_err(syntax)?;
+    }
+    if has_head { Ok((head, lines)) } else { Err(OrdersError::Empty) }
+}
+
+/// Reads the next line that is not empty. Returns `false` if there is none.
+fn next_line(
+    lines: &mut Reader<Spreadsheet>,
+    line: &mut StringRecord,
+) -> Result<bool, OrdersError> {
+    while lines.read_record(line).map_err(syntax)? {
+        if !line.iter().all(str::is_empty) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns remarks on the columns that have no effect on the links.
+fn remarks(head: &StringRecord, other_columns: &[String]) -> impl Iterator<Item = String> {
+    let is_in_head = |column: &&str| head.iter().any(|name| column.eq_ignore_ascii_case(name));
+    let ignored = IGNORED.into_iter().filter(is_in_head).collect::<Vec<_>>().join(", ");
+    let others = other_columns.join(", ");
+    let remarks = [
+        (!others.is_empty()).then(|| {
+            format!("Kept as they are, without a meaning for jeton: {}", without_steering(&others))
+        }),
+        (!ignored.is_empty()).then(|| {
+            format!(
+                "Left out, because jeton writes such columns itself: {ignored}. Only the columns \
+                 expires and network, or their options, limit the new links."
+            )
+        }),
+    ];
+    remarks.into_iter().flatten()
 }
 
 impl Columns {
@@ -261,6 +273,12 @@ impl Columns {
         let [user, ..] = places;
         user.ok_or(OrdersError::NoUser)?;
         Ok(Self { places, others, width })
+    }
+
+    /// Returns the cells of a line in the columns that jeton does not know.
+    fn other_cells(&self, line: &StringRecord) -> Vec<String> {
+        let cells = self.others.iter().map(|at| line.get(*at).unwrap_or_default());
+        cells.map(|cell| without_apostrophe(cell).to_owned()).collect()
     }
 
     /// Parses one line, or returns the error of each bad cell.
@@ -348,11 +366,12 @@ impl fmt::Display for LineError {
 impl OrdersError {
     fn hint(&self) -> &str {
         match self {
-            Self::Io(_) => HINT_FILE,
-            Self::Text(_) => HINT_UTF8,
-            Self::OpenQuote { .. } => {
+            Self::Text(TextError::Read(_)) => HINT_FILE,
+            Self::Text(TextError::Copy(_)) => HINT_COPY,
+            Self::Text(TextError::OpenQuote { .. }) => {
                 "close it, or double a quote that is part of the text; nothing was minted"
             }
+            Self::Text(_) => HINT_UTF8,
             Self::Lines(errors) => {
                 let mut hints = errors.reported.iter().map(|error| error.hint.as_deref());
                 hints.next().flatten().unwrap_or(HINT)
@@ -384,7 +403,7 @@ fn value<T: FromStr<Err: ToString>>(cell: &str) -> Result<Option<T>, String> {
 fn syntax(error: csv::Error) -> OrdersError {
     let line = error.position().map_or(0, csv::Position::line);
     match error.into_kind() {
-        ErrorKind::Io(error) => OrdersError::Io(error),
+        ErrorKind::Io(error) => TextError::Read(error).into(),
         _ => OrdersError::Syntax { line },
     }
 }
@@ -428,8 +447,8 @@ mod tests {
     fn parsed(text: &str) -> Result<Vec<Order>, String> {
         let order_for =
             |user: &NewUserName| Order { uses: UseLimit::Unlimited, ..order(user.name().as_str()) };
-        parse(text.as_bytes(), order_for, &OrderCheck::offline(Permissions::Vouched), NOW)
-            .map(|read| read.orders)
+        parse(&mut text.as_bytes(), order_for, &OrderCheck::offline(Permissions::Vouched), NOW)
+            .map(|read| read.rows.map(|row| row.unwrap().0).collect())
             .map_err(|error| error_chain(&error))
     }
 
@@ -437,9 +456,11 @@ mod tests {
     fn keeps_the_columns_that_it_does_not_know() {
         let text = "E-Mail,user,id,Department,\na@b.example,alice,7,'=1+1,\n,bob,,,\n";
         let check = OrderCheck::offline(Permissions::Unknown);
-        let read = parse(text.as_bytes(), |user| order(user.name().as_str()), &check, NOW).unwrap();
+        let read =
+            parse(&mut text.as_bytes(), |user| order(user.name().as_str()), &check, NOW).unwrap();
         assert_eq!(read.other_columns, ["E-Mail", "Department"]);
-        assert_eq!(read.other_cells, [["a@b.example", "=1+1"], ["", ""]]);
+        let cells: Vec<_> = read.rows.map(|row| row.unwrap().1).collect();
+        assert_eq!(cells, [["a@b.example", "=1+1"], ["", ""]]);
     }
 
     #[test]
@@ -505,8 +526,9 @@ mod tests {
     #[test]
     fn the_hint_for_another_encoding_names_the_format() {
         let check = OrderCheck::offline(Permissions::Unknown);
-        let orders = parse(b"user\nj\xfcrgen\n", |user| order(user.name().as_str()), &check, NOW);
-        assert!(orders.unwrap_err().hint().contains("`CSV UTF-8`"));
+        let orders =
+            parse(&mut &b"user\nj\xfcrgen\n"[..], |user| order(user.name().as_str()), &check, NOW);
+        assert!(orders.err().unwrap().hint().contains("`CSV UTF-8`"));
     }
 
     #[test]
@@ -580,7 +602,7 @@ mod tests {
         let text = "user,profile_type\nalice,\nbob,autologin\n";
         let order_for = |user: &NewUserName| order(user.name().as_str());
         let check = OrderCheck::offline(Permissions::Unknown);
-        let error = parse(text.as_bytes(), order_for, &check, NOW).unwrap_err();
+        let error = parse(&mut text.as_bytes(), order_for, &check, NOW).err().unwrap();
         assert_eq!(error.to_string(), "line 3, column `profile_type`: need autologin");
     }
 
@@ -592,7 +614,8 @@ mod tests {
             &OrderCheck::offline(Permissions::Unknown),
             NOW,
         )
-        .unwrap_err()
+        .err()
+        .unwrap()
         .to_string();
         assert!(message.contains("/nonexistent.csv: cannot be read: No such file"), "{message}");
         assert!(!message.contains("column"), "{message}");

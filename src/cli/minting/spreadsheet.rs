@@ -1,71 +1,133 @@
 //! The text of a table that a spreadsheet wrote: its encoding, its separator and its quotes.
 
+use std::io::{self, BufRead, BufWriter, Read as _, Seek as _, Write as _};
+
+use csv::{Reader, ReaderBuilder, Trim};
+use tempfile::SpooledTempFile;
 use thiserror::Error;
 
+/// The most bytes of a text that are kept in memory. A longer one is in a temporary file without a
+/// name.
+const IN_MEMORY_MAX: usize = 4 * 1024 * 1024;
+
 /// Why a file is not the text of a table.
-#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
+#[derive(Debug, Error)]
 pub(super) enum TextError {
+    #[error("cannot be read")]
+    Read(#[from] io::Error),
+    #[error("cannot be copied to a temporary file")]
+    Copy(#[source] io::Error),
     #[error("line {line} is not UTF-8")]
-    NotUtf8 { line: usize },
+    NotUtf8 { line: u64 },
     #[error("it begins like UTF-16, but is none")]
     NotUtf16,
     /// UTF-16 without a byte-order mark has many.
     #[error("line {line} has a NUL character")]
-    Nul { line: usize },
+    Nul { line: u64 },
+    /// Its cell would extend to the end of the file.
+    #[error("line {line} has an opening quote without a closing one")]
+    OpenQuote { line: u64 },
 }
 
-/// Returns the text of a file in UTF-8, or in UTF-16 with a byte-order mark, which spreadsheets
-/// call `Unicode text`.
-pub(super) fn decode(file: &[u8]) -> Result<String, TextError> {
-    let text = match file {
-        [0xff, 0xfe, units @ ..] => utf16(units, u16::from_le_bytes)?,
-        [0xfe, 0xff, units @ ..] => utf16(units, u16::from_be_bytes)?,
-        [0xef, 0xbb, 0xbf, text @ ..] | text => utf8(text)?,
-    };
-    match text.find('\0') {
-        Some(at) => Err(TextError::Nul { line: line_of(text.as_bytes(), at) }),
-        None => Ok(text),
+/// A copy of a table, in UTF-8. Unlike stdin, it can be read twice, and no other program changes it.
+pub(super) struct Spreadsheet {
+    text: SpooledTempFile,
+    separator: u8,
+}
+
+#[derive(Clone, Copy)]
+enum Encoding {
+    Utf8,
+    /// With the function that reads a code unit.
+    Utf16(fn([u8; 2]) -> u16),
+}
+
+impl Spreadsheet {
+    /// Reads a file in UTF-8, or in UTF-16 with a byte-order mark, which spreadsheets call `Unicode
+    /// text`.
+    pub(super) fn decode(file: &mut dyn BufRead) -> Result<Self, TextError> {
+        let mut start = Vec::new();
+        file.take(3).read_to_end(&mut start)?;
+        let (encoding, start) = match start.as_slice() {
+            [0xff, 0xfe, rest @ ..] => (Encoding::Utf16(u16::from_le_bytes), rest),
+            [0xfe, 0xff, rest @ ..] => (Encoding::Utf16(u16::from_be_bytes), rest),
+            [0xef, 0xbb, 0xbf, rest @ ..] | rest => (Encoding::Utf8, rest),
+        };
+        let mut file = start.chain(file);
+        let mut copy = BufWriter::new(SpooledTempFile::new(IN_MEMORY_MAX));
+        let (mut line, mut separator, mut opened) = (0, None, None);
+        while !file.fill_buf()?.is_empty() {
+            line += 1;
+            let text = encoding.read_line(&mut file, line)?;
+            if text.contains('\0') {
+                return Err(TextError::Nul { line });
+            }
+            separator = separator.or_else(|| separator_of(&text));
+            opened = open_quote(&text, line, separator, opened);
+            copy.write_all(text.as_bytes()).map_err(TextError::Copy)?;
+        }
+        if let Some(line) = opened {
+            return Err(TextError::OpenQuote { line });
+        }
+        let text = copy.into_inner().map_err(|error| TextError::Copy(error.into_error()))?;
+        Ok(Self { text, separator: separator.unwrap_or(b',') })
+    }
+
+    /// Returns a reader of its lines, from the first one on.
+    pub(super) fn into_lines(mut self) -> Result<Reader<Self>, TextError> {
+        self.text.rewind()?;
+        let mut lines = ReaderBuilder::new();
+        lines.has_headers(false).flexible(true).delimiter(self.separator).trim(Trim::All);
+        Ok(lines.from_reader(self))
     }
 }
 
-fn utf8(text: &[u8]) -> Result<String, TextError> {
-    let text_or_error = std::str::from_utf8(text).map(str::to_owned);
-    text_or_error.map_err(|error| TextError::NotUtf8 { line: line_of(text, error.valid_up_to()) })
+impl io::Read for Spreadsheet {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.text.read(buffer)
+    }
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextError> {
-    let (units, rest) = bytes.as_chunks();
-    let text = char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<_, _>>();
-    text.ok().filter(|_| rest.is_empty()).ok_or(TextError::NotUtf16)
+impl Encoding {
+    /// Reads the line with the number `line`, including its line feed.
+    fn read_line(self, file: &mut dyn BufRead, line: u64) -> Result<String, TextError> {
+        let Self::Utf16(unit) = self else {
+            let mut bytes = Vec::new();
+            file.read_until(b'\n', &mut bytes)?;
+            return String::from_utf8(bytes).map_err(|_| TextError::NotUtf8 { line });
+        };
+        let (mut bytes, mut units) = (file.bytes(), Vec::new());
+        while units.last() != Some(&b'\n'.into())
+            && let Some(first) = bytes.next()
+        {
+            units.push(unit([first?, bytes.next().ok_or(TextError::NotUtf16)??]));
+        }
+        String::from_utf16(&units).map_err(|_| TextError::NotUtf16)
+    }
 }
 
-/// Returns the number of the line with the byte at `at`, counted from 1.
-fn line_of(text: &[u8], at: usize) -> usize {
-    text.iter().take(at).filter(|byte| **byte == b'\n').count() + 1
+/// Returns the separator of cells, unless the line is empty. Spreadsheets write semicolons in locales
+/// with a decimal comma.
+fn separator_of(line: &str) -> Option<u8> {
+    let head = line.split(['\r', '\n']).find(|head| !head.is_empty())?.as_bytes();
+    Some(b",;\t".iter().copied().find(|separator| head.contains(separator)).unwrap_or(b','))
 }
 
-/// Returns the separator of cells. Spreadsheets write semicolons in locales with a decimal comma.
-pub(super) fn separator(text: &str) -> u8 {
-    let head = text.lines().flat_map(|line| line.split('\r')).find(|line| !line.is_empty());
-    let head = head.unwrap_or_default();
-    let others = [';', '\t'].into_iter().filter(|_| !head.contains(','));
-    let mut found = others.filter(|separator| head.contains(*separator));
-    found.next().map_or(b',', |separator| separator as u8)
-}
-
-/// Returns the line of a quote that is never closed. Its cell would extend to the end of the file.
-pub(super) fn open_quote(text: &str, separator: u8) -> Option<u64> {
-    let (mut line, mut opened) = (1, None);
+/// Returns the line of the quote that is open after the `text` of `line`. `opened` is the same before it.
+fn open_quote(
+    text: &str,
+    line: u64,
+    separator: Option<u8>,
+    mut opened: Option<u64>,
+) -> Option<u64> {
     let mut is_first = true;
     for byte in text.bytes() {
         // A doubled quote in quotes closes and opens them again.
-        if byte == b'"' && (opened.is_some() || is_first) {
-            opened = if opened.is_some() { None } else { Some(line) };
-            is_first = true;
-            continue;
+        let is_quote = byte == b'"' && (opened.is_some() || is_first);
+        if is_quote {
+            opened = opened.xor(Some(line));
         }
-        is_first = matches!(byte, b'\n' | b'\r') || byte == separator;
-        line += u64::from(byte == b'\n');
+        is_first = is_quote || byte == b'\r' || Some(byte) == separator;
     }
     opened
 }
@@ -73,6 +135,13 @@ pub(super) fn open_quote(text: &str, separator: u8) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn decode(file: &[u8]) -> Result<String, String> {
+        // A pipe can end a read at any byte.
+        let copy = Spreadsheet::decode(&mut io::BufReader::with_capacity(1, file));
+        let lines = copy.and_then(Spreadsheet::into_lines).map_err(|error| error.to_string())?;
+        Ok(io::read_to_string(lines.into_inner()).unwrap())
+    }
 
     #[test]
     fn reads_utf_8_and_marked_utf_16() {
@@ -87,7 +156,7 @@ mod tests {
         for file in [&little, &big, &marked, &text.as_bytes().to_vec()] {
             assert_eq!(decode(file).as_deref(), Ok(text));
         }
-        assert_eq!(decode(&little[..little.len() - 1]), Err(TextError::NotUtf16));
+        assert_eq!(decode(&little[..little.len() - 1]), Err(TextError::NotUtf16.to_string()));
     }
 
     #[test]
@@ -98,7 +167,7 @@ mod tests {
             (b"u\0s\0e\0r\0\n\0", "line 1 has a NUL character"),
             (b"\xff\xfe\x00\xd8", "it begins like UTF-16, but is none"),
         ] {
-            assert_eq!(decode(file).unwrap_err().to_string(), message);
+            assert_eq!(decode(file).unwrap_err(), message);
         }
     }
 
@@ -107,7 +176,7 @@ mod tests {
         for text in
             ["user\n\"al\nice\"\n", "user\nal\"ice\n", "user\n\"al\"\"ice\"\n", "\"user\"\na"]
         {
-            assert_eq!(open_quote(text, b','), None, "{text:?}");
+            assert_eq!(decode(text.as_bytes()).as_deref(), Ok(text));
         }
     }
 }
