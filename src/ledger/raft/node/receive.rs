@@ -160,9 +160,7 @@ impl RaftLedger {
         if !self.is_leader() || self.vouch().is_err() {
             return Response::NotLeader;
         }
-        let submit = |command| self.batcher.submit_for_peer(command, since);
-        let outcomes = commands.into_iter().map(submit);
-        let outcomes = futures_util::future::join_all(outcomes).await;
+        let outcomes = self.batcher.submit_for_peer(commands, since).await;
         Response::Forward(outcomes.into_iter().map(|one| one.map_err(Into::into)).collect())
     }
 }

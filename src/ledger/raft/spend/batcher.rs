@@ -79,27 +79,34 @@ impl Batcher {
 
     /// Carries out `command` and returns its outcome once that is durable.
     pub(crate) async fn submit(&self, command: Command) -> Result<Outcome, LedgerError> {
-        self.enqueue(command, None, DEADLINE).await
+        self.enqueue(command, None, Instant::now() + DEADLINE).await
     }
 
-    /// Carries out another node's command, if this node leads. The other node first offered it at
+    /// Carries out another node's commands, if this node leads. The other node first offered them at
     /// `since`, by the time of the log.
     pub(crate) async fn submit_for_peer(
         &self,
-        command: Command,
+        commands: Vec<Command>,
         since: UnixSeconds,
-    ) -> Result<Outcome, LedgerError> {
-        self.enqueue(command, Some(since), FORWARDED_DEADLINE).await
+    ) -> Vec<Result<Outcome, LedgerError>> {
+        let give_up = Instant::now() + FORWARDED_DEADLINE;
+        let queued = commands.into_iter().map(|one| self.enqueue(one, Some(since), give_up));
+        let mut outcomes = Vec::with_capacity(queued.len());
+        // Their outcomes arrive together, so only the first one needs a timer.
+        for outcome in queued.collect::<Vec<_>>() {
+            outcomes.push(outcome.await);
+        }
+        outcomes
     }
 
-    async fn enqueue(
+    /// Queues a command at once. The future waits for its outcome.
+    fn enqueue(
         &self,
         command: Command,
         forwarded_since: Option<UnixSeconds>,
-        within: Duration,
-    ) -> Result<Outcome, LedgerError> {
+        give_up: Instant,
+    ) -> impl Future<Output = Result<Outcome, LedgerError>> {
         let (reply, outcome) = oneshot::channel();
-        let give_up = Instant::now() + within;
         let is_taken = Arc::<AtomicBool>::default();
         let pending = PendingCommand {
             command,
@@ -110,18 +117,21 @@ impl Batcher {
             unknown: None,
             reply,
         };
-        let _guard = self.concurrency.enter();
-        self.queue.try_send(pending).map_err(|error| match error {
+        let guard = self.concurrency.enter();
+        let queued = self.queue.try_send(pending).map(|()| guard).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => LedgerError::Overloaded,
             mpsc::error::TrySendError::Closed(_) => LedgerError::Unavailable(Unavailable::Stopped),
-        })?;
-        match timeout_at(give_up, outcome).await {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(_)) => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::Stopped)),
-            Err(_) if !is_taken.swap(true, Ordering::Relaxed) => {
-                Err(LedgerError::Unavailable(Unavailable::Busy))
+        });
+        async move {
+            let _guard = queued?;
+            match timeout_at(give_up, outcome).await {
+                Ok(Ok(answer)) => answer,
+                Ok(Err(_)) => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::Stopped)),
+                Err(_) if !is_taken.swap(true, Ordering::Relaxed) => {
+                    Err(LedgerError::Unavailable(Unavailable::Busy))
+                }
+                Err(_) => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::TimedOut)),
             }
-            Err(_) => Err(LedgerError::OutcomeUnknown(OutcomeUnknown::TimedOut)),
         }
     }
 }

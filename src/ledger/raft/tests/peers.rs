@@ -217,8 +217,8 @@ fn a_follower_forwards_its_own_spends_and_no_others() {
         let follower = world.node(2);
         assert!(follower.spend(spend(1, 9, 1)).await.unwrap().is_ok());
         let (command, since) = (Command::Spend(spend(1, 9, 2)), follower.forwarder.log_time());
-        let refused = follower.batcher.submit_for_peer(command, since).await;
-        assert_eq!(refused, Err(LedgerError::Unavailable(Unavailable::NotLeader)));
+        let refused = follower.batcher.submit_for_peer(vec![command], since).await;
+        assert_eq!(refused, [Err(LedgerError::Unavailable(Unavailable::NotLeader))]);
         assert_eq!(follower.spends_forwarded(), 1);
         assert_eq!(follower.view.established_leader(), None);
         assert_eq!(
