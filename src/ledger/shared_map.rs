@@ -262,19 +262,25 @@ where
     V: Clone + Deserialize<'de>,
 {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_seq(MapVisitor(PhantomData))
+        collect_list(from)
     }
 }
 
-/// Reads a map without a list of all entries in between: the verdicts can be millions.
-struct MapVisitor<K, V>(PhantomData<(K, V)>);
-
-impl<'de, K, V> Visitor<'de> for MapVisitor<K, V>
+/// Reads a list into a collection, without a vector of all entries in between: the verdicts can be
+/// millions.
+pub(super) fn collect_list<'de, T, C, D>(from: D) -> Result<C, D::Error>
 where
-    K: Copy + Ord + Deserialize<'de>,
-    V: Clone + Deserialize<'de>,
+    T: Deserialize<'de>,
+    C: FromIterator<T>,
+    D: Deserializer<'de>,
 {
-    type Value = SharedMap<K, V>;
+    from.deserialize_seq(ListVisitor(PhantomData))
+}
+
+struct ListVisitor<T, C>(PhantomData<(T, C)>);
+
+impl<'de, T: Deserialize<'de>, C: FromIterator<T>> Visitor<'de> for ListVisitor<T, C> {
+    type Value = C;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a list of entries")
@@ -283,8 +289,8 @@ where
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
         let mut read = Ok(());
         let next = || list.next_element().map_err(|error| read = Err(error)).ok()?;
-        let map = iter::from_fn(next).fuse().collect();
-        read.map(|()| map)
+        let all = iter::from_fn(next).fuse().collect();
+        read.map(|()| all)
     }
 }
 

@@ -1,10 +1,13 @@
 //! The outcomes of recent commands, which repeated requests get again. Pure.
 
 use std::collections::BTreeMap;
+use std::iter;
+use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeSeq as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::shared_map::SharedMap;
+use super::shared_map::{SharedMap, collect_list};
 use super::{Outcome, RequestId};
 use crate::token::{TokenId, UnixSeconds};
 
@@ -14,6 +17,14 @@ pub const VERDICT_MEMORY: u64 = 30;
 
 /// Seconds of verdicts that are forgotten together.
 const BUCKET: u64 = 10;
+
+/// How many requests share a word of a new filter, and of a full one. A full filter lets one in 25
+/// unknown requests pass.
+const PER_WORD_NEW: usize = 3;
+const PER_WORD_MAX: usize = 8;
+
+/// The outcome of most requests.
+const FIRST_USE: Outcome = Outcome::Granted { used: 1 };
 
 /// The token is part of the key: the same request id with another token is another request, and
 /// must be counted.
@@ -25,12 +36,28 @@ type Request = (RequestId, TokenId);
 /// a snapshot goes on sharing the older ones.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(transparent)]
-pub(super) struct Verdicts(BTreeMap<u64, SharedMap<Request, Outcome>>);
+pub(super) struct Verdicts(BTreeMap<u64, Bucket>);
+
+/// The verdicts that are forgotten together. A snapshot has them as one sorted list.
+///
+/// Almost all requests are new, and a search in a large map waits for the memory at each step. So a
+/// blocked Bloom filter comes first, which reads one word. Ids that are chosen to pass it only cost
+/// that search.
+#[derive(Clone, Debug, Default)]
+struct Bucket {
+    /// The requests with the outcome [`FIRST_USE`], which need no memory for it.
+    first_uses: SharedMap<Request>,
+    others: SharedMap<Request, Outcome>,
+    /// The number of requests in both.
+    len: usize,
+    /// Has the bits of each of them.
+    filter: Arc<[u64]>,
+}
 
 impl Verdicts {
     /// Returns the outcome of a request.
     pub(super) fn get(&self, request: &Request) -> Option<Outcome> {
-        self.0.values().find_map(|bucket| bucket.get(request)).copied()
+        self.0.values().find_map(|bucket| bucket.get(request))
     }
 
     /// Remembers the outcome of a new request until at least [`VERDICT_MEMORY`] after `from`.
@@ -49,16 +76,144 @@ impl Verdicts {
     /// Sets the time back to `to`. All verdicts are kept for as long as new ones.
     pub(super) fn set_time_back(&mut self, to: UnixSeconds) {
         if !self.0.is_empty() {
-            let all = self.0.values().flat_map(SharedMap::iter).copied().collect();
+            let all = self.0.values().flat_map(Bucket::iter);
+            let all = all.map(|(request, outcome)| (*request, *outcome)).collect();
             self.0 = BTreeMap::from([(to.get() / BUCKET, all)]);
         }
     }
 }
 
+impl Bucket {
+    fn get(&self, request: &Request) -> Option<Outcome> {
+        let (at, bits) = filter_bits(request, self.filter.len());
+        self.filter.get(at).filter(|word| *word & bits == bits)?;
+        self.first_uses
+            .get(request)
+            .map(|()| FIRST_USE)
+            .or_else(|| self.others.get(request).copied())
+    }
+
+    fn insert(&mut self, request: Request, outcome: Outcome) {
+        if outcome == FIRST_USE {
+            self.first_uses.insert(request, ());
+        } else {
+            self.others.insert(request, outcome);
+        }
+        self.len += 1;
+        if self.len > self.filter.len() * PER_WORD_MAX {
+            self.build_filter();
+        } else {
+            add_to_filter(Arc::make_mut(&mut self.filter), &request);
+        }
+    }
+
+    fn build_filter(&mut self) {
+        self.filter = iter::repeat_n(0, self.len.div_ceil(PER_WORD_NEW)).collect();
+        let filter = Arc::make_mut(&mut self.filter);
+        self.first_uses.iter().for_each(|(request, ())| add_to_filter(filter, request));
+        self.others.iter().for_each(|(request, _outcome)| add_to_filter(filter, request));
+    }
+
+    /// Returns all verdicts, sorted by request.
+    fn iter(&self) -> impl Iterator<Item = (&Request, &Outcome)> {
+        let (mut first_uses, mut others) =
+            (self.first_uses.iter().peekable(), self.others.iter().peekable());
+        iter::from_fn(move || {
+            let mut is_next =
+                |one: &Request| first_uses.peek().is_none_or(|(first, ())| one < first);
+            match others.next_if(|(request, _outcome)| is_next(request)) {
+                Some((request, outcome)) => Some((request, outcome)),
+                None => first_uses.next().map(|(request, ())| (request, &FIRST_USE)),
+            }
+        })
+    }
+}
+
+impl FromIterator<(Request, Outcome)> for Bucket {
+    fn from_iter<I: IntoIterator<Item = (Request, Outcome)>>(verdicts: I) -> Self {
+        let mut others = SharedMap::default();
+        let first_uses = verdicts.into_iter().filter_map(|(request, outcome)| {
+            if outcome == FIRST_USE {
+                return Some((request, ()));
+            }
+            others.insert(request, outcome);
+            None
+        });
+        let first_uses: SharedMap<_> = first_uses.collect();
+        let len = first_uses.len() + others.len();
+        let mut bucket = Self { first_uses, others, len, filter: Arc::default() };
+        bucket.build_filter();
+        bucket
+    }
+}
+
+impl Serialize for Bucket {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut list = serializer.serialize_seq(Some(self.len))?;
+        self.iter().try_for_each(|verdict| list.serialize_element(&verdict))?;
+        list.end()
+    }
+}
+
+impl<'de> Deserialize<'de> for Bucket {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        collect_list(from)
+    }
+}
+
+fn add_to_filter(filter: &mut [u64], request: &Request) {
+    let (at, bits) = filter_bits(request, filter.len());
+    if let Some(word) = filter.get_mut(at) {
+        *word |= bits;
+    }
+}
+
+/// Returns the word of a request in a filter of `len` words, and its bits there. The last bytes of a
+/// download's request id are random, so they need no hash.
+fn filter_bits((id, _token): &Request, len: usize) -> (usize, u64) {
+    let RequestId([.., x, y, z, a, b, c, d]) = *id;
+    let at = u32::from_be_bytes([a, b, c, d]) as usize % len.max(1);
+    (at, 1 << (x % 64) | 1 << (y % 64) | 1 << (z % 64))
+}
+
 #[cfg(test)]
 mod tests {
+    use sha2::{Digest as _, Sha256};
+
     use super::*;
     use crate::token::{KeyId, Nonce};
+
+    fn random_request(number: u32) -> Request {
+        let id = RequestId(*Sha256::digest(number.to_be_bytes()).first_chunk().unwrap());
+        (id, TokenId { key_id: KeyId([1; 4]), nonce: Nonce([2; 16]) })
+    }
+
+    #[test]
+    fn a_bucket_has_the_verdicts_and_the_bytes_of_a_map() {
+        let (mut bucket, mut model) = (Bucket::default(), BTreeMap::new());
+        for number in 0..100 {
+            let outcome = Outcome::Granted { used: 1 + number % 3 };
+            bucket.insert(random_request(number), outcome);
+            model.insert(random_request(number), outcome);
+            let bytes = postcard::to_stdvec(&model).unwrap();
+            for bucket in [&bucket, &postcard::from_bytes(&bytes).unwrap()] {
+                assert_eq!(postcard::to_stdvec(bucket).unwrap(), bytes);
+                for request in (0..200).map(random_request) {
+                    assert_eq!(bucket.get(&request), model.get(&request).copied());
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn the_filter_stops_most_unknown_requests() {
+        let mut bucket = Bucket::default();
+        (0..3_000).for_each(|number| bucket.insert(random_request(number), Outcome::Done));
+        // The map has all of these, so only the filter can stop one.
+        let unknown = || (3_000..4_000).map(random_request);
+        bucket.others = unknown().map(|request| (request, Outcome::Done)).collect();
+        assert!(unknown().filter_map(|request| bucket.get(&request)).count() < 60);
+    }
 
     #[test]
     fn forgets_each_bucket_half_a_minute_after_its_end() {
