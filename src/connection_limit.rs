@@ -15,6 +15,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
@@ -33,6 +34,8 @@ const INPUT_IGNORED: usize = 4 * 1024;
 pub(crate) struct ConnectionLimit {
     slots_max: usize,
     slots: Mutex<Slots>,
+    /// The number of the event at which the last connection was accepted.
+    last_accepted: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -93,7 +96,7 @@ pub(crate) struct Eviction(oneshot::Receiver<()>);
 impl ConnectionLimit {
     /// Creates a limit with this many slots.
     pub(crate) fn new(slots_max: usize) -> Self {
-        Self { slots_max, slots: Mutex::default() }
+        Self { slots_max, slots: Mutex::default(), last_accepted: AtomicU64::new(0) }
     }
 
     /// Gives a connection from `address` a slot.
@@ -104,6 +107,7 @@ impl ConnectionLimit {
         slots.make_room(1, self.slots_max);
         let rank = Rank { taken: Reverse(1), event: slots.next_event() };
         slots.insert(network, rank, evict);
+        self.last_accepted.store(rank.event, Ordering::Relaxed);
         drop(slots);
         let usage = Mutex::new(Usage { network, rank, input: 0 });
         (Slot { limit: Arc::clone(self), usage }, Eviction(evicted))
@@ -197,12 +201,18 @@ impl Slot {
 
     /// Records that a request whose head has about `head_len` bytes is complete. What was received
     /// after the head is still unused.
+    ///
+    /// Until the door accepts another connection, only the first request changes the rank. The others
+    /// do not take the lock that all workers share.
     pub(crate) fn request_began(&self, head_len: usize) {
         let mut usage = lock(&self.usage);
         let unused = usage.input.saturating_sub(head_len);
         usage.input = if unused < INPUT_IGNORED { 0 } else { unused };
         let taken = Reverse(1 + usage.input / INPUT_PER_SLOT);
-        self.change_rank(&mut usage, |slots| Rank { taken, event: slots.next_event() });
+        let is_first = usage.rank.event <= self.limit.last_accepted.load(Ordering::Relaxed);
+        if is_first || taken != usage.rank.taken {
+            self.change_rank(&mut usage, |slots| Rank { taken, event: slots.next_event() });
+        }
     }
 
     /// Records that a step of the handshake is complete.
@@ -341,6 +351,19 @@ mod tests {
         let mut others = [(); 2].map(|()| connect(&limit, "192.0.2.2"));
         assert_eq!(open(&mut connections), [0]);
         assert_eq!(open(&mut others), [0, 1]);
+    }
+
+    #[test]
+    fn a_connection_that_keeps_asking_outlasts_a_flood_of_single_requests() {
+        let limit = limit(2);
+        let (mut client, mut flood) = (connect(&limit, "192.0.2.1"), Vec::new());
+        for _ in 0..10 {
+            let other = connect(&limit, "192.0.2.1");
+            [&other, &client, &client].iter().for_each(|one| one.slot.request_began(100));
+            flood.push(other);
+        }
+        assert!(client.is_open());
+        assert_eq!(open(&mut flood), [9]);
     }
 
     #[test]
