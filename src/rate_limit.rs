@@ -89,7 +89,7 @@ impl SubnetRates {
     pub(crate) fn admit(&self, subnet: Subnet, now: Duration) -> Result<(), Duration> {
         self.with_cells(subnet, |cells, due| {
             let next = self.gcra.admit(due, now)?;
-            cells.into_iter().for_each(|cell| *cell = next.as_nanos().max(*cell));
+            cells.into_iter().flatten().for_each(|cell| *cell = next.as_nanos().max(*cell));
             Ok(())
         })
     }
@@ -98,7 +98,7 @@ impl SubnetRates {
     pub(crate) fn refund(&self, subnet: Subnet) {
         self.with_cells(subnet, |cells, due| {
             // Only other subnets can have set a cell to a later instant.
-            let own = cells.into_iter().filter(|cell| **cell == due.as_nanos());
+            let own = cells.into_iter().flatten().filter(|cell| **cell == due.as_nanos());
             own.for_each(|cell| *cell = due.saturating_sub(self.gcra.interval).as_nanos());
         });
     }
@@ -107,13 +107,15 @@ impl SubnetRates {
     fn with_cells<T>(
         &self,
         subnet: Subnet,
-        change: impl FnOnce(Vec<&mut u128>, Duration) -> T,
+        change: impl FnOnce([Option<&mut u128>; ROWS], Duration) -> T,
     ) -> T {
-        let mut rows = lock(&self.rows);
-        let cells = rows.iter_mut().enumerate();
-        let cells = cells.filter_map(|(at, row)| at_hash(row, self.hasher.hash_one((at, subnet))));
-        let cells: Vec<_> = cells.collect();
-        let due = cells.iter().map(|cell| **cell).min().unwrap_or_default();
+        let (mut hash, mut rows) = (self.hasher.hash_one(subnet), lock(&self.rows));
+        let cells = rows.each_mut().map(|row| {
+            // A step of SplitMix64 gives each row a hash of its own.
+            hash = (hash ^ hash >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+            at_hash(row, hash)
+        });
+        let due = cells.iter().flatten().map(|cell| **cell).min().unwrap_or_default();
         change(cells, Duration::from_nanos_u128(due))
     }
 }

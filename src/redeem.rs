@@ -88,6 +88,8 @@ pub struct Delivery {
     pub name: DownloadName,
     /// The uses left, after the one that was spent, if any; `None` if unlimited.
     pub uses_left: Option<u32>,
+    /// The time by which the token was judged.
+    pub judged_at: UnixSeconds,
 }
 
 impl Delivery {
@@ -298,7 +300,8 @@ impl Redeemer {
         let download = Download { name, key_id, kind, user: &claims.user, at };
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let profile = profile.for_download(&download, issued);
-        Ok(Delivery { token: Arc::clone(token), kind, profile, name, uses_left: spent.uses_left })
+        let (token, uses_left) = (Arc::clone(token), spent.uses_left);
+        Ok(Delivery { token, kind, profile, name, uses_left, judged_at: now })
     }
 
     /// Returns the dates that the TLS key of a download may have.

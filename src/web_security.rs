@@ -1,23 +1,40 @@
 //! How the public and the admin door deal with browsers: the headers that restrict what a page can
 //! do, and the headers that show which page sent a request.
 
+use actix_web::dev::{Service, ServiceRequest, ServiceResponse};
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
-use actix_web::middleware::DefaultHeaders;
+use futures_util::TryFutureExt as _;
 
 /// Sent by browsers, with the relation between the requesting page and the target. Older browsers
 /// send only `Origin`.
 pub(crate) const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
-/// Returns the headers of each response that does not set its own: no caching, no referrer, no
-/// guessing of types, no content that the response does not allow.
-pub(crate) fn security_headers() -> DefaultHeaders {
-    // A copy of a static value counts no references.
-    let value = HeaderValue::from_static;
-    DefaultHeaders::new()
-        .add((header::CACHE_CONTROL, value("no-store")))
-        .add((header::CONTENT_SECURITY_POLICY, value("default-src 'none'; frame-ancestors 'none'")))
-        .add((header::REFERRER_POLICY, value("no-referrer")))
-        .add((header::X_CONTENT_TYPE_OPTIONS, value("nosniff")))
+/// No caching, no content that the response does not allow, no referrer, no guessing of types.
+const SECURITY_HEADERS: [(HeaderName, HeaderValue); 4] = [
+    (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
+    (
+        header::CONTENT_SECURITY_POLICY,
+        HeaderValue::from_static("default-src 'none'; frame-ancestors 'none'"),
+    ),
+    (header::REFERRER_POLICY, HeaderValue::from_static("no-referrer")),
+    (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
+];
+
+/// Adds those [`SECURITY_HEADERS`] that a response does not set itself. It is for `App::wrap_fn`, and
+/// faster than actix's `DefaultHeaders`.
+pub(crate) fn security_headers<S: Service<ServiceRequest, Response = ServiceResponse>>(
+    request: ServiceRequest,
+    routes: &S,
+) -> impl Future<Output = Result<ServiceResponse, S::Error>> + use<S> {
+    routes.call(request).map_ok(|mut response| {
+        let headers = response.headers_mut();
+        for (name, value) in SECURITY_HEADERS {
+            if !headers.contains_key(&name) {
+                headers.append(name, value);
+            }
+        }
+        response
+    })
 }
 
 /// Returns `true` if a value of [`SEC_FETCH_SITE`] stands for a page of the same origin, or for a

@@ -135,7 +135,7 @@ async fn serve_socket(
     configure: impl Fn(&mut ServiceConfig) + Clone + Send + 'static,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
-    let app = move || App::new().wrap(security_headers()).configure(configure.clone());
+    let app = move || App::new().wrap_fn(security_headers).configure(configure.clone());
     let server = actix_web::HttpServer::new(app)
         .workers(1)
         .max_connections(SOCKET_CONNECTIONS_MAX)

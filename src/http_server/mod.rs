@@ -172,7 +172,7 @@ impl HttpServer {
             Future = impl Future<Output = Result<(), DispatchError>> + 'static,
         >,
     > {
-        let app = App::new().wrap(security_headers()).configure(configure);
+        let app = App::new().wrap_fn(security_headers).configure(configure);
         let app = map_config(app, |()| AppConfig::default());
         let app = apply_fn_factory(app, |request: Request, app| {
             let progress = request.conn_data::<Rc<Progress>>().cloned();

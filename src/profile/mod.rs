@@ -280,7 +280,13 @@ impl Profile {
         for (name, body) in blocks() {
             text.extend(["<", name, ">\n", body, "</", name, ">\n"]);
         }
-        Self { findings: Arc::clone(&self.findings), ..Self::new(text, self.not_after) }
+        Self {
+            text: Arc::new(ProfileText(text)),
+            not_after: self.not_after,
+            server_key: None,
+            certificates: None,
+            findings: Arc::clone(&self.findings),
+        }
     }
 
     /// Returns the clients that accept it.

@@ -57,18 +57,18 @@ pub(super) fn respond(
 /// Returns the response without the profile, with the uses that are left and the expiry.
 fn head(delivery: &Delivery) -> HttpResponse {
     profile_head(delivery)
-        .insert_header((USES_LEFT, delivery.uses_left_text()))
-        .insert_header((EXPIRES, delivery.token.claims().expires_at().to_string()))
+        .append_header((USES_LEFT, delivery.uses_left_text()))
+        .append_header((EXPIRES, delivery.token.claims().expires_at().to_string()))
         .body(OmittedBody(delivery.profile.text().len()))
 }
 
 fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {
     let disposition = content_disposition(&delivery.token.claims().user);
     let mut head = HttpResponse::Ok();
-    head.insert_header((header::CONTENT_TYPE, PROFILE_TYPE))
-        .insert_header((header::CONTENT_DISPOSITION, disposition))
+    head.append_header((header::CONTENT_TYPE, PROFILE_TYPE))
+        .append_header((header::CONTENT_DISPOSITION, disposition))
         // Each request is a use, so parts cannot be requested one by one.
-        .insert_header((header::ACCEPT_RANGES, const { HeaderValue::from_static("none") }));
+        .append_header((header::ACCEPT_RANGES, const { HeaderValue::from_static("none") }));
     head
 }
 

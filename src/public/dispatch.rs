@@ -4,7 +4,6 @@
 //! future for each layer of each request.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::http::{Method, header};
@@ -18,13 +17,15 @@ use crate::ledger::RequestId;
 /// Gives a request an id, handles it, and logs it.
 pub(super) async fn dispatch(request: ServiceRequest, door: &Arc<PublicDoor>) -> ServiceResponse {
     let (request, body) = request.into_parts();
-    let begun = Instant::now();
+    let begun = request_log::begin();
     let response = match door.request_ids.next() {
         Ok(id) => {
             // This path is percent-decoded, so no handler takes a token from it.
             let route = Route::of(request.match_info().as_str());
             let response = handle(route, &request, body, door, id).await;
-            request_log::write_line(route, request.method(), response.status(), id, begun);
+            if let Some(begun) = begun {
+                request_log::write_line(route, request.method(), response.status(), id, begun);
+            }
             response
         }
         Err(error) => {

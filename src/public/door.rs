@@ -142,16 +142,19 @@ impl PublicDoor {
             let (intent, public_key) = (context.intent, public_key.as_ref());
             let attempt = Attempt { token: &token, client, intent, public_key };
             let decision = door.redeemer.redeem(attempt).await.map_err(Denial::Redemption);
-            door.log.decided(&decision, context, door.now());
+            match &decision {
+                Ok(delivery) => door.log.delivered(delivery, context),
+                Err(denial) => door.log.refused(denial, context, door.now()),
+            }
             decision
         });
         task.await.unwrap_or_else(|| {
             // The message of a panic is not logged: it may contain secrets.
             let refusal =
                 Refusal::OutcomeUnknown(LedgerError::OutcomeUnknown(OutcomeUnknown::Aborted));
-            let decision = Err(Denial::Redemption(RefusedAttempt { refusal, token: None }));
-            self.log.decided(&decision, context, self.now());
-            decision
+            let denial = Denial::Redemption(RefusedAttempt { refusal, token: None });
+            self.log.refused(&denial, context, self.now());
+            Err(denial)
         })
     }
 }

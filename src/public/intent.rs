@@ -46,7 +46,7 @@ pub(super) fn check(request: &HttpRequest, own: &PublicUrl) -> Result<(), Denial
 }
 
 fn is_prefetch(headers: &HeaderMap) -> bool {
-    PURPOSES.iter().flat_map(|name| headers.get_all(name)).any(|purpose| {
+    headers.iter().filter(|(name, _)| PURPOSES.contains(name)).any(|(_, purpose)| {
         let purpose = String::from_utf8_lossy(purpose.as_bytes()).to_ascii_lowercase();
         ["prefetch", "prerender", "preview"].iter().any(|word| purpose.contains(word))
     })

@@ -34,21 +34,8 @@ pub(super) struct RequestContext {
 }
 
 impl RedemptionLog {
-    /// Records a decision made at `now`.
-    pub(super) fn decided(
-        &self,
-        decision: &Result<Delivery, Denial>,
-        context: RequestContext,
-        now: UnixSeconds,
-    ) {
-        match decision {
-            Ok(delivery) => self.delivered(delivery, context, now),
-            Err(denial) => self.refused(denial, context, now),
-        }
-    }
-
     /// Records a delivery, or for [`Intent::Look`] what a client saw of the link.
-    fn delivered(&self, delivery: &Delivery, context: RequestContext, now: UnixSeconds) {
+    pub(super) fn delivered(&self, delivery: &Delivery, context: RequestContext) {
         let (token, uses_left) = (seen(&delivery.token), delivery.uses_left);
         let kind = match context.intent {
             Intent::Look => EventKind::Viewed { token: Some(token), found: Ok(uses_left) },
@@ -57,7 +44,8 @@ impl RedemptionLog {
                 EventKind::Delivered { token, uses_left, number: delivery.name.number }
             }
         };
-        if let Some(left_out) = self.activity.record(Event::new(now, context.client, kind)) {
+        let event = Event::new(delivery.judged_at, context.client, kind);
+        if let Some(left_out) = self.activity.record(event) {
             write_delivery(delivery, context, left_out);
         }
     }

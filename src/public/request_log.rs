@@ -12,6 +12,11 @@ use super::request_id;
 use super::route::Route;
 use crate::ledger::RequestId;
 
+/// Returns the start of a request, unless no lines are written.
+pub(super) fn begin() -> Option<Instant> {
+    tracing::enabled!(target: "jeton::request", tracing::Level::INFO).then(Instant::now)
+}
+
 /// Writes the line of a request that was answered with `status`.
 pub(super) fn write_line(
     route: Option<Route>,

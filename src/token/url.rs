@@ -241,9 +241,20 @@ fn token_text(text: &str) -> Result<&str, UrlError> {
     if text.is_empty() {
         return Err(UrlError::Missing);
     }
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    if text.bytes().all(is_allowed) { Ok(text) } else { Err(UrlError::Character) }
+    let is_token = text.bytes().all(|byte| IS_BASE64URL.get(usize::from(byte)) == Some(&true));
+    if is_token { Ok(text) } else { Err(UrlError::Character) }
 }
+
+/// Whether each byte is in the alphabet of tokens. A lookup is faster than five comparisons.
+#[expect(clippy::indexing_slicing, reason = "the compiler evaluates it")]
+static IS_BASE64URL: [bool; 256] = {
+    let (mut table, mut byte) = ([false; 256], 0_u8);
+    while byte.is_ascii() {
+        table[byte as usize] = byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
+        byte += 1;
+    }
+    table
+};
 
 /// Returns `true` if `text` is `HOST`, `HOST:PORT`, `[IPV6]` or `[IPV6]:PORT`.
 fn is_authority(text: &str) -> bool {
