@@ -14,7 +14,7 @@ use crate::ledger::raft::types::LogId;
 
 /// A snapshot that is so many times as long as the log after it is due. With less, more log is in
 /// memory, and a start applies more of it; with more, the disk writes more snapshots.
-const SNAPSHOT_SHARE: u64 = 8;
+const SNAPSHOT_SHARE: u64 = 12;
 
 /// The same at a stop. The next start applies the log, which takes much longer than to write and
 /// read a snapshot of the same length.
