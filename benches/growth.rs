@@ -1,9 +1,9 @@
 //! `make bench`: a ledger that grows to ten million links, each used once by one of 1,024 clients.
 //!
-//! To compare, it first prints the slowest sync beside a file that grows, without a ledger. Then it
-//! prints the slowest spend of each million, snapshots included, and the memory of the process. In
-//! the end it starts three times, and prints the time until the first grant; and again without the
-//! verdicts of the last half minute. Another number of links is an argument:
+//! It prints the slowest spend of each million, snapshots included, and the memory of the process. Then
+//! it starts three times, and prints the time until the first grant; and again without the verdicts of
+//! the last half minute. In the end it syncs without a ledger for as long as the spends took, and prints
+//! the slowest sync. Another number of links is an argument:
 //! `cargo bench --bench growth -- 1000000`.
 
 #![allow(
@@ -40,6 +40,9 @@ const MILLION: u64 = 1_000_000;
 const PAGE: usize = 4_096;
 const PAGES: usize = 4_096;
 
+/// The pause after each MiB of the file that stands for the snapshots, which write more than that.
+const PART_PAUSE: Duration = Duration::from_millis(50);
+
 /// The argument of the second process.
 const RESTART: &str = "restart";
 
@@ -63,9 +66,9 @@ async fn run() {
     }
     let links: u64 = links.unwrap_or_else(|| size(10 * MILLION, 1_000));
     let directory = tempfile::tempdir_in(".").unwrap();
-    print_limit(directory.path(), size(Duration::from_secs(15), Duration::from_millis(10)));
-    let ledger = lone_ledger(directory.path()).await;
+    let (ledger, started) = (lone_ledger(directory.path()).await, Instant::now());
     grow(&ledger, links).await;
+    let time = started.elapsed();
     ledger.close_shared().await;
     let dir = directory.path().join(LEDGER);
     print_lengths();
@@ -75,6 +78,7 @@ async fn run() {
     create_from(&at_rest, identity, Arc::new(SystemClock), &copy).await.unwrap();
     drop(copy);
     restart_thrice(&at_rest);
+    print_limit(directory.path(), time);
 }
 
 /// The disk is still busy with the links during the first start.
@@ -114,10 +118,11 @@ fn print_limit(dir: &Path, time: Duration) {
     thread::scope(|scope| {
         scope.spawn(|| {
             let growing = File::create(dir.join("growing")).unwrap();
-            let part = vec![1; 256 * 1024];
+            let part = vec![1; 1024 * 1024];
             for at in (0..).step_by(part.len()).take_while(|_| Instant::now() < end) {
                 growing.write_all_at(&part, at).unwrap();
                 growing.sync_data().unwrap();
+                thread::sleep(PART_PAUSE);
             }
         });
         let (mut slowest, mut syncs) = (Duration::ZERO, 0_u64);
