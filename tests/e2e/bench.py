@@ -38,6 +38,7 @@ COUNTED, UNLIMITED, NGINX = "jeton, counted", "jeton, unlimited link", "nginx, n
 REDIS, POSTGRES = "actix-web and Redis", "actix-web and PostgreSQL"
 SIGNATURE, NOTHING = "actix-web, only the signature", "actix-web, no check"
 SYNC, GUARDED = "actix-web, signature and a sync", "nginx, with limits and headers"
+CACHES = "actix-web, caches and headers"
 # Whether clients keep their connections.
 CONNECTIONS = {False: "new connection", True: "kept connection"}
 
@@ -138,6 +139,7 @@ def downloads(report, contenders):
         POSTGRES: contenders.postgres(),
         SYNC: contenders.peer("sync"),
         SIGNATURE: contenders.peer("signature"),
+        CACHES: contenders.hot(contenders.peer("cache")),
         NOTHING: contenders.hot(contenders.peer("none")),
     }
 
@@ -162,7 +164,8 @@ def downloads(report, contenders):
         limit = f"{floor}: {spread(ratios(runs[floor], runs[other]))}"
         report.goal(what, ratios(runs[ours], runs[other]), goal, limit)
 
-    compare("unlimited link, kept connection / nginx", kept, UNLIMITED, NGINX, "<= 1.0", NOTHING)
+    compare("unlimited link, kept connection / nginx", kept, UNLIMITED, NGINX, "<= 1.0", CACHES)
+    compare("the same / nginx with limits and headers", kept, UNLIMITED, GUARDED, "<= 1.0", CACHES)
     for name, other, goal in (
         ("nginx", NGINX, "<= 0.75"),
         ("only the signature", SIGNATURE, "<= 1.15"),
@@ -301,6 +304,14 @@ def one_node(sign, verify, report, contenders):
         seconds, memory = timed(world, "mint", "--csv", "-", option, input=users)
         what = f"`jeton mint --csv {option}` of {count:,} links, in {number(max(memory))} MB"
         report.goal(what, seconds, goal, f"only the signatures: {number(count * each)} s")
+
+    def memory_for(count):
+        users = "user\n" + "".join(f"user{number}\n" for number in range(count))
+        return timed(world, "mint", "--csv", "-", "--unchecked", input=users)[1]
+
+    more, fewer = memory_for(MILLION), memory_for(MILLION // 10)
+    what = f"memory of `mint --csv`: a million users, in {number(max(more))} MB / 100,000"
+    report.goal(what, [one / other for one, other in zip(more, fewer)], "<= 1.1")
 
 
 def main():

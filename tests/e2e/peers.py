@@ -14,6 +14,7 @@ import base64
 import collections
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -190,7 +191,10 @@ class Contenders:
         ((port, _),) = server.nodes
         url = f"https://127.0.0.1:{port}{server.links(1)[0]}"
         fetch = ["curl", "-sk", url]
-        wait_until(f"the profile at port {port}", lambda: run(fetch).stdout.encode() == self.profile)
+        # Each download may have a name of its own.
+        unnamed = lambda text: re.sub(r"\A# jeton download \S{32}\n", "", text)
+        is_delivered = lambda: unnamed(run(fetch).stdout) == unnamed(self.profile.decode())
+        wait_until(f"the profile at port {port}", is_delivered)
         return server
 
     def peer(self, check, databases=(), environment=()):

@@ -1,9 +1,9 @@
 //! What people would write without jeton's ledger, and the load for both: for `make bench`.
 //!
 //! ```text
-//! jeton-peers serve redis|postgres|sync|signature|none PORT DIR
-//!     a download node that counts in a database, only syncs a file, checks only the signature, or
-//!     checks nothing
+//! jeton-peers serve redis|postgres|sync|signature|cache|none PORT DIR
+//!     a download node that counts in a database, only syncs a file, checks only the signature,
+//!     caches it, or checks nothing
 //! jeton-peers load PORT CERTIFICATE LINKS CLIENTS SECONDS new|kept
 //!     downloads each link of a file once, or its only link again and again, on new connections
 //!     or on kept ones; prints the number of downloads, the seconds, and the median and the 99th
@@ -17,6 +17,7 @@
 //! The download node verifies the same links, with the same TLS library and HTTP server as jeton.
 //! `DIR` is that of a jeton node, with a file `profile.ovpn`, which everyone gets.
 
+mod cached;
 mod load;
 mod node;
 mod tls;

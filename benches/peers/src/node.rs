@@ -7,8 +7,8 @@ use std::sync::mpsc;
 use std::time::{SystemTime, UNIX_EPOCH};
 use std::{env, iter, thread};
 
-use actix_web::web::{Bytes, Data, Query};
-use actix_web::{App, HttpResponse, HttpServer};
+use actix_web::web::{Bytes, Data};
+use actix_web::{App, HttpRequest, HttpResponse, HttpServer};
 use deadpool_postgres::{Manager, Pool};
 use jeton::keyring::Keyring;
 use jeton::token::{UnixSeconds, verify};
@@ -17,6 +17,7 @@ use redis::aio::MultiplexedConnection;
 use tokio::sync::oneshot;
 use tokio_postgres::NoTls;
 
+use crate::cached::Caches;
 use crate::{AnyError, tls};
 
 /// How many statements PostgreSQL carries out at once. Each waits for the disk.
@@ -35,6 +36,7 @@ struct Service {
 /// What a link must pass.
 pub(crate) enum Check {
     Nothing,
+    Cached(Box<Caches>),
     Signature,
     Count(Counter),
 }
@@ -61,13 +63,17 @@ pub(crate) async fn serve(check: Check, port: u16, dir: &Path) -> Result<(), Any
     Ok(server.run().await?)
 }
 
-async fn download(service: Data<Service>, query: Query<Vec<(String, String)>>) -> HttpResponse {
+async fn download(service: Data<Service>, request: HttpRequest) -> HttpResponse {
     if matches!(service.check, Check::Nothing) {
         return deliver(&service.profile);
     }
-    let Some((_, token)) = query.iter().find(|(name, _)| name == "token") else {
+    let Some(token) = request.query_string().strip_prefix("token=") else {
         return HttpResponse::NotFound().finish();
     };
+    if let Check::Cached(caches) = &service.check {
+        let response = caches.download(token, &service.keys, &service.profile, now());
+        return response.unwrap_or_else(|| HttpResponse::NotFound().finish());
+    }
     let Ok(token) = verify(token, &service.keys) else {
         return HttpResponse::NotFound().finish();
     };
@@ -100,6 +106,7 @@ impl Check {
     pub(crate) async fn open(name: &str, dir: &Path) -> Result<Self, AnyError> {
         Ok(match name {
             "none" => Self::Nothing,
+            "cache" => Self::Cached(Box::new(Caches::new())),
             "signature" => Self::Signature,
             "sync" => Self::Count(Counter::disk(&dir.join("synced"))?),
             store => Self::Count(Counter::open(store).await?),
