@@ -52,13 +52,13 @@ struct Costs {
 }
 
 const MEASURED: Costs = Costs {
-    download: 610 * MICRO,
-    entry: 110 * MICRO,
-    spend: 11 * MICRO,
-    message: 100 * MICRO,
+    download: 242 * MICRO,
+    entry: 84 * MICRO,
+    spend: 8 * MICRO,
+    message: 66 * MICRO,
     message_spend: MICRO,
-    write: 60 * MICRO,
-    sync: 145 * MICRO,
+    write: 45 * MICRO,
+    sync: 123 * MICRO,
     message_len: 105,
     spend_len: 55,
 };
