@@ -48,7 +48,7 @@ struct Bucket {
     /// The requests with the outcome [`FIRST_USE`], which need no memory for it.
     first_uses: SharedMap<Request>,
     others: SharedMap<Request, Outcome>,
-    /// The number of requests in both.
+    /// The number of requests in both, which decides when the filter grows.
     len: usize,
     /// Has the bits of each of them.
     filter: Arc<[u64]>,
@@ -149,7 +149,7 @@ impl FromIterator<(Request, Outcome)> for Bucket {
 
 impl Serialize for Bucket {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut list = serializer.serialize_seq(Some(self.len))?;
+        let mut list = serializer.serialize_seq(Some(self.first_uses.len() + self.others.len()))?;
         self.iter().try_for_each(|verdict| list.serialize_element(&verdict))?;
         list.end()
     }
