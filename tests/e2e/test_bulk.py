@@ -115,7 +115,9 @@ class Bulk(Case):
             return run(["env", "TMPDIR=/nowhere", *command])
 
         self.assertEqual(mint("user\nalice\n").returncode, 0)
-        self.assert_failed(mint(f"user,remark\nalice,{'x' * 5_000_000}\n"), "temporary file", "TMPDIR")
+        done = mint(f"user,remark\nalice,{'x' * 5_000_000}\n")
+        self.assert_failed(done, "temporary file")
+        self.assertIn("hint: set TMPDIR", done.stderr)
 
     def test_json_has_the_same_fields_as_the_table(self):
         done = self.bulk(PEOPLE, "--format", "json")
