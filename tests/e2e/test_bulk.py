@@ -119,6 +119,11 @@ class Bulk(Case):
         self.assert_failed(done, "temporary file")
         self.assertIn("hint: set TMPDIR", done.stderr)
 
+    def test_a_failed_output_names_the_batch_to_revoke(self):
+        mint = [JETON, "--config", self.world.config, "mint", "--csv", self.file("user\nalice\n")]
+        done = run(["sh", "-c", '"$@" >/dev/full', "sh", *mint])
+        self.assertRegex(done.stderr, r"hint: .*jeton revoke --batch [0-9a-f]{8}\n")
+
     def test_json_has_the_same_fields_as_the_table(self):
         done = self.bulk(PEOPLE, "--format", "json")
         rows = [json.loads(line) for line in done.stdout.splitlines()]

@@ -155,7 +155,8 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         let minted = write_sheet(path, parts, count, passwords)?;
         parts = Box::new(iter::once(Ok(minted)));
     }
-    let tokens = args.show(parts, count, &other_columns, recorder.is_some())?;
+    let shown = args.show(parts, count, &other_columns, recorder.is_some());
+    let tokens = shown.map_err(|failure| with_batch(&failure, batch))?;
     if args.format() == Some(MintFormat::Text) {
         output::remark(
             "Anyone who has a link can use it. Send the share link: a preview that opens it spends \
@@ -330,6 +331,12 @@ fn large_sheet(cards: usize) -> String {
          hint: split the table and mint a sheet for each part; `--format csv` has no such limit",
         sheet::CARDS_EASY_MAX
     )
+}
+
+/// Adds to the hint of a failure how to revoke the links that were shown before it.
+fn with_batch(failure: &Failure, batch: Batch) -> Failure {
+    let revoke = format!("To revoke links that were already shown: jeton revoke --batch {batch}");
+    Failure::say(failure.reason(), format!("{}. {revoke}", failure.hint()))
 }
 
 fn batch_remark(count: usize, batch: Batch) -> String {

@@ -14,6 +14,7 @@ pub(crate) mod permission;
 pub(crate) mod recording;
 mod repeated_users;
 pub(crate) mod sheet;
+mod spool;
 mod spreadsheet;
 pub(crate) mod users_file;
 

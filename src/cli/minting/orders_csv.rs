@@ -192,12 +192,10 @@ pub(super) fn parse<'a>(
     let remarks = remarks(&head, &other_columns).chain(users.remarks()).collect();
     let (_head, mut lines) = split_head(lines.into_inner())?;
     let rows = (0..count).map(move |_| {
-        let order = match next_line(&mut lines, &mut line) {
-            Ok(true) => columns.order(&line, &order_for, now).ok(),
-            Ok(false) | Err(_) => None,
-        };
-        let lost = || Failure::say("cannot read the temporary copy of the table", HINT_COPY);
-        Ok((order.ok_or_else(lost)?, columns.other_cells(&line)))
+        let lost = |why| Failure::say(format!("the temporary copy of the table: {why}"), HINT_COPY);
+        next_line(&mut lines, &mut line).map_err(|error| lost(error_chain(&error)))?;
+        let order = columns.order(&line, &order_for, now);
+        Ok((order.map_err(|_| lost("has changed".to_owned()))?, columns.other_cells(&line)))
     });
     Ok(Orders { rows: Box::new(rows), count, other_columns, remarks })
 }
@@ -205,10 +203,10 @@ pub(super) fn parse<'a>(
 /// Returns the names of the columns, and a reader of the lines after them.
 fn split_head(table: Spreadsheet) -> Result<(StringRecord, Reader<Spreadsheet>), OrdersError> {
     let (mut head, mut lines) = (StringRecord::new(), table.into_lines()?);
-    let mut has_head = lines.read_record(&mut head).map_err(syntax)?;
+    let mut has_head = next_line(&mut lines, &mut head)?;
     // This line tells Excel the separator.
     if head.iter().next().is_some_and(|cell| cell.to_ascii_lowercase().starts_with("sep=")) {
-        has_head = lines.read_record(&mut head).map_err(syntax)?;
+        has_head = next_line(&mut lines, &mut head)?;
     }
     if has_head { Ok((head, lines)) } else { Err(OrdersError::Empty) }
 }
@@ -520,6 +518,17 @@ mod tests {
         ] {
             let error = parsed(text).unwrap_err();
             assert!(error.contains(message), "{text:?}: {error}");
+        }
+    }
+
+    #[test]
+    fn counts_lines_as_an_editor_does() {
+        for end in ["\n", "\r\n", "\r"] {
+            for bad in ["a/b,", "\"open", "nul\0"] {
+                let lines = ["", "user,remark", "alice,\"one", "", "two\"", "", "", bad];
+                let error = parsed(&lines.join(end)).unwrap_err();
+                assert!(error.starts_with("line 8"), "{end:?}: {error}");
+            }
         }
     }
 

@@ -1,14 +1,12 @@
 //! The text of a table that a spreadsheet wrote: its encoding, its separator and its quotes.
 
-use std::io::{self, BufRead, BufWriter, Read as _, Seek as _, Write as _};
+use std::io::{self, BufRead, BufWriter, Read as _, Write as _};
+use std::mem;
 
 use csv::{Reader, ReaderBuilder, Trim};
-use tempfile::SpooledTempFile;
 use thiserror::Error;
 
-/// The most bytes of a text that are kept in memory. A longer one is in a temporary file without a
-/// name.
-const IN_MEMORY_MAX: usize = 4 * 1024 * 1024;
+use super::spool::Spool;
 
 /// Why a file is not the text of a table.
 #[derive(Debug, Error)]
@@ -30,8 +28,11 @@ pub(super) enum TextError {
 }
 
 /// A copy of a table, in UTF-8. Unlike stdin, it can be read twice, and no other program changes it.
+///
+/// Each of its lines ends in LF, and an empty one has a blank. Otherwise `csv` would report the wrong
+/// numbers for lines after CR or after an empty line.
 pub(super) struct Spreadsheet {
-    text: SpooledTempFile,
+    text: Spool,
     separator: u8,
 }
 
@@ -54,17 +55,22 @@ impl Spreadsheet {
             [0xef, 0xbb, 0xbf, rest @ ..] | rest => (Encoding::Utf8, rest),
         };
         let mut file = start.chain(file);
-        let mut copy = BufWriter::new(SpooledTempFile::new(IN_MEMORY_MAX));
-        let (mut line, mut separator, mut opened) = (0, None, None);
+        let mut copy = BufWriter::new(Spool::new().map_err(TextError::Copy)?);
+        let (mut line, mut separator, mut opened, mut is_after_cr) = (0, None, None, false);
         while !file.fill_buf()?.is_empty() {
+            let text = encoding.read_line(&mut file, line + 1)?;
+            if mem::replace(&mut is_after_cr, text.ends_with('\r')) && text == "\n" {
+                continue;
+            }
             line += 1;
-            let text = encoding.read_line(&mut file, line)?;
+            let text = text.trim_end_matches(['\r', '\n']);
             if text.contains('\0') {
                 return Err(TextError::Nul { line });
             }
-            separator = separator.or_else(|| separator_of(&text));
-            opened = open_quote(&text, line, separator, opened);
-            copy.write_all(text.as_bytes()).map_err(TextError::Copy)?;
+            separator = separator.or_else(|| separator_of(text));
+            track_quotes(text, line, separator, &mut opened);
+            let text = if text.is_empty() && opened.is_none() { " " } else { text };
+            writeln!(copy, "{text}").map_err(TextError::Copy)?;
         }
         if let Some(line) = opened {
             return Err(TextError::OpenQuote { line });
@@ -89,15 +95,21 @@ impl io::Read for Spreadsheet {
 }
 
 impl Encoding {
-    /// Reads the line with the number `line`, including its line feed.
+    /// Reads the line with the number `line`, up to and including the first CR, LF or NUL.
     fn read_line(self, file: &mut dyn BufRead, line: u64) -> Result<String, TextError> {
         let Self::Utf16(unit) = self else {
             let mut bytes = Vec::new();
-            file.read_until(b'\n', &mut bytes)?;
+            while !bytes.last().is_some_and(ends_line)
+                && let Some(part) = file.fill_buf()?.split_inclusive(ends_line).next()
+            {
+                let len = part.len();
+                bytes.extend_from_slice(part);
+                file.consume(len);
+            }
             return String::from_utf8(bytes).map_err(|_| TextError::NotUtf8 { line });
         };
         let (mut bytes, mut units) = (file.bytes(), Vec::new());
-        while units.last() != Some(&b'\n'.into())
+        while !units.last().is_some_and(ends_line)
             && let Some(first) = bytes.next()
         {
             units.push(unit([first?, bytes.next().ok_or(TextError::NotUtf16)??]));
@@ -106,30 +118,30 @@ impl Encoding {
     }
 }
 
-/// Returns the separator of cells, unless the line is empty. Spreadsheets write semicolons in locales
-/// with a decimal comma.
-fn separator_of(line: &str) -> Option<u8> {
-    let head = line.split(['\r', '\n']).find(|head| !head.is_empty())?.as_bytes();
-    Some(b",;\t".iter().copied().find(|separator| head.contains(separator)).unwrap_or(b','))
+/// Returns `true` for CR and LF, and for NUL, so that a binary file is not read to its end.
+fn ends_line<T: From<u8> + PartialEq>(unit: &T) -> bool {
+    *unit == b'\r'.into() || *unit == b'\n'.into() || *unit == 0.into()
 }
 
-/// Returns the line of the quote that is open after the `text` of `line`. `opened` is the same before it.
-fn open_quote(
-    text: &str,
-    line: u64,
-    separator: Option<u8>,
-    mut opened: Option<u64>,
-) -> Option<u64> {
+/// Returns the separator of cells, unless the line is blank. Spreadsheets write semicolons in locales
+/// with a decimal comma.
+fn separator_of(line: &str) -> Option<u8> {
+    let found = b",;\t".iter().copied().find(|separator| line.as_bytes().contains(separator));
+    (!line.trim().is_empty()).then(|| found.unwrap_or(b','))
+}
+
+/// Sets `opened` to `line` at each quote in its `text` that opens a cell, and clears it at each that
+/// closes one.
+fn track_quotes(text: &str, line: u64, separator: Option<u8>, opened: &mut Option<u64>) {
     let mut is_first = true;
     for byte in text.bytes() {
         // A doubled quote in quotes closes and opens them again.
         let is_quote = byte == b'"' && (opened.is_some() || is_first);
         if is_quote {
-            opened = opened.xor(Some(line));
+            *opened = opened.xor(Some(line));
         }
-        is_first = is_quote || byte == b'\r' || Some(byte) == separator;
+        is_first = is_quote || Some(byte) == separator;
     }
-    opened
 }
 
 #[cfg(test)]
@@ -154,7 +166,7 @@ mod tests {
         let big = encoded(u16::to_be_bytes, b"\xfe\xff");
         let marked = [b"\xef\xbb\xbf", text.as_bytes()].concat();
         for file in [&little, &big, &marked, &text.as_bytes().to_vec()] {
-            assert_eq!(decode(file).as_deref(), Ok(text));
+            assert_eq!(decode(file), Ok(text.replace('\r', "")));
         }
         assert_eq!(decode(&little[..little.len() - 1]), Err(TextError::NotUtf16.to_string()));
     }
@@ -172,9 +184,16 @@ mod tests {
     }
 
     #[test]
+    fn stops_reading_at_the_first_nul() {
+        let mut file = io::BufReader::new(io::repeat(0).take(1_000_000));
+        assert!(matches!(Spreadsheet::decode(&mut file), Err(TextError::Nul { line: 1 })));
+        assert!(file.get_ref().limit() > 0);
+    }
+
+    #[test]
     fn accepts_closed_quotes_and_quotes_inside_of_a_cell() {
         for text in
-            ["user\n\"al\nice\"\n", "user\nal\"ice\n", "user\n\"al\"\"ice\"\n", "\"user\"\na"]
+            ["user\n\"al\n\nice\"\n", "user\nal\"ice\n", "user\n\"al\"\"ice\"\n", "\"user\"\na\n"]
         {
             assert_eq!(decode(text.as_bytes()).as_deref(), Ok(text));
         }
