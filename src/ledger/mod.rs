@@ -19,6 +19,7 @@ mod note;
 mod query;
 #[cfg(feature = "raft")]
 pub mod raft;
+mod random_set;
 mod readiness;
 mod shared_map;
 pub mod snapshot;

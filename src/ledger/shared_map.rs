@@ -9,7 +9,7 @@ use serde::ser::SerializeSeq as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
-const CHUNK_BYTES: usize = 8 * 1024;
+pub(super) const CHUNK_BYTES: usize = 8 * 1024;
 
 /// A sorted map, or a set if `V` is `()`. A clone copies the addresses of its chunks, and no entry.
 ///
@@ -18,8 +18,6 @@ const CHUNK_BYTES: usize = 8 * 1024;
 pub(super) struct SharedMap<K, V = ()> {
     /// In their order. None is empty.
     chunks: Vec<Chunk<K, V>>,
-    /// The last chunk that was swept.
-    swept: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -139,29 +137,16 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
         }
     }
 
-    /// Removes the entries of the next chunk that are not `kept`. Returns how many these were. One
-    /// chunk at a time, so that no call takes long.
-    pub(super) fn sweep(&mut self, kept: impl Fn(&K, &V) -> bool) -> usize {
-        self.swept = (self.swept + 1) % self.chunks.len().max(1);
-        self.retain(self.swept, kept)
-    }
-
-    /// Removes the entries of one chunk that are not `kept`. Returns how many these were.
-    fn retain(&mut self, chunk: usize, kept: impl Fn(&K, &V) -> bool) -> usize {
-        let Some(Chunk { start, entries }) = self.chunks.get_mut(chunk) else { return 0 };
-        let before = entries.len();
-        if entries.iter().all(|(key, value)| kept(key, value)) {
-            return 0;
-        }
+    /// Removes the entries of one chunk that are not `kept`.
+    fn retain(&mut self, chunk: usize, kept: impl Fn(&K, &V) -> bool) {
+        let Some(Chunk { start, entries }) = self.chunks.get_mut(chunk) else { return };
         let entries = Arc::make_mut(entries);
         entries.retain(|(key, value)| kept(key, value));
         entries.shrink_to_fit();
-        let after = entries.len();
         match entries.first() {
             Some((first, _)) => *start = *first,
             None => drop(self.chunks.remove(chunk)),
         }
-        before - after
     }
 
     /// Removes and returns the first keys, as long as `is_taken` holds.
@@ -203,7 +188,7 @@ fn add<T>(entries: &mut Vec<T>, at: usize, entry: T) {
 
 impl<K, V> Default for SharedMap<K, V> {
     fn default() -> Self {
-        Self { chunks: Vec::new(), swept: 0 }
+        Self { chunks: Vec::new() }
     }
 }
 
@@ -411,16 +396,8 @@ mod tests {
             set.insert(number * 7_919 % 5_000, ());
             assert!(is_tight(&set), "{number}");
         }
-        set.sweep(|key, ()| key % 2 == 0);
+        set.take_while(|key| *key < 300);
         assert!(is_tight(&set));
-    }
-
-    #[test]
-    fn sweeping_as_often_as_there_are_chunks_looks_at_each_entry() {
-        let mut set: SharedMap<u32> = (0..10_000).map(|key| (key, ())).collect();
-        let chunks = set.chunks.len();
-        let removed: usize = (0..chunks).map(|_| set.sweep(|key, ()| key % 2 == 0)).sum();
-        assert_eq!((removed, set.len()), (5_000, 5_000));
     }
 
     #[test]

@@ -107,7 +107,7 @@ fn write_parts(parts: Parts, sink: &mut dyn FnMut(&[u8])) {
     if parts.version > StateVersion::FIRST {
         sink(&section(TAG_VERSION, &parts.version));
     }
-    write_long_section(TAG_PARTS, &parts, sink);
+    write_parts_section(&parts, sink);
     if parts.version >= StateVersion::SETTLED_TIME {
         sink(&section(TAG_SETTLED, &parts.settled));
     }
@@ -191,14 +191,15 @@ fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
     bytes
 }
 
-/// Passes a section to `sink` without holding it in memory: under load, the verdicts have many
+/// Passes the section `Parts` to `sink` without holding it in memory: under load, the verdicts have many
 /// megabytes. If it is longer than a page, it is encoded twice, because its length and checksum come
 /// first.
-fn write_long_section(tag: u8, value: &impl Serialize, sink: &mut dyn FnMut(&[u8])) {
+fn write_parts_section(parts: &Parts, sink: &mut dyn FnMut(&[u8])) {
     let encode = |sink: &mut dyn FnMut(&[u8])| {
-        let pages = Pages { page: Vec::new(), sink };
+        let mut to = postcard::Serializer { output: Pages { page: Vec::new(), sink } };
+        let written = parts.serialize(&mut to).and_then(|()| parts.verdicts.write(&mut to));
         #[expect(clippy::expect_used, reason = "the sink cannot fail")]
-        postcard::serialize_with_flavor(value, pages).expect("states always encode")
+        written.and_then(|()| to.output.finalize()).expect("states always encode")
     };
     let (mut length, mut body) = (0, crc32fast::Hasher::new());
     let last = encode(&mut |page| {
@@ -206,7 +207,7 @@ fn write_long_section(tag: u8, value: &impl Serialize, sink: &mut dyn FnMut(&[u8
         body.update(page);
     });
     body.update(&last);
-    sink(&head(tag, length + last.len(), |checksum| checksum.combine(&body)));
+    sink(&head(TAG_PARTS, length + last.len(), |checksum| checksum.combine(&body)));
     if length > 0 {
         encode(sink);
     }

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::iter;
 use std::sync::Arc;
 
-use serde::ser::SerializeSeq as _;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use postcard::Serializer;
+use postcard::ser_flavors::Flavor;
+use serde::{Deserialize, Deserializer, Serialize as _};
 
+use super::random_set::{RandomKey, RandomSet};
 use super::shared_map::{SharedMap, collect_list};
 use super::{Outcome, RequestId};
 use crate::token::{TokenId, UnixSeconds};
@@ -30,11 +32,18 @@ const FIRST_USE: Outcome = Outcome::Granted { used: 1 };
 /// must be counted.
 type Request = (RequestId, TokenId);
 
+impl RandomKey for Request {
+    fn prefix(&self) -> u32 {
+        let (RequestId([a, b, c, d, ..]), _token) = *self;
+        u32::from_be_bytes([a, b, c, d])
+    }
+}
+
 /// The outcomes of commands with an idempotency key, by the number of their bucket.
 ///
 /// Request ids are random, so new ones soon change all chunks of a map. With a map for each bucket,
 /// a snapshot goes on sharing the older ones.
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Verdicts(BTreeMap<u64, Bucket>);
 
@@ -46,7 +55,7 @@ pub(super) struct Verdicts(BTreeMap<u64, Bucket>);
 #[derive(Clone, Debug, Default)]
 struct Bucket {
     /// The requests with the outcome [`FIRST_USE`], which need no memory for it.
-    first_uses: SharedMap<Request>,
+    first_uses: RandomSet<Request>,
     others: SharedMap<Request, Outcome>,
     /// The number of requests in both, which decides when the filter grows.
     len: usize,
@@ -62,7 +71,29 @@ impl Verdicts {
 
     /// Remembers the outcome of a new request until at least [`VERDICT_MEMORY`] after `from`.
     pub(super) fn insert(&mut self, request: Request, outcome: Outcome, from: UnixSeconds) {
-        self.0.entry(from.get() / BUCKET).or_default().insert(request, outcome);
+        let number = from.get() / BUCKET;
+        let bucket = self.0.entry(number).or_default();
+        bucket.insert(request, outcome);
+        if bucket.len > bucket.filter.len() * PER_WORD_MAX {
+            // Building the filter of a large bucket delays spends. Under a steady load, one is enough.
+            let expected = self.0.get(&number.wrapping_sub(1)).map_or(0, |before| before.len);
+            self.0.entry(number).or_default().build_filter(expected / 2);
+        }
+    }
+
+    /// Writes them as postcard writes a map of maps. Through serde, it would write ids byte by byte.
+    pub(super) fn write(&self, to: &mut Serializer<impl Flavor>) -> postcard::Result<()> {
+        self.0.len().serialize(&mut *to)?;
+        for (number, bucket) in &self.0 {
+            (number, bucket.first_uses.len() + bucket.others.len()).serialize(&mut *to)?;
+            for ((id, token), outcome) in bucket.iter() {
+                to.output.try_extend(&id.0)?;
+                to.output.try_extend(&token.key_id.0)?;
+                to.output.try_extend(&token.nonce.0)?;
+                outcome.serialize(&mut *to)?;
+            }
+        }
+        Ok(())
     }
 
     /// Forgets the buckets that ended at least [`VERDICT_MEMORY`] before `now`.
@@ -76,8 +107,7 @@ impl Verdicts {
     /// Sets the time back to `to`. All verdicts are kept for as long as new ones.
     pub(super) fn set_time_back(&mut self, to: UnixSeconds) {
         if !self.0.is_empty() {
-            let all = self.0.values().flat_map(Bucket::iter);
-            let all = all.map(|(request, outcome)| (*request, *outcome)).collect();
+            let all = self.0.values().flat_map(Bucket::iter).collect();
             self.0 = BTreeMap::from([(to.get() / BUCKET, all)]);
         }
     }
@@ -87,44 +117,36 @@ impl Bucket {
     fn get(&self, request: &Request) -> Option<Outcome> {
         let (at, bits) = filter_bits(request, self.filter.len());
         self.filter.get(at).filter(|word| *word & bits == bits)?;
-        self.first_uses
-            .get(request)
-            .map(|()| FIRST_USE)
-            .or_else(|| self.others.get(request).copied())
+        let first_use = self.first_uses.contains(request).then_some(FIRST_USE);
+        first_use.or_else(|| self.others.get(request).copied())
     }
 
     fn insert(&mut self, request: Request, outcome: Outcome) {
         if outcome == FIRST_USE {
-            self.first_uses.insert(request, ());
+            self.first_uses.insert_new(request);
         } else {
             self.others.insert(request, outcome);
         }
         self.len += 1;
-        if self.len > self.filter.len() * PER_WORD_MAX {
-            self.build_filter();
-        } else {
-            add_to_filter(Arc::make_mut(&mut self.filter), &request);
-        }
+        add_to_filter(Arc::make_mut(&mut self.filter), &request);
     }
 
-    fn build_filter(&mut self) {
-        self.filter = iter::repeat_n(0, self.len.div_ceil(PER_WORD_NEW)).collect();
+    /// Builds a new filter, as if there were at least `len_min` requests.
+    fn build_filter(&mut self, len_min: usize) {
+        self.filter = iter::repeat_n(0, self.len.max(len_min).div_ceil(PER_WORD_NEW)).collect();
         let filter = Arc::make_mut(&mut self.filter);
-        self.first_uses.iter().for_each(|(request, ())| add_to_filter(filter, request));
+        self.first_uses.iter().for_each(|request| add_to_filter(filter, &request));
         self.others.iter().for_each(|(request, _outcome)| add_to_filter(filter, request));
     }
 
     /// Returns all verdicts, sorted by request.
-    fn iter(&self) -> impl Iterator<Item = (&Request, &Outcome)> {
+    fn iter(&self) -> impl Iterator<Item = (Request, Outcome)> {
         let (mut first_uses, mut others) =
             (self.first_uses.iter().peekable(), self.others.iter().peekable());
         iter::from_fn(move || {
-            let mut is_next =
-                |one: &Request| first_uses.peek().is_none_or(|(first, ())| one < first);
-            match others.next_if(|(request, _outcome)| is_next(request)) {
-                Some((request, outcome)) => Some((request, outcome)),
-                None => first_uses.next().map(|(request, ())| (request, &FIRST_USE)),
-            }
+            let other =
+                others.next_if(|(one, _)| first_uses.peek().is_none_or(|first| one < first));
+            other.copied().or_else(|| Some((first_uses.next()?, FIRST_USE)))
         })
     }
 }
@@ -134,24 +156,16 @@ impl FromIterator<(Request, Outcome)> for Bucket {
         let mut others = SharedMap::default();
         let first_uses = verdicts.into_iter().filter_map(|(request, outcome)| {
             if outcome == FIRST_USE {
-                return Some((request, ()));
+                return Some(request);
             }
             others.insert(request, outcome);
             None
         });
-        let first_uses: SharedMap<_> = first_uses.collect();
+        let first_uses: RandomSet<_> = first_uses.collect();
         let len = first_uses.len() + others.len();
         let mut bucket = Self { first_uses, others, len, filter: Arc::default() };
-        bucket.build_filter();
+        bucket.build_filter(0);
         bucket
-    }
-}
-
-impl Serialize for Bucket {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut list = serializer.serialize_seq(Some(self.first_uses.len() + self.others.len()))?;
-        self.iter().try_for_each(|verdict| list.serialize_element(&verdict))?;
-        list.end()
     }
 }
 
@@ -188,27 +202,45 @@ mod tests {
         (id, TokenId { key_id: KeyId([1; 4]), nonce: Nonce([2; 16]) })
     }
 
+    fn with_requests(count: u32) -> Verdicts {
+        let (mut verdicts, now) = (Verdicts::default(), UnixSeconds::new(0));
+        (0..count).for_each(|number| verdicts.insert(random_request(number), Outcome::Done, now));
+        verdicts
+    }
+
     #[test]
-    fn a_bucket_has_the_verdicts_and_the_bytes_of_a_map() {
-        let (mut bucket, mut model) = (Bucket::default(), BTreeMap::new());
+    fn has_the_verdicts_and_the_bytes_of_a_map_of_maps() {
+        let (mut verdicts, mut model) = (Verdicts::default(), BTreeMap::<_, BTreeMap<_, _>>::new());
         for number in 0..100 {
-            let outcome = Outcome::Granted { used: 1 + number % 3 };
-            bucket.insert(random_request(number), outcome);
-            model.insert(random_request(number), outcome);
+            let (outcome, bucket) =
+                (Outcome::Granted { used: 1 + number % 3 }, u64::from(number % 2));
+            verdicts.insert(random_request(number), outcome, UnixSeconds::new(bucket * BUCKET));
+            model.entry(bucket).or_default().insert(random_request(number), outcome);
             let bytes = postcard::to_stdvec(&model).unwrap();
-            for bucket in [&bucket, &postcard::from_bytes(&bytes).unwrap()] {
-                assert_eq!(postcard::to_stdvec(bucket).unwrap(), bytes);
+            for verdicts in [&verdicts, &postcard::from_bytes(&bytes).unwrap()] {
+                let mut to = Serializer { output: postcard::ser_flavors::StdVec::new() };
+                verdicts.write(&mut to).unwrap();
+                assert_eq!(to.output.finalize().unwrap(), bytes);
                 for request in (0..200).map(random_request) {
-                    assert_eq!(bucket.get(&request), model.get(&request).copied());
+                    let expected = model.values().find_map(|bucket| bucket.get(&request));
+                    assert_eq!(verdicts.get(&request), expected.copied());
                 }
             }
         }
     }
 
     #[test]
+    fn builds_one_filter_for_a_bucket_as_large_as_the_one_before() {
+        let mut verdicts = with_requests(600);
+        for number in 600..1_200 {
+            verdicts.insert(random_request(number), FIRST_USE, UnixSeconds::new(BUCKET));
+            assert_eq!(verdicts.0[&1].filter.len(), 100);
+        }
+    }
+
+    #[test]
     fn the_filter_stops_most_unknown_requests() {
-        let mut bucket = Bucket::default();
-        (0..3_000).for_each(|number| bucket.insert(random_request(number), Outcome::Done));
+        let mut bucket = with_requests(3_000).0.remove(&0).unwrap();
         // The map has all of these, so only the filter can stop one.
         let unknown = || (3_000..4_000).map(random_request);
         bucket.others = unknown().map(|request| (request, Outcome::Done)).collect();

@@ -52,7 +52,9 @@ pub(super) struct Parts {
     log_time: UnixSeconds,
     revoked: Arc<Revoked>,
     autologin: Arc<BTreeSet<UserName>>,
-    verdicts: Verdicts,
+    /// The last part of its section, which [`Verdicts::write`] adds.
+    #[serde(skip_serializing)]
+    pub(super) verdicts: Verdicts,
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) settled: SettledTime,

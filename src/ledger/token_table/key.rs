@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use crate::ledger::random_set::RandomKey;
 use crate::token::{KeyId, Nonce, TokenId, UnixSeconds};
 
 /// The first bytes of a key: its time, its key id, and the batch in its nonce.
@@ -40,10 +41,17 @@ impl Key {
         Self(record.first_chunk().copied().unwrap_or([0; 25]))
     }
 
+    /// Returns the test whether this key is after that of a record which has a whole one. A copy of
+    /// that key would take longer than the comparison.
+    pub(super) fn is_after_whole(&self) -> impl Fn(&[u8]) -> bool {
+        let own = numbers(&self.0);
+        move |record| record.first_chunk().is_some_and(|key| numbers(key) < own)
+    }
+
     /// Returns the test whether this key is after that of a record which omits the same prefix.
     pub(super) fn is_after_random(&self) -> impl Fn(&[u8]) -> bool {
         // A record has more than 16 bytes. The four after its key cannot make it smaller than this.
-        let own = self.numbers().1 << 32;
+        let own = numbers(&self.0).1 << 32;
         move |record| record.first_chunk().is_some_and(|start| u128::from_be_bytes(*start) < own)
     }
 
@@ -58,12 +66,6 @@ impl Key {
         self
     }
 
-    /// Returns the first 16 bytes and the last 16. They overlap, which changes no comparison.
-    fn numbers(&self) -> (u128, u128) {
-        let number = |bytes: Option<&[u8; 16]>| u128::from_be_bytes(*bytes.unwrap_or(&[0; 16]));
-        (number(self.0.first_chunk()), number(self.0.last_chunk()))
-    }
-
     pub(super) fn expires_at(&self) -> UnixSeconds {
         Place::of(self).expires_at()
     }
@@ -72,6 +74,12 @@ impl Key {
         let Self([_, _, _, _, _, a, b, c, d, nonce @ ..]) = *self;
         TokenId { key_id: KeyId([a, b, c, d]), nonce: Nonce(nonce) }
     }
+}
+
+/// Returns the first 16 bytes of a key and the last 16. They overlap, which changes no comparison.
+fn numbers(key: &[u8; 25]) -> (u128, u128) {
+    let number = |bytes: Option<&[u8; 16]>| u128::from_be_bytes(*bytes.unwrap_or(&[0; 16]));
+    (number(key.first_chunk()), number(key.last_chunk()))
 }
 
 impl Place {
@@ -97,10 +105,16 @@ impl Place {
     }
 }
 
+impl RandomKey for Place {
+    fn prefix(&self) -> u32 {
+        u32::from_be_bytes(self.0)
+    }
+}
+
 /// By bytes. Numbers compare faster.
 impl Ord for Key {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.numbers().cmp(&other.numbers())
+        numbers(&self.0).cmp(&numbers(&other.0))
     }
 }
 
@@ -113,7 +127,8 @@ impl PartialOrd for Key {
 /// By bytes, too.
 impl Ord for Place {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.split().cmp(&other.split())
+        let number = |(first, rest)| u128::from(first) << 64 | u128::from(rest);
+        number(self.split()).cmp(&number(other.split()))
     }
 }
 

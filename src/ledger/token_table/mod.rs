@@ -20,7 +20,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use self::key::{Key, PREFIX_LEN, Place};
-use super::shared_map::SharedMap;
+use super::random_set::RandomSet;
 use super::{Note, TokenRecord, TokenUse};
 use crate::processors;
 use crate::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
@@ -45,7 +45,7 @@ pub(super) struct TokenTable {
     /// The number of tokens.
     len: usize,
     /// Where each token is.
-    places: SharedMap<Place>,
+    places: RandomSet<Place>,
     /// How many places are left of tokens that are gone.
     stale: usize,
 }
@@ -84,10 +84,9 @@ type Rest<User, Text> = (u64, ProfileKind, UseLimit, u32, User, Text);
 impl TokenTable {
     /// Returns a token and its uses.
     pub(super) fn get(&self, id: TokenId) -> Option<TokenUse> {
-        let start = Place::of(&Key::new(UnixSeconds::default(), id));
-        let places = self.places.range_from(start).map(|(place, ())| place);
+        let first = Place::of(&Key::new(UnixSeconds::default(), id));
         // Two nonces may end alike.
-        places.take_while(|place| place.0 == start.0).find_map(|Place(_, time)| {
+        self.places.find_between(&first, &Place(first.0, [u8::MAX; 5]), |Place(_, time)| {
             let key = Key::with_time(*time, id);
             let (_, token) = self.chunks.get(self.chunk_of(&key))?.find(&key);
             token.map(PackedToken::unpack)
@@ -98,16 +97,17 @@ impl TokenTable {
     pub(super) fn insert(&mut self, token: &TokenUse) {
         let key = Key::new(token.record.expires_at, token.record.token);
         let new = PackedToken { key, rest: &pack(&key, token) };
+        if !self.places.contains(&Place::of(&key)) {
+            self.places.insert_new(Place::of(&key));
+        }
         let number = self.chunk_of(&key);
         let Some(chunk) = self.chunks.get_mut(number) else {
-            self.places.insert(Place::of(&key), ());
             self.len += 1;
             self.chunks.extend(Chunk::of(&[new]));
             return;
         };
         let (place, old) = chunk.find(&key);
         if old.is_none() {
-            self.places.insert(Place::of(&key), ());
             self.len += 1;
         }
         if !chunk.replace(place, new) {
@@ -156,7 +156,7 @@ impl TokenTable {
         self.stale += gone;
         // Removing the places of many tokens at once would delay the next spend.
         if self.stale > 0 {
-            let removed = self.places.sweep(|place, ()| !is_past(place.expires_at()));
+            let removed = self.places.sweep(|place| !is_past(place.expires_at()));
             self.stale = self.stale.saturating_sub(removed);
         }
     }
@@ -182,7 +182,7 @@ impl TokenTable {
             // This sort merges the sorted buckets. Two tokens may have the same place.
             places.sort();
             places.dedup();
-            places.into_iter().map(move |rest| (Place::join(first, rest), ()))
+            places.into_iter().map(move |rest| Place::join(first, rest))
         };
         let places = (0..=u8::MAX).flat_map(beginning_with).collect();
         let chunks = parts.into_iter().map(Chunk::of_part).collect::<Option<_>>()?;
@@ -286,7 +286,7 @@ impl Chunk {
     fn find(&self, key: &Key) -> (Range<usize>, Option<PackedToken<'_>>) {
         let records = self.records.as_slice();
         let at = match self.is_one_batch.then(|| self.start.prefix().cmp(key.prefix())) {
-            None => len_while(records, |record| Key::of(record) < *key),
+            None => len_while(records, key.is_after_whole()),
             Some(Ordering::Equal) => len_while(records, key.is_after_random()),
             Some(Ordering::Less) => records.len(),
             Some(Ordering::Greater) => 0,
