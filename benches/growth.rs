@@ -40,7 +40,7 @@ const MILLION: u64 = 1_000_000;
 const PAGE: usize = 4_096;
 const PAGES: usize = 4_096;
 
-/// The pause after each MiB of the file that stands for the snapshots, which write more than that.
+/// The pause after each MiB of the growing file. It limits the file to 20 MiB/s, less than snapshots write.
 const PART_PAUSE: Duration = Duration::from_millis(50);
 
 /// The argument of the second process.

@@ -23,7 +23,8 @@ use std::time::{Duration, Instant};
 
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::signature::Ed25519KeyPair;
-use ed25519_dalek::Signer as _;
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+use ed25519_dalek::{Signature, VerifyingKey};
 use jeton::cache::CacheSizes;
 use jeton::clock::{Clock as _, SystemClock};
 use jeton::keyring::Keyring;
@@ -51,7 +52,7 @@ fn main() {
     let redeemer = redeemer(Arc::clone(&ledger));
 
     let keys = keyring();
-    let (public, message, signature) = raw_signature();
+    let (public, message, signature) = raw_signature(&token);
     pair(
         "verify a token | dalek's verify_strict",
         || per_second(2_000, || drop(black_box(verify(black_box(token.as_str()), &keys)))),
@@ -172,11 +173,15 @@ fn claims() -> Claims {
     }
 }
 
-/// Returns a key, a message as long as a token's signed part, and its signature.
-fn raw_signature() -> (ed25519_dalek::VerifyingKey, [u8; 54], ed25519_dalek::Signature) {
-    let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
-    let message = [3; 54];
-    (key.verifying_key(), message, key.sign(&message))
+/// Returns the key of a token, its signed message and its signature. The time of a verification depends
+/// on their bits, so the bound must verify the same ones.
+fn raw_signature(token: &Token) -> (VerifyingKey, Vec<u8>, Signature) {
+    let envelope = BASE64_URL_SAFE_NO_PAD.decode(token.as_str()).unwrap();
+    let (signed, signature) = envelope.split_last_chunk().unwrap();
+    let key = VerifyingKey::from_bytes(&key().verifying_key().to_bytes()).unwrap();
+    let (message, signature) = ([b"jeton token v1\0", signed].concat(), signature.into());
+    key.verify_strict(&message, &signature).unwrap();
+    (key, message, signature)
 }
 
 fn redeemer(ledger: Arc<dyn Ledger>) -> Redeemer {

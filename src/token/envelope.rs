@@ -20,8 +20,8 @@ const SIGNATURE_LEN: usize = 64;
 #[derive(Clone, Eq, PartialEq)]
 pub struct UntrustedToken {
     key_id: KeyId,
-    /// Version, key id and claims: the signed part of the envelope.
-    signed: Vec<u8>,
+    /// What the signature covers: [`CONTEXT`], version, key id and claims.
+    message: Vec<u8>,
     signature: [u8; SIGNATURE_LEN],
 }
 
@@ -43,7 +43,7 @@ impl UntrustedToken {
         if version != VERSION {
             return Err(VerifyError::Version(version));
         }
-        Ok(Self { key_id: KeyId([a, b, c, d]), signed: signed.to_vec(), signature: *signature })
+        Ok(Self { key_id: KeyId([a, b, c, d]), message: message(signed), signature: *signature })
     }
 
     /// Returns the id of the key that the token names as its signer.
@@ -58,12 +58,12 @@ impl UntrustedToken {
     ///
     /// Returns an error if the bytes are not canonical claims.
     pub fn untrusted_claims(&self) -> Result<Claims, ClaimsError> {
-        Claims::decode(self.signed.get(HEAD_LEN..).unwrap_or_default())
+        Claims::decode(self.message.get(CONTEXT.len() + HEAD_LEN..).unwrap_or_default())
     }
 
     /// Returns the bytes that the signature covers.
-    pub(super) fn message(&self) -> Vec<u8> {
-        message(&self.signed)
+    pub(super) fn message(&self) -> &[u8] {
+        &self.message
     }
 
     pub(super) const fn signature(&self) -> &[u8; SIGNATURE_LEN] {

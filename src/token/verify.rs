@@ -35,7 +35,7 @@ pub fn verify(text: &str, keys: &impl TrustedKeys) -> Result<VerifiedToken, Veri
     let token = UntrustedToken::parse(text)?;
     let key_id = token.untrusted_key_id();
     let trusted = keys.find(key_id).ok_or(VerifyError::UnknownKey(key_id))?;
-    if !trusted.key.is_signature(&token.message(), token.signature()) {
+    if !trusted.key.is_signature(token.message(), token.signature()) {
         return Err(VerifyError::Signature);
     }
     let claims = token.untrusted_claims().map_err(VerifyError::Claims)?;
