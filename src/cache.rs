@@ -135,8 +135,8 @@ pub(crate) struct RenderedProfiles {
 }
 
 /// A rendered profile, and the files that it was rendered from.
-struct Rendered {
-    profile: Profile,
+pub(crate) struct Rendered {
+    pub(crate) profile: Profile,
     files: Fingerprint,
     /// When the files were last looked at.
     seen_at: Instant,
@@ -168,25 +168,24 @@ impl RenderedProfiles {
         kind: ProfileKind,
         now: UnixSeconds,
         max_age: Duration,
-    ) -> Result<Profile, ProfileError> {
+    ) -> Result<Arc<Rendered>, ProfileError> {
         let key = KeyDigest::of((user, kind));
-        let known = self.rendered.get(key).filter(|known| known.profile.is_valid_at(now));
-        if let Some(known) = &known
-            && known.seen_at.elapsed() < max_age
-        {
-            return Ok(known.profile.clone());
+        let mut known = self.rendered.get(key).filter(|known| known.profile.is_valid_at(now));
+        if let Some(known) = known.take_if(|known| known.seen_at.elapsed() < max_age) {
+            return Ok(known);
         }
         // Taken before the files are read, so that a change during the read makes the next lookup
         // miss.
         let (seen_at, files) = (Instant::now(), self.source.fingerprint(user, kind));
         let profile = match known.filter(|known| known.files == files) {
             // The next load looks again anyway.
-            Some(known) if max_age.is_zero() => return Ok(known.profile.clone()),
+            Some(known) if max_age.is_zero() => return Ok(known),
             Some(known) => known.profile.clone(),
             None => self.source.load(user, kind, now)?,
         };
-        self.rendered.insert(key, Arc::new(Rendered { profile: profile.clone(), files, seen_at }));
-        Ok(profile)
+        let rendered = Arc::new(Rendered { profile, files, seen_at });
+        self.rendered.insert(key, Arc::clone(&rendered));
+        Ok(rendered)
     }
 
     /// Returns the users of the source, sorted.
@@ -281,7 +280,7 @@ mod tests {
         for expected in ["", "changed"] {
             let kind = ProfileKind::UserLocked;
             let loaded = profiles.load(&alice, kind, UnixSeconds::default(), Duration::ZERO);
-            assert_eq!(loaded.unwrap().text(), expected);
+            assert_eq!(loaded.unwrap().profile.text(), expected);
         }
     }
 }

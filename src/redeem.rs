@@ -199,7 +199,7 @@ impl Redeemer {
         user: &UserName,
         kind: ProfileKind,
     ) -> Result<Profile, ProfileError> {
-        self.profiles.load().load(user, kind, self.now(), Duration::ZERO)
+        Ok(self.profiles.load().load(user, kind, self.now(), Duration::ZERO)?.profile.clone())
     }
 
     /// Returns `true` if one download can be ended without the others.
@@ -215,7 +215,7 @@ impl Redeemer {
     /// [`RefusedAttempt`] with the first check that fails. A refusal spends no use, except that
     /// [`Refusal::OutcomeUnknown`] may have spent one.
     pub async fn redeem(&self, attempt: Attempt<'_>) -> Result<Delivery, RefusedAttempt> {
-        let keys = self.keys();
+        let keys = self.keys.load();
         // Most links are good for one use, and would only crowd the cache after it.
         let comes_again =
             |claims: &Claims| attempt.intent == Intent::Look || claims.uses != UseLimit::ONCE;
@@ -274,7 +274,7 @@ impl Redeemer {
 
         // A use is spent only for files that were just looked at.
         let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
-        let profile = self.profiles.load().load(&claims.user, kind, now, max_age)?;
+        let profile = &self.profiles.load().load(&claims.user, kind, now, max_age)?.profile;
 
         let dates =
             profile.has_download_keys().then(|| self.dates_of_keys(token, now)).transpose()?;

@@ -42,7 +42,8 @@ const COMMIT_SECONDS: [f64; 15] = [
 #[derive(Debug)]
 pub struct Metrics {
     registry: Registry,
-    redemptions: Family<Label, Counter>,
+    /// For each of [`ProfileKind::ALL`]. A lookup in their family would take a lock.
+    redemptions: [Counter; 3],
     refusals: Family<Label, Counter>,
     commits: Histogram,
     failed_commits: Counter,
@@ -93,7 +94,7 @@ impl Default for Metrics {
     fn default() -> Self {
         let mut metrics = Self {
             registry: Registry::with_prefix("jeton"),
-            redemptions: Family::default(),
+            redemptions: Default::default(),
             refusals: Family::default(),
             commits: Histogram::new(COMMIT_SECONDS),
             failed_commits: Counter::default(),
@@ -110,9 +111,6 @@ impl Default for Metrics {
 impl Metrics {
     /// Creates every series at zero. Alerts on increase miss a series that first appears at 1.
     fn begin_at_zero(&self) {
-        for kind in ProfileKind::ALL {
-            drop(self.redemptions.get_or_create(&[("profile_type", kind.as_str())]));
-        }
         for reason in Reason::ALL {
             drop(self.refusals.get_or_create(&[("reason", reason.as_str())]));
         }
@@ -132,7 +130,10 @@ impl Metrics {
             expiring_users,
             started_at: _,
         } = self;
-        registry.register("redemptions", "Profiles delivered", redemptions.clone());
+        let family = Family::<Label, Counter>::default();
+        *redemptions = ProfileKind::ALL
+            .map(|kind| family.get_or_create_owned(&[("profile_type", kind.as_str())]));
+        registry.register("redemptions", "Profiles delivered", family);
         registry.register("refusals", "Requests that got no profile", refusals.clone());
         let help = "Time until a change of the ledger was durable";
         registry.register_with_unit("ledger_commit", help, Unit::Seconds, commits.clone());
@@ -148,7 +149,7 @@ impl Metrics {
 
     /// Counts a delivered profile.
     pub fn redeemed(&self, kind: ProfileKind) {
-        self.redemptions.get_or_create(&[("profile_type", kind.as_str())]).inc();
+        self.redemptions.get(kind as usize).map(Counter::inc);
     }
 
     /// Counts a request that got no profile.

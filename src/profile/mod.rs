@@ -137,7 +137,7 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
         let mut findings = Findings::default();
         for kind in ProfileKind::ALL {
             match source.load(user, kind, now) {
-                Ok(profile) => findings = profile.findings.as_ref().clone(),
+                Ok(profile) => findings = profile.findings,
                 Err(error) if error.is_about_one_kind() => {}
                 Err(error) => {
                     let is_new = error.is_warning() || known.insert(error.to_string());
@@ -170,7 +170,7 @@ pub struct Profile {
     /// If each download gets a certificate of its own.
     certificates: Option<CertificateTerms>,
     /// Why some clients refuse it, and advice.
-    findings: Arc<Findings>,
+    findings: Findings,
 }
 
 /// The text of a profile, which is wiped from memory when it is dropped.
@@ -194,12 +194,12 @@ impl Profile {
             not_after,
             server_key: None,
             certificates: None,
-            findings: Arc::default(),
+            findings: Findings::default(),
         }
     }
 
     fn with_findings(self, findings: Findings) -> Self {
-        Self { findings: Arc::new(findings), ..self }
+        Self { findings, ..self }
     }
 
     fn with_server_key(self, key: Arc<ServerKey>) -> Self {
@@ -285,7 +285,7 @@ impl Profile {
             not_after: self.not_after,
             server_key: None,
             certificates: None,
-            findings: Arc::clone(&self.findings),
+            findings: self.findings.clone(),
         }
     }
 

@@ -2,11 +2,10 @@
 //! is logged once.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use actix_web::HttpRequest;
 
-use super::door::PublicDoor;
+use super::door::{PublicDoor, WorkerDoor};
 use super::intent;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
@@ -18,7 +17,7 @@ use crate::redeem::{Delivery, Intent};
 /// Redeems the token that a route found in its request. A missing token is refused here as well.
 pub(super) async fn redeem(
     request: &HttpRequest,
-    door: &Arc<PublicDoor>,
+    door: &WorkerDoor,
     request_id: RequestId,
     intent: Intent,
     token: Result<&str, Denial>,
@@ -32,7 +31,7 @@ pub(super) async fn redeem(
 /// `asked` runs only for a client within its rate, because it may check a signature.
 pub(super) async fn redeem_for_key<'a>(
     request: &HttpRequest,
-    door: &Arc<PublicDoor>,
+    door: &WorkerDoor,
     request_id: RequestId,
     intent: Intent,
     asked: impl FnOnce() -> Result<(&'a str, Option<ClientPublicKey>), Denial>,

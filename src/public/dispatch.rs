@@ -3,19 +3,17 @@
 //! This is one function and not actix's router with its extractors, which allocates and moves a
 //! future for each layer of each request.
 
-use std::sync::Arc;
-
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::http::{Method, header};
 use actix_web::{HttpRequest, HttpResponse};
 
-use super::door::PublicDoor;
+use super::door::WorkerDoor;
 use super::route::Route;
 use super::{connect, crl, health, profile, request_log, response, share};
 use crate::ledger::RequestId;
 
 /// Gives a request an id, handles it, and logs it.
-pub(super) async fn dispatch(request: ServiceRequest, door: &Arc<PublicDoor>) -> ServiceResponse {
+pub(super) async fn dispatch(request: ServiceRequest, door: &WorkerDoor) -> ServiceResponse {
     let (request, body) = request.into_parts();
     let begun = request_log::begin();
     let response = match door.request_ids.next() {
@@ -40,7 +38,7 @@ async fn handle(
     route: Option<Route>,
     request: &HttpRequest,
     body: Payload,
-    door: &Arc<PublicDoor>,
+    door: &WorkerDoor,
     id: RequestId,
 ) -> HttpResponse {
     if has_unwanted_body(request) {

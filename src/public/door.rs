@@ -42,6 +42,10 @@ pub struct PublicDoor {
     opened: Instant,
 }
 
+/// One worker's reference to the door. Each request clones it, and workers would contend for a count
+/// that they share.
+pub(super) type WorkerDoor = Arc<Arc<PublicDoor>>;
+
 impl PublicDoor {
     /// Creates the state of the public door. `ledger` is the one that `redeemer` spends in. The
     /// share page's links contain `public_url`, because `Host` is the client's choice.
@@ -130,7 +134,7 @@ impl PublicDoor {
     /// spent would be missing from the log. Its profile is dropped then. That can burn a use; it
     /// cannot add one.
     pub(super) async fn redeem(
-        self: &Arc<Self>,
+        self: &WorkerDoor,
         token: &str,
         client: IpAddr,
         public_key: Option<ClientPublicKey>,

@@ -46,7 +46,6 @@ use std::future::Future;
 use std::io;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
@@ -65,10 +64,9 @@ pub use crate::rate_limit::Rate;
 
 /// Adds the routes of the public door to an application.
 pub fn configure(config: &mut web::ServiceConfig, door: &Arc<PublicDoor>) {
-    // Each request clones this. An `Rc` belongs to one worker, so workers do not contend for its count.
-    let door = Rc::new(Arc::clone(door));
+    let door = door::WorkerDoor::new(Arc::clone(door));
     config.default_service(fn_service(move |request| {
-        let door = Rc::clone(&door);
+        let door = Arc::clone(&door);
         async move { Ok(dispatch::dispatch(request, &door).await) }
     }));
 }

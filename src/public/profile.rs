@@ -3,12 +3,10 @@
 //! - `GET /rest/GetProfileViaToken?token=T` and `.../T`: the profile, for one use
 //! - `HEAD` on both: the headers that `GET` would return; spends nothing
 
-use std::sync::Arc;
-
 use actix_web::http::{Method, Uri};
 use actix_web::{HttpRequest, HttpResponse};
 
-use super::door::PublicDoor;
+use super::door::WorkerDoor;
 use super::refusal::Denial;
 use super::{admission, attachment};
 use crate::ledger::RequestId;
@@ -16,11 +14,7 @@ use crate::redeem::Intent;
 use crate::token::url::{REST_PATH, UrlError, token_in_path, token_in_query};
 
 /// Answers `GET` and `HEAD`.
-pub(super) async fn get(
-    request: &HttpRequest,
-    door: &Arc<PublicDoor>,
-    id: RequestId,
-) -> HttpResponse {
+pub(super) async fn get(request: &HttpRequest, door: &WorkerDoor, id: RequestId) -> HttpResponse {
     let token = token_in(request.uri()).map_err(Denial::Link);
     let is_head = request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(id) };

@@ -14,14 +14,12 @@
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
 //! use is spent, on any node. After that, R leads back to the page.
 
-use std::sync::Arc;
-
 use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
 
-use super::door::PublicDoor;
+use super::door::{PublicDoor, WorkerDoor};
 use super::page::{self, InstructionsPage, SharePage};
 use super::platform::Platform;
 use super::refusal::Denial;
@@ -47,11 +45,7 @@ const FILE: &str = "/profile.ovpn";
 const CLOCKS_DIFFER: u64 = 10;
 
 /// Answers `GET` and `HEAD`.
-pub(super) async fn view(
-    request: &HttpRequest,
-    door: &Arc<PublicDoor>,
-    id: RequestId,
-) -> HttpResponse {
+pub(super) async fn view(request: &HttpRequest, door: &WorkerDoor, id: RequestId) -> HttpResponse {
     let (token, begun) = parts(request);
     if let Some(begun) = begun {
         return download(request, door, id, token, begun).await;
@@ -72,7 +66,7 @@ pub(super) async fn view(
 pub(super) async fn press(
     request: &HttpRequest,
     body: Payload,
-    door: &Arc<PublicDoor>,
+    door: &WorkerDoor,
     id: RequestId,
 ) -> HttpResponse {
     if is_request(request) {
@@ -106,7 +100,7 @@ fn is_request(request: &HttpRequest) -> bool {
 async fn sign(
     request: &HttpRequest,
     body: Payload,
-    door: &Arc<PublicDoor>,
+    door: &WorkerDoor,
     id: RequestId,
 ) -> HttpResponse {
     let body = read_body(body, REQUEST_LEN_MAX).await;
@@ -121,7 +115,7 @@ async fn sign(
 /// Delivers the download that the button began.
 async fn download(
     request: &HttpRequest,
-    door: &Arc<PublicDoor>,
+    door: &WorkerDoor,
     id: RequestId,
     token: Result<&str, Denial>,
     begun: RequestId,
