@@ -7,7 +7,7 @@ BUILD_TESTED = $(CARGO) build --locked --bin jeton --test cli
 PYTHON = tests/e2e/.venv/bin/python -B
 
 .DEFAULT_GOAL := help
-.PHONY: help run build dist reproduce test-dist deb rpm test test-core simulate model planted planted-sample proof crashes \
+.PHONY: help run build fast dist reproduce test-dist deb rpm test test-core simulate model planted planted-sample proof crashes \
         mutants coverage e2e chaos floods lint house floor fmt fmt-check doc package book vectors fuzz fuzz-smoke snapshots client-options \
         ordeal races scaling instructions bench bench-smoke deny check clean
 
@@ -19,6 +19,9 @@ run: ## build jeton and run its demo: working links on this machine
 
 build: ## build target/release/jeton
 	$(CARGO) build --release --locked
+
+fast: ## build target/fast/jeton, which is compiled for speed and a third larger
+	AWS_LC_SYS_CFLAGS= $(CARGO) build --profile fast --locked
 
 dist: ## build the static program, its bill of materials and checksums (needs cargo-cyclonedx)
 	packaging/dist.sh $(TARGET)
@@ -159,7 +162,7 @@ scaling: ## simulate the capacity of a group of nodes from measured costs
 instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
 	python3 -B benches/instructions.py $(if $(ACCEPT),--accept)
 
-bench: build ## measure jeton next to its limits, nginx, Redis, PostgreSQL and etcd; writes docs/performance.md
+bench: build fast ## measure jeton next to its limits, nginx, Redis, PostgreSQL and etcd; writes docs/performance.md
 	tests/e2e/install.sh
 	@# `cargo bench` replaces the program by one with the features of the tests.
 	cp target/release/jeton target/release/jeton-measured

@@ -44,6 +44,9 @@ use self::support::spend_for;
 const ROUND: Duration = Duration::from_millis(400);
 const LEDGER: [u8; 16] = [1; 16];
 
+/// 64 and 1,024 clients, spread over three voters.
+const CLIENTS: [[u32; 3]; 2] = [[22, 21, 21], [342, 341, 341]];
+
 fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
@@ -67,11 +70,14 @@ fn compare() {
     nodes[0].request("promote 2 3");
 
     println!("{:<50} {:>12} {:>12} {:>8}", "three nodes | one alone", "three", "alone", "ratio");
-    measure("spend, 1 client, at the leader", &mut nodes, &mut lone, &[1, 0, 0]);
-    measure("spend, 1 client, at a follower", &mut nodes, &mut lone, &[0, 1, 0]);
-    measure("spend, 64 at once, at all three", &mut nodes, &mut lone, &[22, 21, 21]);
-    measure("spend, 1024 at once, at all three", &mut nodes, &mut lone, &[342, 341, 341]);
-    measure_limit(dir.path(), &mut lone);
+    measure("spend, 1 client, at the leader", &mut nodes, &mut lone, &mut [], &[1, 0, 0]);
+    measure("spend, 1 client, at a follower", &mut nodes, &mut lone, &mut [], &[0, 1, 0]);
+    let mut limit = [101, 102, 103].map(|id| Node::start(dir.path(), id, "alone"));
+    for clients in CLIENTS {
+        let name = format!("spend, {} at once, at all three", clients.iter().sum::<u32>());
+        measure(&name, &mut nodes, &mut lone, &mut limit, &clients);
+    }
+    drop(limit);
     for learners in size(vec![2, 6], Vec::new()) {
         for id in nodes.len() as u64 + 1..=3 + learners {
             nodes.push(Node::start(dir.path(), id, "joined"));
@@ -80,10 +86,10 @@ fn compare() {
         }
         // Until the learners have caught up, they cost extra work.
         nodes[0].request("catch-up");
-        for clients in [[22, 21, 21], [342, 341, 341]] {
+        for clients in CLIENTS {
             let sum: u32 = clients.iter().sum();
             let name = format!("spend, {sum} at once, and {learners} learners");
-            measure(&name, &mut nodes, &mut lone, &clients);
+            measure(&name, &mut nodes, &mut lone, &mut [], &clients);
         }
     }
 }
@@ -99,30 +105,20 @@ fn spend_at(nodes: &mut [Node], clients: &[u32]) -> (u64, f64) {
     (spent, spent as f64 / started.elapsed().as_secs_f64())
 }
 
-/// Measures three lone nodes at once. Each syncs and counts every use, as a voter does, but sends no
-/// message and waits for no other.
-fn measure_limit(dir: &Path, lone: &mut Node) {
-    let mut three = [101, 102, 103].map(|id| Node::start(dir, id, "alone"));
-    for clients in [64, 1_024] {
-        let round = |_| {
-            let (_, together) = spend_at(&mut three, &[clients; 3]);
-            (together / 3.0, spend_at(slice::from_mut(lone), &[clients]).1)
-        };
-        let rounds: Vec<_> = (0..size(15, 1)).map(round).collect();
-        print_rates(&format!("spend, {clients} at once, at each of 3 lone nodes"), &rounds);
-    }
-}
-
 /// Measures the cluster and the lone node in turns; prints their rates and costs.
-fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, clients: &[u32]) {
+///
+/// The lone nodes of `limit`, if any, take a third turn together. Each syncs and counts the uses of
+/// all clients, as a voter does, but sends no message and waits for no other.
+fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, limit: &mut [Node], clients: &[u32]) {
     let total: u32 = clients.iter().sum();
     let before: Vec<Cost> = nodes.iter_mut().map(Node::cost).collect();
     let before_lone = lone.cost();
-    let (mut granted, mut granted_alone) = (0, 0);
+    let (mut granted, mut granted_alone, mut limit_rounds) = (0, 0, Vec::new());
     let rounds: Vec<(f64, f64)> = (0..size(15, 1))
         .map(|_| {
             let (spent, three) = spend_at(nodes, clients);
             let (alone, one) = spend_at(slice::from_mut(lone), &[total]);
+            limit_rounds.push((spend_at(limit, &[total; 3]).1 / 3.0, one));
             granted += spent;
             granted_alone += alone;
             (three, one)
@@ -144,6 +140,9 @@ fn measure(name: &str, nodes: &mut [Node], lone: &mut Node, clients: &[u32]) {
         costs[0].sent as f64 / granted as f64 / others,
         f64::midpoint(costs[1].sent as f64, costs[2].sent as f64) / granted as f64,
     );
+    if !limit.is_empty() {
+        print_rates(&format!("spend, {total} at once, at each of 3 lone nodes"), &limit_rounds);
+    }
 }
 
 /// A node's process, as the benchmark controls it.

@@ -23,13 +23,13 @@ pub(super) struct RandomSet<K> {
     /// The first key of each chunk. They are apart from the chunks, so that they fit in a cache.
     starts: Vec<K>,
     /// In their order. None is empty.
-    chunks: Vec<Chunk<K>>,
+    chunks: Vec<BufferedChunk<K>>,
     /// The last chunk that was swept.
     swept: usize,
 }
 
 #[derive(Clone, Debug)]
-struct Chunk<K> {
+struct BufferedChunk<K> {
     sorted: Arc<[K]>,
     /// Its first `buffered` keys are those that were added since the last merge.
     buffer: Option<Arc<[K; BUFFERED_MAX]>>,
@@ -47,7 +47,7 @@ impl<K: RandomKey> RandomSet<K> {
 
     /// Returns all keys, in their order.
     pub(super) fn iter(&self) -> impl Iterator<Item = K> {
-        self.chunks.iter().flat_map(Chunk::merged)
+        self.chunks.iter().flat_map(BufferedChunk::merged)
     }
 
     /// Returns `true` if the set has `key`.
@@ -100,7 +100,7 @@ impl<K: RandomKey> RandomSet<K> {
     /// at a time, so that no call takes long.
     pub(super) fn sweep(&mut self, kept: impl Fn(&K) -> bool) -> usize {
         self.swept = (self.swept + 1) % self.chunks.len().max(1);
-        let mut keys = self.chunks.get(self.swept).map(Chunk::merged).unwrap_or_default();
+        let mut keys = self.chunks.get(self.swept).map(BufferedChunk::merged).unwrap_or_default();
         let removed = keys.extract_if(.., |key| !kept(key)).count();
         if removed > 0 {
             self.replace(self.swept, &keys);
@@ -117,13 +117,13 @@ impl<K: RandomKey> RandomSet<K> {
     fn replace(&mut self, number: usize, keys: &[K]) {
         let len = if keys.len() > Self::LEN_MAX { keys.len().div_ceil(2) } else { Self::LEN_MAX };
         let old = number..self.chunks.len().min(number + 1);
-        let chunk = |keys: &[K]| Chunk { sorted: keys.into(), buffer: None, buffered: 0 };
+        let chunk = |keys: &[K]| BufferedChunk { sorted: keys.into(), buffer: None, buffered: 0 };
         self.starts.splice(old.clone(), keys.iter().step_by(len).copied());
         self.chunks.splice(old, keys.chunks(len).map(chunk));
     }
 }
 
-impl<K: RandomKey> Chunk<K> {
+impl<K: RandomKey> BufferedChunk<K> {
     fn buffered(&self) -> &[K] {
         self.buffer.as_ref().and_then(|buffer| buffer.get(..self.buffered)).unwrap_or_default()
     }

@@ -39,6 +39,8 @@ REDIS, POSTGRES = "actix-web and Redis", "actix-web and PostgreSQL"
 SIGNATURE, NOTHING = "actix-web, only the signature", "actix-web, no check"
 SYNC, GUARDED = "actix-web, signature and a sync", "nginx, with limits and headers"
 CACHES = "actix-web, caches and headers"
+FAST_COUNTED, FAST_UNLIMITED = "`make fast`, counted", "`make fast`, unlimited link"
+FAST = JETON if IS_SMOKE else ROOT / "target/fast/jeton"
 # Whether clients keep their connections.
 CONNECTIONS = {False: "new connection", True: "kept connection"}
 
@@ -133,6 +135,7 @@ def downloads(report, contenders):
     servers = {
         COUNTED: contenders.jeton(),
         UNLIMITED: contenders.hot(contenders.jeton()),
+        **dict(zip([FAST_COUNTED, FAST_UNLIMITED], contenders.other_build(FAST))),
         NGINX: contenders.nginx(),
         GUARDED: contenders.nginx(NGINX_GUARDS),
         REDIS: contenders.redis(),
@@ -149,7 +152,7 @@ def downloads(report, contenders):
 
     # The first downloads open the connections to the databases.
     measure([REDIS, POSTGRES], CLIENTS, True, 1)
-    new, kept = (measure(servers, CLIENTS, keeps, 2 * ROUNDS - 1) for keeps in CONNECTIONS)
+    new, kept = (measure(servers, CLIENTS, keeps, 3 * ROUNDS - 2) for keeps in CONNECTIONS)
 
     def cells(name, runs):
         cost = f"{number(median(run.cost for run in runs[name]))} us"
@@ -166,6 +169,9 @@ def downloads(report, contenders):
 
     compare("unlimited link, kept connection / nginx", kept, UNLIMITED, NGINX, "<= 1.0", CACHES)
     compare("the same / nginx with limits and headers", kept, UNLIMITED, GUARDED, "<= 1.0", CACHES)
+    sizes = [number(os.path.getsize(program) / 1e6) for program in (FAST, JETON)]
+    what = "the same with `make fast` ({} MB in place of {}) / nginx".format(*sizes)
+    compare(what, kept, FAST_UNLIMITED, NGINX, "<= 1.0", CACHES)
     for name, other, goal in (
         ("nginx", NGINX, "<= 0.75"),
         ("only the signature", SIGNATURE, "<= 1.15"),
@@ -239,6 +245,8 @@ def ledger_alone(report):
         what = f"uses per second in the ledger alone, {clients:,} clients: three nodes / one"
         three, limit = (figures[f"spend, {clients} at once, at {at}"] for at in places)
         report.goal(what, three, goal, f"each of three lone nodes: {spread(limit)}")
+        shared = [cluster / lone for cluster, lone in zip(three, limit)]
+        report.goal("the same / one that also has a third of the machine", shared, goal)
 
 
 def growth(report):

@@ -168,6 +168,15 @@ class Contenders:
     def jeton(self):
         return counting([self.world])
 
+    def other_build(self, program):
+        """Starts a node of another build of jeton. Returns it with counted links, and with an
+        unlimited one."""
+        world = self.stack.enter_context(World())
+        world.program = program
+        world.serve(*QUIET)
+        server, unlimited = counting([world]), minted(world, 1, "unlimited")
+        return server, server._replace(links=lambda _: unlimited)
+
     def hot(self, server):
         """Returns the server with one unlimited link for all downloads."""
         return server._replace(links=lambda _: self.unlimited)
