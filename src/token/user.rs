@@ -40,11 +40,12 @@ impl UserName {
             return Err(UserNameError::TooLong(name.len()));
         }
         // Each use of a link reads a name. Most names are graphic ASCII, which is quick to see.
-        let is_graphic = name.bytes().all(|byte| byte.is_ascii_graphic());
-        if !is_graphic && name.chars().any(char::is_control) {
+        let is_separator = |byte| matches!(byte, b'/' | b'\\');
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic() && !is_separator(byte));
+        if !is_plain && name.chars().any(char::is_control) {
             return Err(UserNameError::ControlCharacter);
         }
-        let has_separator = name.bytes().any(|byte| matches!(byte, b'/' | b'\\'));
+        let has_separator = !is_plain && name.bytes().any(is_separator);
         if has_separator || name == "." || name == ".." {
             return Err(UserNameError::PathLike);
         }
