@@ -314,7 +314,10 @@ impl Chunk {
         if records.capacity() - records.len() < record.len() {
             records.reserve_exact(GROWTH.max(record.len()));
         }
-        records.splice(place, record);
+        // `splice` would copy the record byte by byte.
+        records.extend_from_slice(&record);
+        records.split_at_mut(place.end).1.rotate_right(record.len());
+        records.drain(place);
         true
     }
 
