@@ -52,13 +52,13 @@ struct Costs {
 }
 
 const MEASURED: Costs = Costs {
-    download: 242 * MICRO,
-    entry: 84 * MICRO,
-    spend: 8 * MICRO,
-    message: 66 * MICRO,
+    download: 266 * MICRO,
+    entry: 89 * MICRO,
+    spend: 7 * MICRO,
+    message: 60 * MICRO,
     message_spend: MICRO,
     write: 45 * MICRO,
-    sync: 123 * MICRO,
+    sync: 135 * MICRO,
     message_len: 105,
     spend_len: 55,
 };
