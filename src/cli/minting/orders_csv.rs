@@ -193,9 +193,10 @@ pub(super) fn parse<'a>(
     let (_head, mut lines) = split_head(lines.into_inner())?;
     let rows = (0..count).map(move |_| {
         let lost = |why| Failure::say(format!("the temporary copy of the table: {why}"), HINT_COPY);
-        next_line(&mut lines, &mut line).map_err(|error| lost(error_chain(&error)))?;
-        let order = columns.order(&line, &order_for, now);
-        Ok((order.map_err(|_| lost("has changed".to_owned()))?, columns.other_cells(&line)))
+        let has_line =
+            next_line(&mut lines, &mut line).map_err(|error| lost(error_chain(&error)))?;
+        let order = columns.order(&line, &order_for, now).ok().filter(|_| has_line);
+        Ok((order.ok_or_else(|| lost("has changed".to_owned()))?, columns.other_cells(&line)))
     });
     Ok(Orders { rows: Box::new(rows), count, other_columns, remarks })
 }
