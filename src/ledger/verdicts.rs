@@ -75,13 +75,14 @@ impl Verdicts {
         let bucket = self.0.entry(number).or_default();
         bucket.insert(request, outcome);
         if bucket.len > bucket.filter.len() * PER_WORD_MAX {
-            // Building the filter of a large bucket delays spends. Under a steady load, one is enough.
+            // Building the filter of a large bucket delays spends. A new filter has room to more than
+            // double, so one for half of the previous bucket lasts under a steady load.
             let expected = self.0.get(&number.wrapping_sub(1)).map_or(0, |before| before.len);
             self.0.entry(number).or_default().build_filter(expected / 2);
         }
     }
 
-    /// Writes them as postcard writes a map of maps. Through serde, it would write ids byte by byte.
+    /// Writes the verdicts in postcard's format for a map of maps. serde would copy ids byte by byte.
     pub(super) fn write(&self, to: &mut Serializer<impl Flavor>) -> postcard::Result<()> {
         self.0.len().serialize(&mut *to)?;
         for (number, bucket) in &self.0 {
