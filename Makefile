@@ -67,22 +67,22 @@ ifndef PARTS
 endif
 
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
-	python3 -B tests/planted/run.py $(or $(SEEDS),1000)
+	python3 -B xtask/planted/run.py $(or $(SEEDS),1000)
 
 planted-sample: ## plant a third of the known faults, as CI does
-	python3 -B tests/planted/run.py --sample
+	python3 -B xtask/planted/run.py --sample
 
 crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
 	JETON_SEEDS=$(or $(SEEDS),6000) $(TEST_OPTIMIZED) --test ledger_crash \
 	    -- --nocapture a_power_failure_at_any_operation
 
 mutants: ## change the code in one place at a time, and list what no test notices: make mutants F=src/ledger/log
-	python3 -B tests/planted/mutants.py $(F)
+	python3 -B xtask/planted/mutants.py $(F)
 
 coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
 	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --lib --test 'ledger_*' --test 'token_*' --test fuzz_seeds \
 	    --json --skip-functions --output-path target/coverage.json
-	python3 -B tests/planted/regions.py target/coverage.json
+	python3 -B xtask/planted/regions.py target/coverage.json
 
 e2e: ## test the running program with real openvpn, easy-rsa, curl, openssl, Chromium
 	tests/e2e/install.sh
@@ -114,7 +114,7 @@ lint: ## run clippy on the program and on the pure core, and `make house`; warni
 
 house: ## check the source tree: no import circles, no long functions, few shared type names
 	$(CARGO) run --locked --quiet --example house
-	python3 -B tests/planted/run.py --check
+	python3 -B xtask/planted/run.py --check
 
 floor: ## check that the pure core builds without tokio, actix, rustls, moka or clap
 	$(CARGO) check --locked --lib --no-default-features

@@ -29,13 +29,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use jeton::clock::{Clock as _, SystemClock};
 use jeton::cluster::{self, Authority, ClusterDoor, Invites, NodeCertificate, PeerNetwork};
 use jeton::issuing::NoPeers;
 use jeton::ledger::raft::{
     Identity, Options, PeerAddress, RaftLedger, Reply, Transport, create, create_joined,
 };
 use jeton::ledger::{Membership as _, NodeId};
+use jeton::os::clock::{Clock as _, SystemClock};
 use jeton::token::UnixSeconds;
 
 use self::support::figures::{is_filtered, print_rates, size};

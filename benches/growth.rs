@@ -26,9 +26,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use jeton::clock::{Clock as _, SystemClock};
 use jeton::ledger::raft::{Identity, LedgerCopy, Options, RaftLedger, create_from};
 use jeton::ledger::{self, Entry, Ledger as _, State, StateVersion, snapshot};
+use jeton::os::clock::{Clock as _, SystemClock};
 
 use self::support::figures::{is_filtered, report, size};
 use self::support::{LEDGER, lone_ledger, peak_bytes, resident_bytes, spend};

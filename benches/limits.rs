@@ -26,10 +26,10 @@ use aws_lc_rs::signature::Ed25519KeyPair;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use ed25519_dalek::{Signature, VerifyingKey};
 use jeton::cache::CacheSizes;
-use jeton::clock::{Clock as _, SystemClock};
 use jeton::keyring::Keyring;
 use jeton::ledger::{Ledger, RequestId};
 use jeton::mint::Minter;
+use jeton::os::clock::{Clock as _, SystemClock};
 use jeton::profile::{Profile, ProfileError, ProfileSource};
 use jeton::redeem::{Attempt, Intent, Redeemer};
 use jeton::token::{

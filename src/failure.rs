@@ -4,9 +4,9 @@
 use std::error::Error;
 use std::fmt;
 
-use crate::disk_fault::DiskFault;
-use crate::plain_text::{error_chain, one_line};
-use crate::random::NoRandomness;
+use crate::os::disk_fault::DiskFault;
+use crate::os::random::NoRandomness;
+use crate::text::plain_text::{error_chain, one_line};
 
 /// Why a command failed, in words for the user.
 #[derive(Debug)]

@@ -98,22 +98,15 @@ pub mod cache;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod cli;
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod clock;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod cluster;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod config;
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod disk_fault;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod failure;
-#[cfg(feature = "raft")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod file_access;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod issuing;
@@ -125,46 +118,40 @@ pub mod metrics;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod mint;
+#[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
-pub mod plain_text;
+pub mod net;
+#[cfg_attr(not(internals), doc(hidden))]
+pub mod os;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
 pub mod public;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
-pub mod qr;
-#[cfg(feature = "raft")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod random;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
 pub mod redeem;
-#[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
-pub mod tls;
+pub mod text;
 
 #[cfg(feature = "server")]
 mod api;
 #[cfg(feature = "server")]
-mod connection_limit;
-#[cfg(feature = "server")]
-mod digest_cache;
-mod durable;
-mod file_version;
-#[cfg(feature = "server")]
-mod http_server;
-#[cfg(feature = "server")]
 mod humanize;
-#[cfg(feature = "server")]
-mod local_socket;
 #[cfg(feature = "server")]
 mod node;
 #[cfg(feature = "server")]
-mod percent;
-mod processors;
+mod vpn;
+
+// The paths that these modules have in 0.1.0.
 #[cfg(feature = "server")]
-mod rate_limit;
+#[doc(hidden)]
+pub use net::tls;
+#[doc(hidden)]
+pub use os::{clock, disk_fault};
+#[cfg(feature = "raft")]
+#[doc(hidden)]
+pub use os::{file_access, random};
+#[doc(hidden)]
+pub use text::plain_text;
 #[cfg(feature = "server")]
-mod signing;
-#[cfg(feature = "server")]
-mod web_security;
+#[doc(hidden)]
+pub use text::qr;

@@ -438,11 +438,11 @@ mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
     use super::*;
-    use crate::clock::ManualClock;
     use crate::ledger::volatile::VolatileLedger;
     use crate::ledger::{
         LedgerError, ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
     };
+    use crate::os::clock::ManualClock;
     use crate::profile::fake::FakeProfiles;
     use crate::token::{
         AdminRole, Batch, KeyPurpose, Lifetime, Nonce, SigningKey, TrustedKey, sign,

@@ -190,7 +190,7 @@ fn imports_go_down_only() {
 fn an_upward_import_is_found() {
     for (room, code) in [
         ("token", "use crate::ledger::State;"),
-        ("token", "fn f(x: &crate::clock::SystemClock) {}"),
+        ("token", "fn f(x: &crate::os::clock::SystemClock) {}"),
         ("ledger", "use crate::profile::Profile;"),
         ("redeem", "use crate::{\n    cache::A,\n    public::B,\n};"),
         ("public", "use crate::admin::AdminDoor;"),

@@ -11,9 +11,9 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
-use jeton::clock::{Clock as _, SystemClock};
 use jeton::ledger::raft::{Identity, Options, RaftLedger, create};
 use jeton::ledger::{Ledger, NodeId, RequestId, Spend};
+use jeton::os::clock::{Clock as _, SystemClock};
 use jeton::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 use tokio::runtime::{Builder, Runtime};
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{Access, access};
 use thiserror::Error;
 
-use crate::file_access;
+use crate::os::file_access;
 
 /// How much of the end of the file a starting node reads: more events than it keeps in memory.
 const READ_MAX: u64 = 4 << 20;

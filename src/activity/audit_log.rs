@@ -13,8 +13,8 @@ use std::time::Duration;
 use super::audit_file::{AuditError, AuditFile};
 use super::event::Event;
 use super::line::EventLine;
-use crate::disk_fault::DiskFault;
-use crate::plain_text::visible_json;
+use crate::os::disk_fault::DiskFault;
+use crate::text::plain_text::visible_json;
 use crate::token::UnixSeconds;
 
 /// How many lines may wait for the disk, at about 300 bytes each.

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use super::event::{Event, EventKind};
 use super::line::EventName;
 use super::reason::Reason;
-use crate::rate_limit::{RateLimiter, Subnet};
+use crate::net::rate_limit::{RateLimiter, Subnet};
 use crate::token::TokenId;
 
 /// How many events one client can cause for one topic at once: more than a class room behind one

@@ -11,21 +11,21 @@ use arc_swap::ArcSwapOption;
 use zeroize::Zeroizing;
 
 use super::error::{AdminError, NoInvitation};
-use super::gate_faults::GateFaults;
 use super::request_fault::RequestFault;
 use super::same_origin::{self, Sender};
 use super::session::{Session, Sessions};
 use crate::activity::{Activity, Event, EventFilter, EventKind};
-use crate::http_server::{self, TrustedProxies};
 use crate::ledger::{Ledger, LedgerError, Membership, OutcomeUnknown, TimeRange};
 use crate::metrics::Metrics;
 use crate::mint::Minter;
+use crate::net::http_server::{self, TrustedProxies};
+use crate::net::web_security::values;
 use crate::redeem::Redeemer;
 use crate::token::{
     AdminRole, CLOCK_ALLOWANCE, Claims, IpNetwork, KeyId, Purpose, TimeError, TrustedKeys as _,
     UnixSeconds, UserName, VerifiedToken,
 };
-use crate::web_security::values;
+use crate::vpn::GateFaults;
 
 /// The header for tokens of Access Server's API.
 const ACCESS_SERVER_TOKEN: HeaderName = HeaderName::from_static("x-openvpn-as-authtoken");

@@ -9,8 +9,8 @@ use super::request_fault::RequestFault;
 use crate::api::error::{ErrorBody, ErrorInfo};
 use crate::ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
 use crate::mint::MintError;
+use crate::os::random::NoRandomness;
 use crate::profile::ProfileError;
-use crate::random::NoRandomness;
 use crate::redeem::Refusal;
 use crate::token::{AdminRole, TimeError, UserNameError};
 

@@ -16,7 +16,7 @@ use actix_web::middleware::Next;
 use actix_web::web::Data;
 
 use super::error::AdminError;
-use crate::web_security::values;
+use crate::net::web_security::values;
 
 /// The names of this door besides `localhost`.
 #[derive(Clone, Debug, Default)]

@@ -130,7 +130,7 @@ fn audit_alarm(loss: AuditLoss, now: UnixSeconds) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk_fault::DiskFault;
+    use crate::os::disk_fault::DiskFault;
 
     fn status(age_s: u64, leader: Option<u64>) -> LedgerStatus {
         let staleness =

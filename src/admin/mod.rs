@@ -11,7 +11,6 @@
 mod api;
 mod door;
 mod error;
-mod gate_faults;
 mod host;
 mod lists;
 mod membership;
@@ -38,15 +37,14 @@ use actix_web::middleware::from_fn;
 use actix_web::web::{Data, ServiceConfig, scope};
 use rustls::ServerConfig;
 
-use crate::http_server::{HttpServer, TrustedProxies, run_until};
-use crate::web_security::security_headers;
+use crate::net::http_server::{HttpServer, TrustedProxies, run_until};
+use crate::net::web_security::security_headers;
 #[doc(hidden)]
 pub use api::fuzzing;
 use door::Exposed;
 pub use door::{AdminDoor, Inviter, Operator, ServedCertificate};
 use error::AdminError;
 pub use error::NoInvitation;
-pub(crate) use gate_faults::GateFaults;
 use host::{OwnHosts, check_host};
 pub(crate) use lists::SOON_S;
 use session::Sessions;

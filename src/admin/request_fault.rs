@@ -7,7 +7,7 @@ use std::fmt;
 
 use thiserror::Error;
 
-use crate::qr;
+use crate::text::qr;
 use crate::token::UserNameError;
 
 /// What is wrong with a request.

@@ -9,9 +9,9 @@ use super::door::AdminDoor;
 use super::error::AdminError;
 use crate::api::users::{ProfileReadiness, UserInfo};
 use crate::ledger::State;
-use crate::plain_text::error_chain;
 use crate::profile::ProfileError;
 use crate::redeem::Redeemer;
+use crate::text::plain_text::error_chain;
 use crate::token::ProfileKind;
 
 impl AdminDoor {

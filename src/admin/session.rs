@@ -15,8 +15,8 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use thiserror::Error;
 
-use crate::digest_cache::{DigestCache, KeyDigest};
-use crate::random::NoRandomness;
+use crate::cache::digest::{DigestCache, KeyDigest};
+use crate::os::random::NoRandomness;
 use crate::token::{TrustedKey, UnixSeconds, VerifiedToken};
 
 /// The prefix makes browsers reject the cookie unless it is secure and limited to this host, with

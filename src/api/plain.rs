@@ -5,7 +5,7 @@ use serde::{Deserialize, Deserializer};
 use zeroize::Zeroizing;
 
 use crate::ledger::Note;
-use crate::plain_text::without_steering;
+use crate::text::plain_text::without_steering;
 
 /// A type that holds text for people.
 pub(super) trait Plain: Sized {

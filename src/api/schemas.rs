@@ -12,8 +12,8 @@ use utoipa::{PartialSchema, ToSchema};
 
 use crate::activity::EventName;
 use crate::ledger::{Cursor, DownloadCursor, MemberRole, NodeId, Note, StateFilter, TokenState};
-use crate::plain_text::{INVISIBLE, STEERING};
 use crate::profile::DownloadName;
+use crate::text::plain_text::{INVISIBLE, STEERING};
 use crate::token::{
     AdminRole, Batch, IpNetwork, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, ProfileKind,
     UnixSeconds, UserName,

@@ -16,7 +16,7 @@ use super::client_key::ClientPublicKey;
 use super::signer::Signer;
 use super::{CaError, CertificateAuthority, CertificateChain, RequestError};
 use crate::keyring;
-use crate::random;
+use crate::os::random;
 use crate::token::UnixSeconds;
 
 /// How long before its creation an authority is valid, in seconds.

@@ -17,8 +17,8 @@ use x509_cert::der::{Decode as _, Encode as _, EncodePem as _};
 
 use super::authority::seconds;
 use super::{CaError, CertificateChain};
-use crate::durable;
-use crate::file_version::FileVersion;
+use crate::os::durable;
+use crate::os::file_version::FileVersion;
 use crate::token::UnixSeconds;
 
 /// How long the file must stay unchanged before it is replaced. Installers of OpenVPN remove it and

@@ -6,8 +6,8 @@ use std::str::FromStr;
 
 use crate::cli::configured::{self, LazyConfig};
 use crate::failure::Failure;
-use crate::signing::passphrase::PassphraseArgs;
-use crate::signing::signing_key::{load, load_file};
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::signing_key::{load, load_file};
 use crate::token::{KeyId, KeyPurpose, SigningKey};
 
 /// The key that `--key` names.

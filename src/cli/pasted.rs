@@ -5,8 +5,8 @@ use std::ffi::{OsStr, OsString};
 use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read};
 
 use crate::failure::Failure;
-use crate::percent::{self, Plus};
 use crate::profile::DownloadName;
+use crate::text::percent::{self, Plus};
 use crate::token::url::{UrlError, token_in_pasted};
 use crate::token::{ClaimsError, Nonce, VerifyError};
 

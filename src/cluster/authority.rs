@@ -27,10 +27,10 @@ use x509_cert::der::{Decode as _, Encode as _};
 use zeroize::Zeroizing;
 
 use super::name;
-use crate::durable;
-use crate::file_access;
 use crate::ledger::NodeId;
 use crate::ledger::log::FileDisk;
+use crate::os::durable;
+use crate::os::file_access;
 use crate::token::UnixSeconds;
 
 /// The directory within the ledger's.

@@ -9,7 +9,7 @@ use std::num::{NonZeroU32, NonZeroUsize};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::rate_limit::{Rate, Subnet, SubnetRates};
+use crate::net::rate_limit::{Rate, Subnet, SubnetRates};
 
 /// How many connections one subnet may open.
 const RATE: Rate = Rate {

@@ -16,9 +16,9 @@ use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
 use super::authority::{Authority, AuthorityError};
-use crate::clock::Clock;
 use crate::ledger::NodeId;
-use crate::tls::TlsError;
+use crate::net::tls::TlsError;
+use crate::os::clock::Clock;
 use crate::token::UnixSeconds;
 
 /// How long before its expiry a certificate is renewed, in seconds: a third of its lifetime.

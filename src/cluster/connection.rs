@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::ledger::raft::TransportError;
-use crate::plain_text::error_chain;
+use crate::text::plain_text::error_chain;
 
 /// A connection to an authenticated node.
 pub(super) struct PeerConnection {

@@ -24,10 +24,10 @@ use super::address::NodeAddress;
 use super::authority::Authority;
 use super::invite::{Invites, Secret};
 use super::welcome::{self, JoinRefusal, JoinRequest, TrustedKeyFile, Welcome};
-use crate::connection_limit::Slot;
 use crate::issuing::IssuingPeers;
 use crate::ledger::raft::{Identity, MESSAGE_FORMATS, MESSAGE_LEN_MAX, RaftLedger};
 use crate::ledger::{Membership, MembershipError, NodeId};
+use crate::net::connection_limit::Slot;
 
 /// The path to which nodes send messages.
 pub(super) const MESSAGE_PATH: &str = "/raft";

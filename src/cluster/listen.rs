@@ -27,8 +27,8 @@ use tokio_rustls::server::TlsStream;
 use super::callers::Callers;
 use super::door::ClusterDoor;
 use super::name;
-use crate::connection_limit::{ConnectionLimit, Eviction, Slot};
 use crate::ledger::NodeId;
+use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
 /// How long the TLS handshake may take.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(3);

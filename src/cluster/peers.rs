@@ -25,7 +25,7 @@ use super::connection::{CallFailure, ConnectError, PeerConnection};
 use super::{door, name};
 use crate::ledger::NodeId;
 use crate::ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
-use crate::tls::TlsError;
+use crate::net::tls::TlsError;
 
 /// The most bytes of an answer about certificates: a list of five million revoked ones.
 const CRL_LEN_MAX: usize = 256 << 20;

@@ -36,7 +36,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(10);
 
 fn now() -> UnixSeconds {
-    use crate::clock::{Clock as _, SystemClock};
+    use crate::os::clock::{Clock as _, SystemClock};
     SystemClock.now()
 }
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use thiserror::Error;
 
 use crate::failure::Failure;
-use crate::file_access::OpenToOthers;
+use crate::os::file_access::OpenToOthers;
 
 /// Why the configuration cannot be loaded.
 #[derive(Debug, Error)]

@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 use rustix::process::geteuid;
 
 use crate::failure::Failure;
-use crate::file_access;
+use crate::os::file_access;
 use crate::token::IpNetwork;
 use crate::token::url::PublicUrl;
 use document::Settings;

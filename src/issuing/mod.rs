@@ -25,7 +25,7 @@ use tokio::sync::Mutex;
 use tokio::time::sleep;
 
 use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, count_revoked};
-use crate::digest_cache::{DigestCache, KeyDigest};
+use crate::cache::digest::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
 use crate::ledger::{
     CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,

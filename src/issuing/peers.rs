@@ -9,8 +9,8 @@ use zeroize::Zeroizing;
 
 use super::IssuingError;
 use crate::ledger::{NodeId, RequestId};
-use crate::plain_text::error_chain;
 use crate::profile::AuthorityId;
+use crate::text::plain_text::error_chain;
 use crate::token::{KeyId, UntrustedToken};
 
 /// What one node asks another.

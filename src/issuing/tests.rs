@@ -20,10 +20,10 @@ use crate::ca::{
     CertificateChain, NewAuthority, certificate_request, put_crl, put_crl_after, signed_crl,
 };
 use crate::cache::CacheSizes;
-use crate::clock::ManualClock;
 use crate::keyring::{Keyring, encode_any_private};
 use crate::ledger::volatile::VolatileLedger;
 use crate::ledger::{DownloadQuery, DownloadRule, Issuance, Revocation, TokenRecord};
+use crate::os::clock::ManualClock;
 use crate::profile::{IssuedProfiles, Passwords, ProfileError, SharedFiles};
 use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal};
 use crate::token::{

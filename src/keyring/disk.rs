@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use zeroize::Zeroizing;
 
-use crate::durable;
+use crate::os::durable;
 use crate::token::{SigningKey, VerifyingKey};
 
 use super::{

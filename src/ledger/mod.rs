@@ -7,7 +7,6 @@
 
 mod command;
 mod download_rules;
-mod downloads;
 mod error;
 #[doc(hidden)]
 pub mod fuzzing;
@@ -19,16 +18,12 @@ mod note;
 mod query;
 #[cfg(feature = "raft")]
 pub mod raft;
-mod random_set;
 mod readiness;
-mod shared_map;
 pub mod snapshot;
 mod state;
 mod state_version;
 mod time_range;
 mod token_record;
-mod token_table;
-mod verdicts;
 // Clippy allows `unwrap` only under a `cfg(test)` of its own.
 #[cfg(test)]
 #[cfg(feature = "server")]
@@ -40,15 +35,11 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use crate::disk_fault::DiskFault;
+use crate::os::disk_fault::DiskFault;
 use crate::token::{UnixSeconds, UserName, VerifiedToken};
 
 pub use command::{Command, Entry, Issuance, Outcome, RequestId, Revocation, Spend, SpendRefusal};
 pub use download_rules::{DownloadRule, DownloadRules, DownloadRulesError};
-pub use downloads::{
-    DownloadCursor, DownloadId, DownloadIndex, DownloadPage, DownloadQuery, DownloadRecord,
-    PublicKeyHash,
-};
 pub use error::{CursorError, LedgerError, OutcomeUnknown, Unavailable};
 pub use grant::Grant;
 pub use membership::{
@@ -61,11 +52,15 @@ pub use query::{
     Cursor, ListedToken, StateFilter, StateFilterError, TokenPage, TokenQuery, TokenState,
 };
 pub use readiness::{Staleness, Unready};
+pub use state::downloads::{
+    DownloadCursor, DownloadId, DownloadIndex, DownloadPage, DownloadQuery, DownloadRecord,
+    PublicKeyHash,
+};
+pub use state::verdicts::VERDICT_MEMORY;
 pub use state::{Standing, State};
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 pub use token_record::{TokenRecord, TokenUse};
-pub use verdicts::VERDICT_MEMORY;
 
 /// A result of the ledger, in the future.
 pub type LedgerFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, LedgerError>> + Send + 'a>>;

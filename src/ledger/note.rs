@@ -7,7 +7,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 
-use crate::plain_text::steers;
+use crate::text::plain_text::steers;
 
 /// A note that lists show beside a token, often empty.
 ///

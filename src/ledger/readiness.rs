@@ -6,7 +6,7 @@ use std::time::Duration;
 use thiserror::Error;
 
 use super::ClockFault;
-use crate::disk_fault::DiskFault;
+use crate::os::disk_fault::DiskFault;
 
 /// Why a node cannot grant uses now, in the order of the checks.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]

@@ -8,7 +8,7 @@
 //!            5 Settled: postcard of the settled time, from state version 2 on
 //!            6 Rules: postcard of the download rules, from state version 2 on
 //!            7 Downloads: postcard of a list of downloads with certificates, from state version 3 on
-//!            8 Table: tokens with their uses, see ledger/token_table/mod.rs, from state version 3 on
+//!            8 Table: tokens with their uses, see state/token_table/mod.rs, from state version 3 on
 //!            2 Tokens: postcard of a list of the same, before that
 //!            3 End: postcard of the number of tokens, and of downloads from state version 3 on
 //! ```
@@ -26,7 +26,7 @@ use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 use super::state::Parts;
-use super::token_table::TokenTable;
+use super::state::token_table::TokenTable;
 use super::{DownloadRecord, State, StateVersion, TokenUse, UnknownStateVersion};
 
 const MAGIC: &[u8] = b"jeton snapshot 1\n";

@@ -12,7 +12,7 @@ use super::{
     State, StateAt, StateVersion, TimeRange, TokenPage, TokenQuery, TokenRecord, TokenUse,
     Unavailable, Unready,
 };
-use crate::clock::Clock;
+use crate::os::clock::Clock;
 use crate::token::{TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken};
 
 /// The state machine behind the [`Ledger`] trait, without durability.

@@ -20,8 +20,8 @@ use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::activity::Reason;
-use crate::clock::{Clock as _, SystemClock};
-use crate::disk_fault::DiskFault;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::disk_fault::DiskFault;
 use crate::token::{KeyPurpose, ProfileKind, UnixSeconds};
 
 use cluster::Label;

@@ -113,10 +113,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::clock::ManualClock;
     use crate::keyring::Keyring;
     use crate::ledger::volatile::VolatileLedger;
     use crate::metrics::Readings;
+    use crate::os::clock::ManualClock;
     use crate::token::{
         AdminRole, Claims, KeyPurpose, Lifetime, Nonce, Purpose, SigningKey, TrustedKey, UseLimit,
         sign, verify,

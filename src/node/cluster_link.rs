@@ -9,7 +9,6 @@ use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
 use crate::admin::{Inviter, NoInvitation, Operator};
-use crate::clock::{Clock as _, SystemClock};
 use crate::cluster::{
     Authority, AuthorityError, ClusterDoor, Invites, Issuers, JoinLine, NodeAddress,
     NodeCertificate, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
@@ -20,7 +19,8 @@ use crate::issuing::IssuingPeers;
 use crate::keyring;
 use crate::ledger::raft::{Identity, JOINED, Options, RaftLedger};
 use crate::ledger::{Ledger as _, Membership as _, NodeId, Unready};
-use crate::random;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::random;
 use crate::redeem::Redeemer;
 use crate::token::url::PublicUrl;
 

@@ -14,7 +14,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::config::{LogConfig, LogFormat, LogLevel};
 use crate::failure::Failure;
-use crate::plain_text::{steers, without_steering};
+use crate::text::plain_text::{steers, without_steering};
 
 /// Starts logging. Call this once. The command line overrides `RUST_LOG`, which overrides the
 /// configuration.
@@ -109,7 +109,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::plain_text::STEERING;
+    use crate::text::plain_text::STEERING;
 
     /// Returns what the closure logs as text, without time and level.
     fn text_of(log: impl FnOnce()) -> String {

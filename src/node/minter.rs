@@ -6,8 +6,8 @@ use crate::config::Config;
 use crate::failure::Failure;
 use crate::keyring::Keyring;
 use crate::mint::Minter;
-use crate::signing::passphrase::{Passphrase, PassphraseArgs};
-use crate::signing::signing_key;
+use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
+use crate::mint::signing::signing_key;
 use crate::token::url::PublicUrl;
 use crate::token::{KeyPurpose, SigningKey, TrustedKeys as _};
 

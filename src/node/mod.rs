@@ -2,8 +2,7 @@
 //!
 //! [`Node::open`] checks everything before it changes anything, and opens the ledger last.
 //! `opening` opens the parts, and `reload` replaces them at run time. [`cluster_link`] connects the
-//! node with other nodes. [`gate_rules`] and `gate_crl` inform the VPN server by a `gate_file` each,
-//! and `vpn_status` reads who is connected to it. `user_certificates` counts those that expire soon.
+//! node with other nodes. `user_certificates` counts those that expire soon.
 //! `minter` mints, [`source`] is the source of profiles, `open_files` limits the connections, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
 //! process.
@@ -11,9 +10,6 @@
 pub(crate) mod audit_target;
 pub(crate) mod cluster_link;
 pub(crate) mod core_dump;
-mod gate_crl;
-mod gate_file;
-pub(crate) mod gate_rules;
 pub(crate) mod logging;
 mod minter;
 mod open_files;
@@ -21,7 +17,6 @@ pub(crate) mod opening;
 mod reload;
 pub(crate) mod source;
 mod user_certificates;
-mod vpn_status;
 
 use std::future::Future;
 use std::io;
@@ -40,19 +35,19 @@ use self::open_files::Connections;
 
 use crate::activity::Activity;
 use crate::admin::{self, AdminDoor, AdminListener, ServedCertificate};
-use crate::clock::SystemClock;
 use crate::cluster;
 use crate::config::Config;
-use crate::disk_fault::DiskFault;
 use crate::failure::Failure;
 use crate::ledger::raft::{Identity, RaftLedger};
 use crate::ledger::{Ledger, Unready};
 use crate::metrics::{Metrics, TimedLedger};
+use crate::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
+use crate::os::clock::SystemClock;
+use crate::os::disk_fault::DiskFault;
 use crate::public::{
     self, PublicDoor, PublicLimits, RandomRequestIds, RedemptionLog, TrustedProxies,
 };
 use crate::redeem::Redeemer;
-use crate::tls::{CertificateFault, ReloadingCertificate, TlsError};
 use crate::token::url::PublicUrl;
 use crate::token::{KeyPurpose, UnixSeconds};
 
@@ -327,7 +322,7 @@ impl Services {
     async fn close(self) {
         let Self { config, ledger, timed, redeemer, log, admin_door, link, .. } = self;
         if config.gate_status.is_some() {
-            vpn_status::save(&log.activity, &*ledger, &config.ledger.dir).await;
+            crate::vpn::status::save(&log.activity, &*ledger, &config.ledger.dir).await;
         }
         // The log closes only when nothing else owns the ledger. An open invitation does.
         drop((timed, redeemer, admin_door, link));

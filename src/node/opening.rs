@@ -12,20 +12,20 @@ use socket2::SockRef;
 
 use super::source;
 use crate::ca::CertificateAuthority;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::{Config, ProfilesConfig, Public};
 use crate::failure::Failure;
-use crate::file_access::check_writers;
 use crate::issuing::Issuer;
 use crate::keyring::{Keyring, KeyringError, SigningKeys};
 use crate::ledger::log::LogError;
 use crate::ledger::raft::{IdentityError, OpenError, SnapshotFileError};
 use crate::ledger::snapshot::SnapshotError;
-use crate::local_socket;
-use crate::plain_text::error_chain;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::net::tls::ReloadingCertificate;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::file_access::check_writers;
+use crate::os::local_socket;
 use crate::profile::ProfileSource;
-use crate::signing::passphrase::PassphraseArgs;
-use crate::tls::ReloadingCertificate;
+use crate::text::plain_text::error_chain;
 use crate::token::KeyPurpose;
 use crate::token::url::PublicUrl;
 

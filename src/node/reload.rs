@@ -8,9 +8,10 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::minter::is_gone;
-use super::{Services, gate_crl, gate_rules, minter, opening, user_certificates, vpn_status};
+use super::{Services, minter, opening, user_certificates};
 use crate::config::{Config, ProfilesConfig};
-use crate::plain_text::error_chain;
+use crate::text::plain_text::error_chain;
+use crate::vpn::{self, gate_crl, gate_rules};
 
 /// How often to wipe the keys of downloads that no client may repeat any more.
 const WIPED_EVERY: Duration = Duration::from_millis(500);
@@ -39,7 +40,7 @@ impl Services {
         let revoking =
             with(crl, async |path| gate_crl::keep(path, &**ledger, faults, issuing).await);
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
-            vpn_status::watch(path, &log.activity, &**ledger, &config.ledger.dir).await;
+            vpn::status::watch(path, &log.activity, &**ledger, &config.ledger.dir).await;
         });
         let wiping = async {
             loop {

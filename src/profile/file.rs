@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 use super::ProfileError;
-use crate::file_version::FileVersion;
+use crate::os::file_version::FileVersion;
 use crate::token::UserName;
 
 /// The most bytes that a profile may have before its download adds a name and a key: the OpenVPN 3

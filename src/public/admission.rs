@@ -10,8 +10,8 @@ use super::intent;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
 use crate::ca::ClientPublicKey;
-use crate::http_server::UnknownClient;
 use crate::ledger::RequestId;
+use crate::net::http_server::UnknownClient;
 use crate::redeem::{Delivery, Intent};
 
 /// Redeems the token that a route found in its request. A missing token is refused here as well.

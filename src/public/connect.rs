@@ -13,7 +13,7 @@ use super::door::PublicDoor;
 use super::page::{self, ConnectPage};
 use super::response;
 use super::route::Route;
-use crate::http_server::body::read_form;
+use crate::net::http_server::body::read_form;
 use crate::token::url::{SHARE_PATH, token_in_pasted};
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.

@@ -11,7 +11,7 @@ use futures_util::stream;
 
 use super::door::PublicDoor;
 use super::response;
-use crate::plain_text::error_chain;
+use crate::text::plain_text::error_chain;
 
 /// The bytes of the list that actix gets at a time.
 const PIECE: usize = 16 * 1024;

@@ -58,9 +58,9 @@ pub use limits::PublicLimits;
 pub use redemption_log::RedemptionLog;
 pub use request_id::{RandomRequestIds, RequestIds};
 
-use crate::http_server::HttpServer;
-pub use crate::http_server::TrustedProxies;
-pub use crate::rate_limit::Rate;
+use crate::net::http_server::HttpServer;
+pub use crate::net::http_server::TrustedProxies;
+pub use crate::net::rate_limit::Rate;
 
 /// Adds the routes of the public door to an application.
 pub fn configure(config: &mut web::ServiceConfig, door: &Arc<PublicDoor>) {

@@ -11,8 +11,8 @@ use actix_web::http::StatusCode;
 
 use crate::activity::Reason;
 use crate::ca::RequestError;
-use crate::plain_text::error_chain;
 use crate::redeem::{Refusal, RefusedAttempt};
+use crate::text::plain_text::error_chain;
 use crate::token::VerifiedToken;
 use crate::token::url::UrlError;
 

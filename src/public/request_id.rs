@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::io;
 
 use crate::ledger::RequestId;
-use crate::random;
+use crate::os::random;
 
 /// A source of request ids. Each id must be new: the ledger takes two requests with the same id for
 /// one.

@@ -25,12 +25,12 @@ use super::platform::Platform;
 use super::refusal::Denial;
 use super::{admission, attachment, intent, request_id, response};
 use crate::ca::{ClientPublicKey, REQUEST_LEN_MAX};
-use crate::http_server::body;
 use crate::humanize::{KindWords, Moment};
 use crate::ledger::RequestId;
-use crate::percent::{self, Plus};
+use crate::net::http_server::body;
 use crate::profile::Clients;
 use crate::redeem::{Delivery, Intent};
+use crate::text::percent::{self, Plus};
 use crate::token::UnixSeconds;
 use crate::token::url::{SHARE_PATH, token_in_path};
 

@@ -6,13 +6,13 @@ use std::str::FromStr;
 use icu_normalizer::ComposingNormalizerBorrowed;
 
 use super::{UserName, UserNameError};
-use crate::plain_text::{is_invisible, steers};
+use crate::text::plain_text::{is_invisible, steers};
 
 /// A user name for a new token or a new permission, of which no other looks the same in the same
 /// script.
 ///
 /// It is in Unicode's normalization form C. It has no characters of
-/// [`STEERING`](crate::plain_text::STEERING) and [`INVISIBLE`](crate::plain_text::INVISIBLE), and
+/// [`STEERING`](crate::text::plain_text::STEERING) and [`INVISIBLE`](crate::text::plain_text::INVISIBLE), and
 /// only single blanks between words. Source: RFC 8265, section 3.4, which forbids all blanks.
 ///
 /// Names in tokens and in the log may be others, so they can be found and revoked.

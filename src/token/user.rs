@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::plain_text::{is_invisible, steers};
+use crate::text::plain_text::{is_invisible, steers};
 
 /// A user name, which is always one line and one path component.
 ///

@@ -13,7 +13,7 @@ use actix_web::{FromRequest, HttpRequest};
 
 use crate::admin::error::AdminError;
 use crate::admin::request_fault::RequestFault;
-use crate::http_server::BODY_TIME;
+use crate::net::http_server::BODY_TIME;
 
 /// The bytes of a body. They may hold a token, so there is no `Debug`.
 pub(super) struct RequestBody(Bytes);

@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::body::RequestBody;
 use crate::admin::error::AdminError;
 use crate::admin::request_fault::{Part, RequestFault};
-use crate::percent::{self, Plus};
+use crate::text::percent::{self, Plus};
 
 /// The values by field name. One of them may be a token, so there is no `Debug`.
 pub(super) struct Fields {

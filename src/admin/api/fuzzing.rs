@@ -5,7 +5,7 @@ use crate::admin::error::AdminError;
 use crate::api::cluster::NewMemberChange;
 use crate::api::revocations::NewRevocation;
 use crate::api::tokens::{NewToken, NewTokenUrl};
-use crate::plain_text::steers;
+use crate::text::plain_text::steers;
 
 /// No error can steer a terminal, and a revocation is read as the command line writes it.
 pub fn body(data: &[u8]) {

@@ -18,9 +18,9 @@ use crate::admin::request_fault::RequestFault;
 use crate::api::tokens::{MintedToken, NewToken, NewTokenUrl, RecordedToken};
 use crate::ledger::{LedgerError, Note};
 use crate::mint::{Minted, Minter, Order};
-use crate::qr::QrDrawing;
-use crate::random;
+use crate::os::random;
 use crate::redeem::{Attempt, Intent, Refusal};
+use crate::text::qr::QrDrawing;
 use crate::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 
 /// The resolution of issue times.

@@ -11,7 +11,7 @@ use crate::admin::door::{AdminDoor, Changeable};
 use crate::admin::error::AdminError;
 use crate::admin::request_fault::RequestFault;
 use crate::api::users::{Permission, Permitted, UserList};
-use crate::percent::{self, Plus};
+use crate::text::percent::{self, Plus};
 use crate::token::{AdminRole, NewUserName, UserName};
 
 /// Whether to load the profiles.

@@ -1,6 +1,6 @@
 //! The addresses of the pages, and links between them.
 
-use crate::percent;
+use crate::text::percent;
 use crate::token::url::SIGN_IN_PATH;
 
 /// A page that the header of each page links to.

@@ -20,9 +20,9 @@ use super::response::{html, see_other};
 use crate::admin::door::TokenFault;
 use crate::admin::same_origin::{self, Sender};
 use crate::admin::{AdminDoor, AdminError};
-use crate::http_server::body::read_form;
 use crate::humanize::Moment;
-use crate::random;
+use crate::net::http_server::body::read_form;
+use crate::os::random;
 use crate::token::url::token_in_pasted;
 use crate::token::{TimeError, UnixSeconds};
 

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use super::{admin, minting_world};
 use crate::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
 use crate::admin::api::{DOCUMENT, ROUTES};
-use crate::plain_text::STEERING;
 use crate::profile::UseNumber;
+use crate::text::plain_text::STEERING;
 use crate::token::{AdminRole, Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
 fn document() -> Value {

@@ -20,13 +20,13 @@ use serde_json::{Value, json};
 
 use super::{AdminDoor, ServedCertificate, configure};
 use crate::cache::CacheSizes;
-use crate::clock::ManualClock;
 use crate::keyring::Keyring;
 use crate::ledger::volatile::VolatileLedger;
 use crate::ledger::{
     Issuance, Ledger as _, NodeId, PublicKeyHash, RequestId, Revocation, TokenRecord,
 };
 use crate::mint::Minter;
+use crate::os::clock::ManualClock;
 use crate::profile::fake::FakeProfiles;
 use crate::redeem::Redeemer;
 use crate::token::{
@@ -158,7 +158,7 @@ impl World {
             ..claims(Purpose::Profile(ProfileKind::UserLocked))
         };
         let mut request_id = [0; 16];
-        crate::random::fill(&mut request_id).unwrap();
+        crate::os::random::fill(&mut request_id).unwrap();
         let issuance = Issuance {
             token: TokenRecord {
                 token: TokenId { key_id: KeyId([1; 4]), nonce: claims.nonce },

@@ -38,16 +38,16 @@ use crate::api::tokens::{NewRecords, TokenList};
 use crate::api::users::{Permission, UserList};
 use crate::cli::configured;
 use crate::cli::login_name;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::Config;
 use crate::failure::Failure;
-use crate::file_access::{OpenToOthers, check_writers};
 use crate::ledger::{Cursor, DownloadCursor, Note};
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::signing_key;
 use crate::mint::{self, MintError};
-use crate::percent;
-use crate::random;
-use crate::signing::passphrase::PassphraseArgs;
-use crate::signing::signing_key;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::file_access::{OpenToOthers, check_writers};
+use crate::os::random;
+use crate::text::percent;
 use crate::token::{
     AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UnixSeconds, UserName,
 };

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
 use crate::ledger::{StateFilter, TokenState};
-use crate::percent;
+use crate::text::percent;
 use crate::token::{Batch, Nonce, ProfileKind, UserName};
 
 /// The conditions that a token must meet. The default is a token that may still be used.

@@ -10,7 +10,7 @@ use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
 };
 
-use crate::local_socket;
+use crate::os::local_socket;
 
 /// Connects to a socket, whatever host a URL names.
 #[derive(Debug)]

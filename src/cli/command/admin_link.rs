@@ -17,11 +17,11 @@ use crate::cli::minting::expiry::Expiry;
 use crate::cli::terminal::format::LinkFormat;
 use crate::cli::terminal::table::to_json;
 use crate::cli::terminal::{moment, output};
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::mint;
-use crate::random;
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::random;
 use crate::token::{AdminRole, KeyPurpose, NewUserName, Token, UnixSeconds, url};
 
 const EXAMPLES: &str = "\

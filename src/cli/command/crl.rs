@@ -11,9 +11,9 @@ use crate::cli::client::public::PublicClient;
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::url::PublicUrl;
 
 const EXAMPLES: &str = "\

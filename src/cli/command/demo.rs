@@ -14,12 +14,12 @@ use super::init::{self, CreatedKeys, Plan, Vpn};
 use super::serve::{self, Hangup, Signals};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::{Config, Environment};
 use crate::failure::Failure;
 use crate::mint::{Minted, Minter, Order};
 use crate::node::{Node, logging};
-use crate::random;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::random;
 use crate::token::url::PublicUrl;
 use crate::token::{Lifetime, NewUserName, ProfileKind, UseLimit};
 

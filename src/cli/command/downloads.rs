@@ -14,8 +14,8 @@ use crate::cli::minting::expiry::Expiry;
 use crate::cli::pasted;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::Table;
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::profile::DownloadName;
 use crate::token::{Batch, UserName};
 

@@ -10,8 +10,8 @@ use crate::ca::certificate_request;
 use crate::cli::client::public::PublicClient;
 use crate::cli::pasted;
 use crate::cli::terminal::output;
-use crate::durable;
 use crate::failure::Failure;
+use crate::os::durable;
 use crate::token::UntrustedToken;
 use crate::token::url::origin_in_pasted;
 

@@ -17,12 +17,12 @@ use crate::cli::client::reachable::reachable;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::{Config, Public};
 use crate::failure::Failure;
-use crate::http_server::TrustedProxies;
+use crate::net::http_server::TrustedProxies;
+use crate::net::tls;
 use crate::node::opening;
-use crate::tls;
+use crate::os::clock::{Clock as _, SystemClock};
 
 /// The time limit for the whole request.
 const TIMEOUT: Duration = Duration::from_secs(5);

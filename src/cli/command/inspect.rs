@@ -14,12 +14,12 @@ use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::table::to_json;
 use crate::cli::terminal::{moment, output};
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::humanize::Moment;
 use crate::keyring::Keyring;
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::{
     Claims, KeyId, Purpose, TimeError, UnixSeconds, UntrustedToken, VerifyError, verify,
 };

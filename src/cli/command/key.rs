@@ -12,9 +12,9 @@ use crate::cli::terminal::table::Table;
 use crate::config::Keys;
 use crate::failure::Failure;
 use crate::keyring::{self, KeyringError};
-use crate::random;
-use crate::signing::key_files::{self, KeyFile, Place};
-use crate::signing::passphrase::{Passphrase, PassphraseArgs};
+use crate::mint::signing::key_files::{self, KeyFile, Place};
+use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
+use crate::os::random;
 use crate::token::{KeyId, KeyPurpose, SigningKey};
 
 const EXAMPLES: &str = "\

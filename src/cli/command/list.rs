@@ -12,7 +12,7 @@ use crate::cli::terminal::{moment, output, progress};
 use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::ledger::StateFilter;
-use crate::processors;
+use crate::os::processors;
 use crate::token::{Batch, ProfileKind, UserName};
 
 const EXAMPLES: &str = "\

@@ -10,8 +10,8 @@ use clap_mangen::Man;
 
 use crate::cli::terminal::output;
 use crate::config::EXAMPLE;
-use crate::durable;
 use crate::failure::Failure;
+use crate::os::durable;
 
 const EXAMPLES: &str = "\
 Examples:

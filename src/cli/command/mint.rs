@@ -20,15 +20,15 @@ use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{moment, output, progress, qr};
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::mint::{Minted, Minter, Order};
 use crate::node::source;
-use crate::plain_text::error_chain;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::{processors, random};
 use crate::profile::{Passwords, ProfileError};
+use crate::text::plain_text::error_chain;
 use crate::token::{Batch, IpNetwork, NewUserName, ProfileKind, Token, UnixSeconds, UseLimit};
-use crate::{processors, random};
 
 const EXAMPLES: &str = "\
 Examples:

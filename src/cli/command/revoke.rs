@@ -17,11 +17,11 @@ use crate::cli::pasted;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
-use crate::clock::{Clock, SystemClock};
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::keyring::Keyring;
 use crate::ledger::StateFilter;
+use crate::os::clock::{Clock, SystemClock};
 use crate::profile::DownloadName;
 use crate::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
 
@@ -343,9 +343,9 @@ fn own_key(id: KeyId) -> Failure {
 mod tests {
     use super::*;
     use crate::cli::client::fake_node::{self, FakeNode, client_of};
-    use crate::clock::ManualClock;
     use crate::keyring::write_new;
     use crate::mint::tests::{mint, order};
+    use crate::os::clock::ManualClock;
     use crate::token::{KeyPurpose, SigningKey};
 
     fn trusted_key() -> (tempfile::TempDir, SigningKey) {

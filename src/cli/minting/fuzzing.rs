@@ -4,7 +4,7 @@ use super::order_check::OrderCheck;
 use super::orders_csv;
 use super::permission::Permissions;
 use crate::mint::Order;
-use crate::plain_text::steers;
+use crate::text::plain_text::steers;
 use crate::token::{Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
 
 /// A table gives at most one order for each line after the first, none for autologin without the

@@ -25,9 +25,9 @@ use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
+use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::mint::{MintError, Minter};
 use crate::profile::Passwords;
-use crate::signing::passphrase::PassphraseArgs;
 use crate::token::KeyPurpose;
 use crate::token::url::PublicUrl;
 

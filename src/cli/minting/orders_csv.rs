@@ -23,7 +23,7 @@ use super::spreadsheet::{Spreadsheet, TextError};
 use crate::cli::terminal::table::without_apostrophe;
 use crate::failure::Failure;
 use crate::mint::Order;
-use crate::plain_text::{error_chain, without_steering};
+use crate::text::plain_text::{error_chain, without_steering};
 use crate::token::{NewUserName, UnixSeconds};
 
 /// The columns a file may have, in any order.

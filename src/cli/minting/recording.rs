@@ -16,8 +16,8 @@ use crate::cli::global::Global;
 use crate::failure::Failure;
 use crate::ledger::Note;
 use crate::mint::Minted;
+use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::redeem::Refusal;
-use crate::signing::passphrase::PassphraseArgs;
 use crate::token::Token;
 
 /// The most requests under way at once. The node writes what they record to its disk together.

@@ -11,11 +11,11 @@ use indicatif::ProgressBar;
 use thiserror::Error;
 
 use crate::cli::terminal::moment;
-use crate::durable;
 use crate::failure::Failure;
 use crate::mint::{Links, Minted};
+use crate::os::durable;
 use crate::profile::Passwords;
-use crate::qr::{QrDrawing, TooLong};
+use crate::text::qr::{QrDrawing, TooLong};
 use crate::token::ProfileKind;
 use crate::token::url::PublicUrl;
 
@@ -66,7 +66,7 @@ pub(crate) fn write(
 ) -> Result<(), Failure> {
     create(path, minted, passwords, progress).map_err(|error| {
         let what = format!("cannot write the sheet {}", path.display());
-        let what = format!("{what}: {}", crate::plain_text::error_chain(&error));
+        let what = format!("{what}: {}", crate::text::plain_text::error_chain(&error));
         Failure::say(what, "name a new file in a directory you may write to; no link was shown")
     })
 }

@@ -7,7 +7,7 @@ use ctr::Ctr128BE;
 use ctr::cipher::{KeyIvInit as _, StreamCipher as _, StreamCipherSeek as _};
 use tempfile::SpooledTempFile;
 
-use crate::random;
+use crate::os::random;
 
 /// The most bytes that are kept in memory. More are in a temporary file without a name.
 const IN_MEMORY_MAX: usize = 4 * 1024 * 1024;

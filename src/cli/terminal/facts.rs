@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use anstyle::Style;
 
-use crate::plain_text::without_steering;
+use crate::text::plain_text::without_steering;
 
 /// Labels and values; the values are aligned.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use anstream::stream::RawStream;
 use anstream::{AutoStream, ColorChoice};
 
 use crate::failure::Failure;
-use crate::qr::QrDrawing;
+use crate::text::qr::QrDrawing;
 
 /// Draws `link` as a QR code to write to `stream`.
 ///

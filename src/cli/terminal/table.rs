@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::format::ListFormat;
 use crate::failure::Failure;
-use crate::plain_text::{visible_json, without_steering};
+use crate::text::plain_text::{visible_json, without_steering};
 use crate::token::UseLimit;
 
 /// The blanks between two columns.

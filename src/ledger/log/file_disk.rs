@@ -6,7 +6,7 @@ use std::os::unix::fs::{DirBuilderExt as _, FileExt, MetadataExt as _, OpenOptio
 use std::path::{Path, PathBuf};
 
 use super::{Disk, DiskFile};
-use crate::durable;
+use crate::os::durable;
 
 const LOCK: &str = "lock";
 const FILE_MODE: u32 = 0o600;

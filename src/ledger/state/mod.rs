@@ -4,17 +4,22 @@
 //! entries have the same state. Time is the log's time, which only [`Command::SetTimeBack`] sets
 //! back.
 
+pub(super) mod downloads;
 mod forgetting;
+mod random_set;
+mod shared_map;
+pub(super) mod token_table;
+pub(super) mod verdicts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::shared_map::SharedMap;
+use self::shared_map::SharedMap;
+use self::token_table::TokenTable;
+use self::verdicts::Verdicts;
 use super::token_record::left_of;
-use super::token_table::TokenTable;
-use super::verdicts::Verdicts;
 use super::{
     Command, DownloadId, DownloadIndex, DownloadRecord, DownloadRules, Entry, Issuance, Note,
     Outcome, RequestId, Revocation, SpendRefusal, StateVersion, TokenRecord, TokenUse,

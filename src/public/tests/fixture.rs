@@ -15,11 +15,11 @@ use zeroize::Zeroizing;
 
 use crate::activity::Activity;
 use crate::cache::CacheSizes;
-use crate::clock::ManualClock;
 use crate::keyring::Keyring;
 use crate::ledger::RequestId;
 use crate::ledger::volatile::VolatileLedger;
 use crate::metrics::Metrics;
+use crate::os::clock::ManualClock;
 use crate::profile::{Profile, ProfileError, ProfileSource};
 use crate::public::{
     PublicDoor, PublicLimits, Rate, RedemptionLog, RequestIds, TrustedProxies, run,

@@ -20,9 +20,9 @@ use rustls::{
 use tempfile::TempDir;
 
 use super::fixture::{Fixture, read_response, request};
-use crate::clock::ManualClock;
 use crate::metrics::Readings;
-use crate::tls::{CertificateFault, ReloadingCertificate, TlsError};
+use crate::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
+use crate::os::clock::ManualClock;
 use crate::token::UnixSeconds;
 
 /// 1 January 2030.

@@ -8,9 +8,9 @@ use clap::{Args, ValueHint};
 use crate::ca::{CaError, CertificateAuthority, CertificateChain};
 use crate::cli::global::Global;
 use crate::config::{Config, ConfigError, ProfilesConfig};
-use crate::durable;
 use crate::failure::Failure;
-use crate::signing::passphrase::Passphrase;
+use crate::mint::signing::passphrase::Passphrase;
+use crate::os::durable;
 use crate::token::UnixSeconds;
 
 /// The names of the files.

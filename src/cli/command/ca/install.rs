@@ -9,10 +9,10 @@ use super::files::{DirArgs, REQUEST, unwritable};
 use crate::ca::{CaError, CertificateChain};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
-use crate::durable;
 use crate::failure::Failure;
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::durable;
 
 const EXAMPLES: &str = "\
 Examples:

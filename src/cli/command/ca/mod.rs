@@ -14,7 +14,7 @@ use crate::ca::CaError;
 use crate::cli::global::Global;
 use crate::failure::Failure;
 use crate::keyring::{KeyFileError, KeyringError};
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
 
 const EXAMPLES: &str = "\
 Examples:

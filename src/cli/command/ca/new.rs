@@ -11,10 +11,10 @@ use crate::cli::command::init::layout::Layout;
 use crate::cli::command::init::staging::Staging;
 use crate::cli::global::Global;
 use crate::cli::terminal::{moment, output};
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::keyring::{Encryption, encode_any_private};
-use crate::signing::passphrase::{Passphrase, PassphraseArgs};
+use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::ca::{CaError, CertificateAuthority, CertificateChain};
 use crate::cli::command::ca::files::{CERTIFICATE, KEY};
 use crate::failure::Failure;
-use crate::signing::passphrase::Passphrase;
+use crate::mint::signing::passphrase::Passphrase;
 use crate::token::UnixSeconds;
 
 /// The authority of a PKI, with its key.

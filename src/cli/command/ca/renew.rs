@@ -10,10 +10,10 @@ use super::parent::Parent;
 use crate::ca::{CaError, CertificateChain, renew, request_renewal};
 use crate::cli::global::Global;
 use crate::cli::terminal::{moment, output};
-use crate::clock::{Clock as _, SystemClock};
-use crate::durable;
 use crate::failure::Failure;
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::durable;
 
 const EXAMPLES: &str = "\
 Examples:

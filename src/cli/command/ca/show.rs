@@ -11,11 +11,11 @@ use crate::cli::global::Global;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::{moment, output, table};
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::humanize::Moment;
 use crate::keyring::{KeyFileError, KeyringError};
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\

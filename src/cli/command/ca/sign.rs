@@ -9,9 +9,9 @@ use super::new::LifetimeArgs;
 use super::parent::Parent;
 use crate::ca::{CertificateChain, sign_request};
 use crate::cli::terminal::{moment, output};
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
-use crate::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -14,12 +14,12 @@ use crate::cli::command::serve::runtime;
 use crate::cli::pasted;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::cluster::{self, Authority, JoinError, JoinLine, NodeAddress, Welcome};
 use crate::failure::Failure;
 use crate::keyring;
 use crate::ledger::NodeId;
 use crate::ledger::raft::{self, Identity};
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::url::PublicUrl;
 use crate::token::{KeyPurpose, UnixSeconds};
 

@@ -13,15 +13,15 @@ use zeroize::Zeroizing;
 use super::tls;
 use crate::ca::{CaError, CertificateAuthority};
 use crate::cli::command::init::openvpn_server;
-use crate::clock::Clock;
 use crate::cluster::Authority;
 use crate::config::{Config, ConfigFault, ProfilesConfig, Public};
-use crate::file_access;
 use crate::keyring::{self, KeyFileError, Keyring, KeyringError, SigningKeys};
 use crate::ledger::raft::{self, Identity, OpenError};
 use crate::node::{audit_target, opening, source};
-use crate::plain_text::error_chain;
+use crate::os::clock::Clock;
+use crate::os::file_access;
 use crate::profile::ProfileError;
+use crate::text::plain_text::error_chain;
 use crate::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::config::{Config, ProfilesConfig};
-use crate::file_access::{check_writers, is_readable_by_others};
+use crate::os::file_access::{check_writers, is_readable_by_others};
 
 /// Returns the warnings: one for all files with private keys that others can read, and one for each
 /// place where others can change what goes into profiles.

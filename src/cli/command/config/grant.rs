@@ -13,10 +13,10 @@ use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::config::{Config, ProfilesConfig};
 use crate::failure::Failure;
-use crate::file_access::check_writers;
 use crate::humanize::counted;
 use crate::keyring::Keyring;
 use crate::node::source;
+use crate::os::file_access::check_writers;
 use crate::token::{KeyPurpose, ProfileKind, UserName};
 
 /// How many files one command gets, so that their names fit on its command line.

@@ -14,11 +14,11 @@ use check::Use;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::clock::SystemClock;
 use crate::config::{Config, EXAMPLE, Environment};
 use crate::failure::Failure;
 use crate::humanize::counted;
-use crate::plain_text::one_line;
+use crate::os::clock::SystemClock;
+use crate::text::plain_text::one_line;
 
 /// Print an example configuration, check the current one, or let the node read its files
 #[derive(Args, Debug)]

@@ -7,7 +7,7 @@ use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 
-use crate::tls::Leaf;
+use crate::net::tls::Leaf;
 use crate::token::UnixSeconds;
 
 /// Returns the faults of the certificate in `cert` and its key in `key`: one cannot be read, they

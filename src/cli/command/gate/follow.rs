@@ -10,7 +10,7 @@ use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
-use crate::node::gate_rules::write;
+use crate::vpn::gate_rules::write;
 
 const EXAMPLES: &str = "\
 Examples:

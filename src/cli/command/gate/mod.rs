@@ -11,10 +11,10 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
 use crate::ledger::DownloadRules;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::profile::KeyMetadata;
 
 const EXAMPLES: &str = "\
@@ -140,8 +140,8 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::node::gate_rules::write;
     use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+    use crate::vpn::gate_rules::write;
 
     #[derive(Parser)]
     struct Gate {

@@ -7,7 +7,7 @@ use zeroize::Zeroizing;
 
 use super::staging::Staging;
 use crate::failure::Failure;
-use crate::random;
+use crate::os::random;
 
 /// Writes `server.conf`, `client-template.txt` and `tls-crypt.key` into `dir`, beside the directory
 /// `pki`.

@@ -15,7 +15,7 @@ use rcgen::{
 use super::certificate::set_validity;
 use super::staging::Staging;
 use crate::failure::Failure;
-use crate::random;
+use crate::os::random;
 use crate::token::UnixSeconds;
 
 const DAY: u64 = 24 * 60 * 60;

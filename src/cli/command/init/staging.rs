@@ -13,8 +13,8 @@ use tempfile::TempDir;
 
 use super::layout::{LEDGER, Layout};
 use crate::cli::command::ledger::creation;
-use crate::durable;
 use crate::failure::Failure;
+use crate::os::durable;
 
 const FULL_OR_FORBIDDEN: &str =
     "check that the disk is not full and that you may write there; nothing was created";

@@ -7,9 +7,9 @@ use clap::{Args, ValueHint};
 use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::durable;
 use crate::failure::Failure;
 use crate::ledger::raft::LedgerCopy;
+use crate::os::durable;
 
 const EXAMPLES: &str = "\
 Examples:

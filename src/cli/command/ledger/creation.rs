@@ -14,11 +14,11 @@ use rustix::io::Errno;
 use rustix::process::geteuid;
 
 use crate::cli::command::serve::runtime;
-use crate::clock::SystemClock;
 use crate::failure::Failure;
 use crate::ledger::NodeId;
 use crate::ledger::raft::{self, Identity, OpenError};
-use crate::random;
+use crate::os::clock::SystemClock;
+use crate::os::random;
 use crate::token::UnixSeconds;
 
 /// Creates a ledger in the new directory `dir`, completely or not at all. The ledger refuses links

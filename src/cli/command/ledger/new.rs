@@ -7,9 +7,9 @@ use super::creation::{become_owner_above, create};
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::{ControlKey, ProfilesConfig};
 use crate::failure::Failure;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::CLOCK_ALLOWANCE;
 
 const EXAMPLES: &str = "\

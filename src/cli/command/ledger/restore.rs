@@ -11,13 +11,13 @@ use crate::cli::command::serve::runtime;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::keyring::Keyring;
 use crate::ledger::CLOCK_OFFSET_MAX;
 use crate::ledger::log::LogError;
 use crate::ledger::raft::{self, LedgerCopy, OpenError};
 use crate::node::opening;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
 
 const EXAMPLES: &str = "\

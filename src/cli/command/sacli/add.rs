@@ -12,13 +12,13 @@ use crate::cli::minting::order_check::OrderCheck;
 use crate::cli::minting::permission::{PermissionArgs, Permissions};
 use crate::cli::minting::{self, MinterArgs};
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::config::Config;
 use crate::failure::Failure;
-use crate::local_socket;
 use crate::mint::{Links, Minted, Order};
 use crate::node::source;
-use crate::random;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::local_socket;
+use crate::os::random;
 
 /// The time limit for a connection that only tests whether a node listens.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -11,9 +11,9 @@ use crate::cli::client::AdminClient;
 use crate::cli::client::query::TokenFilter;
 use crate::cli::command::revoke;
 use crate::cli::terminal::output;
-use crate::clock::{Clock as _, SystemClock};
 use crate::failure::Failure;
 use crate::ledger::{StateFilter, TokenState};
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::{Nonce, UnixSeconds};
 
 /// Revokes the token of `argument`, which is an id, a token or a link.

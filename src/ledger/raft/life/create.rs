@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use super::open::{JOINED, Opening, Options};
 use super::restore::LedgerCopy;
-use crate::clock::Clock;
-use crate::durable;
 use crate::ledger::log::{FileDisk, LedgerId, Log, SegmentLen};
 use crate::ledger::raft::node::RaftLedger;
 use crate::ledger::raft::store::{Identity, OpenError, write_clone_guard};
+use crate::os::clock::Clock;
+use crate::os::durable;
 
 const FILE_MODE: u32 = 0o600;
 

@@ -11,8 +11,6 @@ use std::{fmt, fs};
 use openraft::{Config, EntryPayload, SnapshotPolicy};
 use tokio::sync::watch;
 
-use crate::clock::Clock;
-use crate::file_access;
 use crate::ledger::log::{
     Disk, FileDisk, Head, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer,
 };
@@ -33,7 +31,9 @@ use crate::ledger::raft::store::{
 use crate::ledger::raft::types::{LogId, Member, RaftEntry, SnapshotMeta};
 use crate::ledger::snapshot::SnapshotError;
 use crate::ledger::{Command, State, StateVersion, snapshot};
-use crate::random;
+use crate::os::clock::Clock;
+use crate::os::file_access;
+use crate::os::random;
 
 /// The file that marks a directory made by joining, until its node is a member.
 pub const JOINED: &str = "joined";

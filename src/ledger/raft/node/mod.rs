@@ -26,7 +26,6 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::disk_fault::DiskFault;
 use crate::ledger::log::Writer;
 use crate::ledger::raft::members::Changes;
 use crate::ledger::raft::peers::{IncomingSnapshot, PeerRefusal, Peers, View};
@@ -39,6 +38,7 @@ use crate::ledger::{
     OutcomeUnknown, RequestId, Revocation, Spend, SpendRefusal, Standing, State, StateAt,
     StateVersion, TimeRange, TokenPage, TokenQuery, TokenRecord, Unavailable, Unready,
 };
+use crate::os::disk_fault::DiskFault;
 use crate::token::{UnixSeconds, UseLimit, UserName, VerifiedToken};
 
 pub(crate) use announcement::Announcement;

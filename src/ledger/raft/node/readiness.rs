@@ -6,9 +6,9 @@ use openraft::ServerState;
 use openraft::type_config::async_runtime::Instant;
 
 use super::RaftLedger;
-use crate::disk_fault::DiskFault;
 use crate::ledger::{ClockFault, NodeId, Staleness, State, Unavailable, Unready};
-use crate::plain_text::error_chain;
+use crate::os::disk_fault::DiskFault;
+use crate::text::plain_text::error_chain;
 
 /// How long a leader may be silent before it no longer counts as one, with equality. It sends
 /// heartbeats at least once a second, and by default six times.

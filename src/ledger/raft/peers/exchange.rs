@@ -496,12 +496,12 @@ impl Peers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::ManualClock;
     use crate::ledger::log::{FileDisk, LedgerId, Log, LogState, SegmentLen, Writer};
     use crate::ledger::raft::peers::{MESSAGE_FORMATS, Reply};
     use crate::ledger::raft::store::PeerRecord;
     use crate::ledger::raft::types::SnapshotMeta;
     use crate::ledger::{State, StateVersion};
+    use crate::os::clock::ManualClock;
     use crate::token::UnixSeconds;
 
     /// Of both nodes.

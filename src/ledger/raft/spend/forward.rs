@@ -10,12 +10,12 @@ use tokio::sync::Mutex;
 
 use super::proposals::Proposals;
 use super::timestamp::LeaderClock;
-use crate::disk_fault::DiskFault;
 use crate::ledger::raft::peers::{CallError, PeerAddress, Peers, Request, Response, View};
 use crate::ledger::raft::runtime::{Instant, timeout_at};
 use crate::ledger::raft::store::{LogStore, Raft};
 use crate::ledger::raft::types::WriteError;
 use crate::ledger::{Command, Entry, LedgerError, Outcome, OutcomeUnknown, Unavailable, Unready};
+use crate::os::disk_fault::DiskFault;
 use crate::token::UnixSeconds;
 
 /// How long a leader may take with a forwarded batch before it is asked again.

@@ -17,9 +17,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
-use crate::clock::Clock;
 use crate::ledger::log::Disk;
 use crate::ledger::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
+use crate::os::clock::Clock;
 use crate::token::UnixSeconds;
 
 const FILE: &str = "clock";

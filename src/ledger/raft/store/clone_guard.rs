@@ -25,8 +25,8 @@ use serde::{Deserialize, Serialize};
 use super::checksummed;
 use super::error::OpenError;
 use super::identity::Identity;
-use crate::durable;
 use crate::ledger::log::{Disk as _, FileDisk, LogError};
+use crate::os::durable;
 
 const FILE: &str = "place";
 const UNFINISHED: &str = "place.tmp";

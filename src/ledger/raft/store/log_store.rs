@@ -15,10 +15,10 @@ use tokio::sync::oneshot;
 
 use super::acknowledged::Acknowledged;
 use super::steps::{EntrySummary, Step, report};
-use crate::disk_fault::DiskFault;
 use crate::ledger::log::{self, Record, Writer};
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
+use crate::os::disk_fault::DiskFault;
 
 /// How long the log may take to make anything durable before its disk counts as hung. A sync takes
 /// milliseconds, and on a bad disk some tenths of a second.

@@ -19,13 +19,13 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::disk_fault::DiskFault;
 use crate::ledger::log::{Disk, DiskFile};
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{SnapshotMeta, TypeConfig};
 use crate::ledger::snapshot::NextBytes;
 use crate::ledger::{State, snapshot};
-use crate::plain_text::error_chain;
+use crate::os::disk_fault::DiskFault;
+use crate::text::plain_text::error_chain;
 
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
 const SUFFIX: &str = ".snapshot";

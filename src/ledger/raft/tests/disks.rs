@@ -12,11 +12,11 @@ use tokio::time::{Instant, sleep};
 use super::sim_disk::{DiskFailure, Survivors};
 use super::world::{LogRetention, World, simulate};
 use super::*;
-use crate::disk_fault::DiskFault;
 use crate::ledger::log::Disk as _;
 use crate::ledger::raft::store::{Acknowledged, SnapshotSource};
 use crate::ledger::raft::types::{LogId, Vote};
 use crate::ledger::{Command, Entry, Membership as _, Note, TokenRecord, Unavailable, Unready};
+use crate::os::disk_fault::DiskFault;
 
 const MIB: usize = 1024 * 1024;
 

@@ -52,12 +52,12 @@ use super::life::Opening;
 use super::store::{Applied, LogStore, SnapshotFiles, StateMachine};
 use super::types::{SnapshotMeta, TypeConfig};
 use super::*;
-use crate::clock::ManualClock;
 use crate::ledger::log::{FileDisk, LedgerId, Log, LogError, LogState, SegmentLen, Writer};
 use crate::ledger::{
     Ledger, LedgerError, NodeId, RequestId, Revocation, Spend, SpendRefusal, State, StateVersion,
     snapshot,
 };
+use crate::os::clock::ManualClock;
 use crate::token::{
     Batch, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TokenId,
     TrustedKey, TrustedKeys, UnixSeconds, UseLimit, UserName, VerifiedToken, sign, verify,

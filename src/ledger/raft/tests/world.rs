@@ -26,10 +26,10 @@ use super::sim_disk::{Dice, DiskFailure, SimDisk, Survivors};
 use super::story::{Story, is_quiet, note};
 use super::trace::{self, Tracing};
 use super::*;
-use crate::clock::Clock;
 use crate::ledger::log::{LedgerId, Log, SegmentLen, Turn, Writer};
 use crate::ledger::snapshot;
 use crate::ledger::{Membership as _, NodeId, StateVersion};
+use crate::os::clock::Clock;
 
 pub(super) const NOW: u64 = 1_790_000_000;
 const LEDGER: [u8; 16] = [7; 16];

@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::activity::Activity;
-use crate::durable;
 use crate::ledger::Ledger;
+use crate::os::durable;
 use crate::token::UnixSeconds;
 
 /// How often to read the file. By default, OpenVPN writes it every 60 seconds.
@@ -24,7 +24,7 @@ const SAVE: Duration = Duration::from_secs(600);
 
 /// Notes in `activity` which downloads are connected, according to the file at `status`. Never
 /// returns.
-pub(super) async fn watch(
+pub(crate) async fn watch(
     status: &Path,
     activity: &Arc<Activity>,
     ledger: &dyn Ledger,
@@ -44,7 +44,7 @@ pub(super) async fn watch(
             }
             Err(error) if !is_failing => {
                 let path = status.display();
-                tracing::warn!(%path, %error, "cannot read which downloads are connected");
+                tracing::warn!(target: "jeton::node::vpn_status", %path, %error, "cannot read which downloads are connected");
                 is_failing = true;
             }
             Err(_) => {}
@@ -58,7 +58,7 @@ pub(super) async fn watch(
 }
 
 /// Saves when downloads were last connected, without those that the ledger has forgotten.
-pub(super) async fn save(activity: &Arc<Activity>, ledger: &dyn Ledger, dir: &Path) {
+pub(crate) async fn save(activity: &Arc<Activity>, ledger: &dyn Ledger, dir: &Path) {
     // A node that is cut off may not know the latest downloads, and would forget them.
     if ledger.status().staleness.is_stale() {
         return;
@@ -69,7 +69,7 @@ pub(super) async fn save(activity: &Arc<Activity>, ledger: &dyn Ledger, dir: &Pa
         durable::replace(&path, 0o600, times.as_bytes())
     };
     if let Err(error) = blocking(save).await {
-        tracing::warn!(%error, "cannot save when downloads were last connected");
+        tracing::warn!(target: "jeton::node::vpn_status", %error, "cannot save when downloads were last connected");
     }
 }
 
@@ -103,8 +103,8 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::clock::ManualClock;
     use crate::ledger::volatile::VolatileLedger;
+    use crate::os::clock::ManualClock;
 
     #[tokio::test(start_paused = true)]
     async fn reads_what_was_saved_and_saves_what_the_ledger_knows() {

@@ -9,13 +9,13 @@ use serde::ser::SerializeSeq as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
-pub(super) const CHUNK_BYTES: usize = 8 * 1024;
+pub(in crate::ledger) const CHUNK_BYTES: usize = 8 * 1024;
 
 /// A sorted map, or a set if `V` is `()`. A clone copies the addresses of its chunks, and no entry.
 ///
 /// It is serialized as a list of its entries, which postcard writes like a map.
 #[derive(Clone, Debug)]
-pub(super) struct SharedMap<K, V = ()> {
+pub(in crate::ledger) struct SharedMap<K, V = ()> {
     /// In their order. None is empty.
     chunks: Vec<Chunk<K, V>>,
 }
@@ -35,24 +35,24 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
     };
 
     /// Returns the value of `key`.
-    pub(super) fn get(&self, key: &K) -> Option<&V> {
+    pub(in crate::ledger) fn get(&self, key: &K) -> Option<&V> {
         let entries = &self.chunks.get(self.chunk_of(key))?.entries;
         let at = entries.binary_search_by(|(other, _)| other.cmp(key)).ok()?;
         entries.get(at).map(|(_, value)| value)
     }
 
     /// Returns all entries.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &(K, V)> {
+    pub(in crate::ledger) fn iter(&self) -> impl Iterator<Item = &(K, V)> {
         self.chunks.iter().flat_map(|chunk| chunk.entries.iter())
     }
 
     /// Returns the number of entries.
-    pub(super) fn len(&self) -> usize {
+    pub(in crate::ledger) fn len(&self) -> usize {
         self.chunks.iter().map(|chunk| chunk.entries.len()).sum()
     }
 
     /// Returns the entries from `start` on.
-    pub(super) fn range_from(&self, start: K) -> impl Iterator<Item = &(K, V)> {
+    pub(in crate::ledger) fn range_from(&self, start: K) -> impl Iterator<Item = &(K, V)> {
         let number = self.chunk_of(&start);
         let before = self
             .chunks
@@ -63,7 +63,10 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
 
     /// Returns the keys from the last to the first, without the last ones for which `is_after` is
     /// `true`. It must be `false` for all others.
-    pub(super) fn rev_skip_while(&self, is_after: impl Fn(&K) -> bool) -> impl Iterator<Item = &K> {
+    pub(in crate::ledger) fn rev_skip_while(
+        &self,
+        is_after: impl Fn(&K) -> bool,
+    ) -> impl Iterator<Item = &K> {
         let whole = self.chunks.partition_point(|chunk| !is_after(&chunk.start));
         let chunks = self.chunks.iter().take(whole).rev();
         let keys = chunks.flat_map(|chunk| chunk.entries.iter().rev()).map(|(key, _)| key);
@@ -72,7 +75,7 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
 
     /// Returns the number of keys for which `is_before` is `true`. It must be `true` only for the
     /// first ones. Looks into one chunk.
-    pub(super) fn count_while(&self, is_before: impl Fn(&K) -> bool) -> usize {
+    pub(in crate::ledger) fn count_while(&self, is_before: impl Fn(&K) -> bool) -> usize {
         let begun = self.chunks.partition_point(|chunk| is_before(&chunk.start));
         let Some((last, whole)) = self.chunks.get(..begun).and_then(<[_]>::split_last) else {
             return 0;
@@ -89,7 +92,7 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
 
 impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     /// Returns the value of `key`, to change it.
-    pub(super) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+    pub(in crate::ledger) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         // Looked up first, so that a missing key copies no shared chunk.
         self.get(key)?;
         let at = self.chunk_of(key);
@@ -99,7 +102,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     }
 
     /// Adds or replaces a value.
-    pub(super) fn insert(&mut self, key: K, value: V) {
+    pub(in crate::ledger) fn insert(&mut self, key: K, value: V) {
         let number = self.chunk_of(&key);
         let Some(chunk) = self.chunks.get_mut(number) else {
             self.chunks.push(Chunk { start: key, entries: Arc::new(vec![(key, value)]) });
@@ -131,7 +134,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     }
 
     /// Removes `key`.
-    pub(super) fn remove(&mut self, key: &K) {
+    pub(in crate::ledger) fn remove(&mut self, key: &K) {
         if self.get(key).is_some() {
             self.retain(self.chunk_of(key), |other, _| other != key);
         }
@@ -150,7 +153,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     }
 
     /// Removes and returns the first keys, as long as `is_taken` holds.
-    pub(super) fn take_while(&mut self, is_taken: impl Fn(&K) -> bool) -> Vec<K> {
+    pub(in crate::ledger) fn take_while(&mut self, is_taken: impl Fn(&K) -> bool) -> Vec<K> {
         let begun = self.chunks.partition_point(|chunk| is_taken(&chunk.start));
         // The keys of a chunk are before the start of the next one.
         let whole = self.chunks.drain(..begun.saturating_sub(1));
@@ -253,7 +256,7 @@ where
 
 /// Reads a list into a collection, without a vector of all entries in between: the verdicts can be
 /// millions.
-pub(super) fn collect_list<'de, T, C, D>(from: D) -> Result<C, D::Error>
+pub(in crate::ledger) fn collect_list<'de, T, C, D>(from: D) -> Result<C, D::Error>
 where
     T: Deserialize<'de>,
     C: FromIterator<T>,

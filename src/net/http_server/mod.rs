@@ -35,8 +35,8 @@ use tokio_util::io::InspectReader;
 pub use self::client_address::TrustedProxies;
 pub(crate) use self::client_address::UnknownClient;
 use self::connection::{Connection, Progress};
-use crate::connection_limit::ConnectionLimit;
-use crate::web_security::security_headers;
+use crate::net::connection_limit::ConnectionLimit;
+use crate::net::web_security::security_headers;
 
 /// How long a client may take to send a body.
 pub(crate) const BODY_TIME: Duration = Duration::from_secs(5);

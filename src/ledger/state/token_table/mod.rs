@@ -21,8 +21,8 @@ use serde::Serialize;
 
 use self::key::{Key, PREFIX_LEN, Place};
 use super::random_set::RandomSet;
-use super::{Note, TokenRecord, TokenUse};
-use crate::processors;
+use crate::ledger::{Note, TokenRecord, TokenUse};
+use crate::os::processors;
 use crate::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
@@ -39,7 +39,7 @@ const SHARE_MIN: usize = if cfg!(test) { 1 } else { 1_000 };
 
 /// Tokens with their uses, by expiry and by id. A clone copies none of them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct TokenTable {
+pub(in crate::ledger) struct TokenTable {
     /// In their order. None is empty.
     chunks: Vec<Chunk>,
     /// The number of tokens.
@@ -60,7 +60,7 @@ struct Chunk {
 }
 
 /// The records of a table, without its index.
-pub(super) struct Records(Vec<Chunk>);
+pub(in crate::ledger) struct Records(Vec<Chunk>);
 
 /// What one processor reads of a snapshot.
 struct Share {
@@ -73,7 +73,7 @@ struct Share {
 
 /// A token of the table. A list looks at most of them without unpacking them.
 #[derive(Clone, Copy)]
-pub(super) struct PackedToken<'a> {
+pub(in crate::ledger) struct PackedToken<'a> {
     key: Key,
     rest: &'a [u8],
 }
@@ -83,7 +83,7 @@ type Rest<User, Text> = (u64, ProfileKind, UseLimit, u32, User, Text);
 
 impl TokenTable {
     /// Returns a token and its uses.
-    pub(super) fn get(&self, id: TokenId) -> Option<TokenUse> {
+    pub(in crate::ledger) fn get(&self, id: TokenId) -> Option<TokenUse> {
         let first = Place::of(&Key::new(UnixSeconds::default(), id));
         // Two nonces may end alike.
         self.places.find_between(&first, &Place(first.0, [u8::MAX; 5]), |Place(_, time)| {
@@ -94,7 +94,7 @@ impl TokenTable {
     }
 
     /// Adds a token, or replaces its uses and note.
-    pub(super) fn insert(&mut self, token: &TokenUse) {
+    pub(in crate::ledger) fn insert(&mut self, token: &TokenUse) {
         let key = Key::new(token.record.expires_at, token.record.token);
         let new = PackedToken { key, rest: &pack(&key, token) };
         if !self.places.contains(&Place::of(&key)) {
@@ -117,17 +117,17 @@ impl TokenTable {
     }
 
     /// Returns the number of tokens.
-    pub(super) const fn len(&self) -> usize {
+    pub(in crate::ledger) const fn len(&self) -> usize {
         self.len
     }
 
     /// Returns all tokens, by expiry.
-    pub(super) fn iter(&self) -> impl Iterator<Item = TokenUse> {
+    pub(in crate::ledger) fn iter(&self) -> impl Iterator<Item = TokenUse> {
         self.chunks.iter().flat_map(Chunk::tokens).map(PackedToken::unpack)
     }
 
     /// Returns the tokens after the place of one that expires at `expires_at`, by expiry.
-    pub(super) fn after(
+    pub(in crate::ledger) fn after(
         &self,
         expires_at: UnixSeconds,
         id: TokenId,
@@ -138,7 +138,7 @@ impl TokenTable {
     }
 
     /// Removes the tokens whose expiry `is_past`. It must be `true` only for the first ones.
-    pub(super) fn forget(&mut self, is_past: impl Fn(UnixSeconds) -> bool) {
+    pub(in crate::ledger) fn forget(&mut self, is_past: impl Fn(UnixSeconds) -> bool) {
         let begun = self.chunks.partition_point(|chunk| is_past(chunk.start.expires_at()));
         // The tokens of a chunk are before the start of the next one.
         let whole = self.chunks.drain(..begun.saturating_sub(1));
@@ -162,13 +162,13 @@ impl TokenTable {
     }
 
     /// Returns all that a snapshot needs of the table.
-    pub(super) fn into_records(self) -> Records {
+    pub(in crate::ledger) fn into_records(self) -> Records {
         Records(self.chunks)
     }
 
     /// Returns the table with these parts, or `None` if they are not what [`Records::write`]
     /// passes on.
-    pub(super) fn read(parts: Vec<Vec<u8>>) -> Option<Self> {
+    pub(in crate::ledger) fn read(parts: Vec<Vec<u8>>) -> Option<Self> {
         let shares = processors::share(&parts, SHARE_MIN, Share::read).into_iter();
         let shares = shares.collect::<Option<Vec<_>>>()?;
         let keys = shares.iter().filter_map(|share| share.keys);
@@ -197,7 +197,7 @@ impl TokenTable {
 
 impl Records {
     /// Passes all records to `sink`, in parts that follow from the tokens alone.
-    pub(super) fn write(self, mut sink: impl FnMut(&[u8])) {
+    pub(in crate::ledger) fn write(self, mut sink: impl FnMut(&[u8])) {
         let mut part = Vec::with_capacity(2 * CHUNK_LEN_MAX);
         for chunk in self.0 {
             for token in chunk.tokens() {
@@ -336,20 +336,20 @@ impl Chunk {
 }
 
 impl PackedToken<'_> {
-    pub(super) fn expires_at(self) -> UnixSeconds {
+    pub(in crate::ledger) fn expires_at(self) -> UnixSeconds {
         self.key.expires_at()
     }
 
-    pub(super) fn id(self) -> TokenId {
+    pub(in crate::ledger) fn id(self) -> TokenId {
         self.key.token()
     }
 
-    pub(super) fn is_of(self, user: &UserName) -> bool {
+    pub(in crate::ledger) fn is_of(self, user: &UserName) -> bool {
         let start = postcard::take_from_bytes::<(u64, ProfileKind, UseLimit, u32, &str)>(self.rest);
         start.is_ok_and(|((.., name), _)| name == user.as_str())
     }
 
-    pub(super) fn unpack(self) -> TokenUse {
+    pub(in crate::ledger) fn unpack(self) -> TokenUse {
         #[expect(clippy::expect_used, reason = "records are checked when they are read")]
         let (lifetime, kind, uses, used, user, note): Rest<UserName, Note> =
             postcard::from_bytes(self.rest).expect("a record that was checked decodes");

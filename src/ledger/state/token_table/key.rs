@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use crate::ledger::random_set::RandomKey;
+use crate::ledger::state::random_set::RandomKey;
 use crate::token::{KeyId, Nonce, TokenId, UnixSeconds};
 
 /// The first bytes of a key: its time, its key id, and the batch in its nonce.

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "it panics on errors")]
 
-#[path = "../benches/support/operations.rs"]
+#[path = "support/operations.rs"]
 mod operations;
 
 use std::hint::black_box;

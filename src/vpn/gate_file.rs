@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::admin::GateFaults;
-use crate::file_version::FileVersion;
+use super::gate_faults::GateFaults;
 use crate::ledger::{DownloadRules, Ledger};
+use crate::os::file_version::FileVersion;
 
 /// Calls `write`, which writes the file at `path`, when the rules change, when another program has
 /// changed the file, and after each `refresh`. Looks for changes after each `check`, and then also
@@ -34,7 +34,7 @@ pub(super) async fn keep(
                 && !was_failing
             {
                 let path = path.display();
-                tracing::error!(%path, error, "cannot write which downloads are ended");
+                tracing::error!(target: "jeton::node::gate_file", %path, error, "cannot write which downloads are ended");
             }
             written = result.is_ok().then(|| (rules, Instant::now(), FileVersion::of(path)));
         }
@@ -50,8 +50,8 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::clock::ManualClock;
     use crate::ledger::volatile::VolatileLedger;
+    use crate::os::clock::ManualClock;
     use crate::token::UnixSeconds;
 
     /// Installers of OpenVPN copy their own list over the server's when they revoke a user.

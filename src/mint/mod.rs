@@ -3,12 +3,14 @@
 //! Minting needs a private key, a time and random bytes, but no network and no node. The command
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
+pub(crate) mod signing;
+
 use aws_lc_rs::signature::Ed25519KeyPair;
 use thiserror::Error;
 
 use crate::ledger::TokenRecord;
-use crate::processors;
-use crate::random::NoRandomness;
+use crate::os::processors;
+use crate::os::random::NoRandomness;
 use crate::token::url::PublicUrl;
 use crate::token::{
     AdminRole, Batch, Claims, ClaimsError, IpNetwork, KeyId, Lifetime, NewUserName, Nonce,

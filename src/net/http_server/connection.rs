@@ -20,7 +20,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep};
 
 use super::unread_body::UnreadBody;
-use crate::connection_limit::Slot;
+use crate::net::connection_limit::Slot;
 
 /// How much input is read at a time, in bytes. What follows a request is held back.
 const PIECE: usize = 4 * 1024;

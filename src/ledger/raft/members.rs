@@ -46,7 +46,7 @@ impl Changes {
         change: MemberChange,
     ) -> Result<(), MembershipError> {
         let _one_at_a_time = self.one_at_a_time.lock().await;
-        tracing::info!(%from, ?change, "a node asks for a change of the members");
+        tracing::info!(target: "jeton::ledger::raft::members::changes", %from, ?change, "a node asks for a change of the members");
         match change {
             MemberChange::AddLearner(id, address) => self.add_learner(id, address).await,
             MemberChange::SetAddress(id, address) => self.set_address(id, address).await,

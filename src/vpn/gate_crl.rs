@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use super::gate_faults::GateFaults;
 use super::gate_file;
-use crate::admin::GateFaults;
 use crate::ca::{CaError, put_crl};
-use crate::clock::{Clock as _, SystemClock};
 use crate::issuing::{Issuing, IssuingError};
 use crate::ledger::Ledger;
-use crate::plain_text::error_chain;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::text::plain_text::error_chain;
 
 /// How often to look for downloads that were ended.
 const CHECK: Duration = Duration::from_millis(500);
@@ -18,7 +18,7 @@ const CHECK: Duration = Duration::from_millis(500);
 const REFRESH: Duration = Duration::from_secs(60);
 
 /// Keeps the list in the file at `path` current while this node is. Never returns.
-pub(super) async fn keep(path: &Path, ledger: &dyn Ledger, faults: &GateFaults, issuing: &Issuing) {
+pub(crate) async fn keep(path: &Path, ledger: &dyn Ledger, faults: &GateFaults, issuing: &Issuing) {
     gate_file::keep(path, ledger, faults, (CHECK, REFRESH), async |_| write(path, issuing).await)
         .await;
 }

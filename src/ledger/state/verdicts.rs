@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize as _};
 
 use super::random_set::{RandomKey, RandomSet};
 use super::shared_map::{SharedMap, collect_list};
-use super::{Outcome, RequestId};
+use crate::ledger::{Outcome, RequestId};
 use crate::token::{TokenId, UnixSeconds};
 
 /// How long a verdict is kept at least, in seconds of the log's time. Retries end with the
@@ -45,7 +45,7 @@ impl RandomKey for Request {
 /// a snapshot goes on sharing the older ones.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(transparent)]
-pub(super) struct Verdicts(BTreeMap<u64, Bucket>);
+pub(in crate::ledger) struct Verdicts(BTreeMap<u64, Bucket>);
 
 /// The verdicts that are forgotten together. A snapshot has them as one sorted list.
 ///
@@ -65,12 +65,17 @@ struct Bucket {
 
 impl Verdicts {
     /// Returns the outcome of a request.
-    pub(super) fn get(&self, request: &Request) -> Option<Outcome> {
+    pub(in crate::ledger) fn get(&self, request: &Request) -> Option<Outcome> {
         self.0.values().find_map(|bucket| bucket.get(request))
     }
 
     /// Remembers the outcome of a new request until at least [`VERDICT_MEMORY`] after `from`.
-    pub(super) fn insert(&mut self, request: Request, outcome: Outcome, from: UnixSeconds) {
+    pub(in crate::ledger) fn insert(
+        &mut self,
+        request: Request,
+        outcome: Outcome,
+        from: UnixSeconds,
+    ) {
         let number = from.get() / BUCKET;
         let bucket = self.0.entry(number).or_default();
         bucket.insert(request, outcome);
@@ -83,7 +88,10 @@ impl Verdicts {
     }
 
     /// Writes the verdicts in postcard's format for a map of maps. serde would copy ids byte by byte.
-    pub(super) fn write(&self, to: &mut Serializer<impl Flavor>) -> postcard::Result<()> {
+    pub(in crate::ledger) fn write(
+        &self,
+        to: &mut Serializer<impl Flavor>,
+    ) -> postcard::Result<()> {
         self.0.len().serialize(&mut *to)?;
         for (number, bucket) in &self.0 {
             (number, bucket.first_uses.len() + bucket.others.len()).serialize(&mut *to)?;
@@ -98,7 +106,7 @@ impl Verdicts {
     }
 
     /// Forgets the buckets that ended at least [`VERDICT_MEMORY`] before `now`.
-    pub(super) fn forget(&mut self, now: UnixSeconds) {
+    pub(in crate::ledger) fn forget(&mut self, now: UnixSeconds) {
         self.0.retain(|bucket, _| {
             let end = bucket.saturating_add(1).saturating_mul(BUCKET);
             now.get() < end.saturating_add(VERDICT_MEMORY)
@@ -106,7 +114,7 @@ impl Verdicts {
     }
 
     /// Sets the time back to `to`. All verdicts are kept for as long as new ones.
-    pub(super) fn set_time_back(&mut self, to: UnixSeconds) {
+    pub(in crate::ledger) fn set_time_back(&mut self, to: UnixSeconds) {
         if !self.0.is_empty() {
             let all = self.0.values().flat_map(Bucket::iter).collect();
             self.0 = BTreeMap::from([(to.get() / BUCKET, all)]);

@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 
 use crate::failure::Failure;
 use crate::keyring::{self, Encryption, KeyFileError, KeyringError};
-use crate::random;
+use crate::os::random;
 
 /// The variable with the passphrase, if there is no passphrase file.
 const VARIABLE: &str = "JETON_PASSPHRASE";

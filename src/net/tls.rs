@@ -25,9 +25,9 @@ use thiserror::Error;
 use x509_cert::der::Decode as _;
 use zeroize::Zeroizing;
 
-use crate::clock::Clock;
-use crate::file_version::FileVersion;
 use crate::keyring;
+use crate::os::clock::Clock;
+use crate::os::file_version::FileVersion;
 use crate::token::UnixSeconds;
 
 const VERSIONS: [&SupportedProtocolVersion; 2] = [&TLS13, &TLS12];

@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest as _, Sha256};
 
 use super::shared_map::SharedMap;
-use super::{CursorError, DownloadRule, DownloadRules, NodeId};
+use crate::ledger::{CursorError, DownloadRule, DownloadRules, NodeId};
 use crate::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
 /// Identifies a download: the token, and which of its uses it is, from 1.

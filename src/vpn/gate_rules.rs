@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use rustix::fs::{Mode, OFlags, Timespec, Timestamps, UTIME_NOW, fchmod, futimens, open};
 
+use super::gate_faults::GateFaults;
 use super::gate_file;
-use crate::admin::GateFaults;
-use crate::durable;
 use crate::ledger::{DownloadRules, Ledger};
+use crate::os::durable;
 
 /// How often to look for new rules.
 const CHECK: Duration = Duration::from_millis(250);
@@ -22,7 +22,7 @@ const CHECK: Duration = Duration::from_millis(250);
 pub(crate) const REFRESH: Duration = Duration::from_secs(5);
 
 /// Keeps the file at `path` current while this node is. Never returns.
-pub(super) async fn keep(path: &Path, ledger: &dyn Ledger, faults: &GateFaults) {
+pub(crate) async fn keep(path: &Path, ledger: &dyn Ledger, faults: &GateFaults) {
     let write = async |rules: &DownloadRules| {
         let (path, text) = (path.to_owned(), rules.to_string());
         let writing = tokio::task::spawn_blocking(move || write(&path, &text));

@@ -5,16 +5,18 @@
 //! rendered profiles; and the QR codes of share pages. After every hit, the clock and the ledger's
 //! state decide whether a token is expired, revoked or used up.
 
+pub(crate) mod digest;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use zeroize::Zeroizing;
 
-use crate::digest_cache::{DigestCache, KeyDigest};
+use self::digest::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
 use crate::profile::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource};
-use crate::qr::QrDrawing;
+use crate::text::qr::QrDrawing;
 use crate::token::{
     self, Claims, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
     VerifyError,

@@ -1,0 +1,7 @@
+//! What the listeners share: the HTTP server, certificates, and the limits on connections and rates.
+
+pub(crate) mod connection_limit;
+pub(crate) mod http_server;
+pub(crate) mod rate_limit;
+pub mod tls;
+pub(crate) mod web_security;

@@ -1,0 +1,13 @@
+//! What jeton needs of the operating system: the wall clock, randomness, processors and files.
+
+pub mod clock;
+pub mod disk_fault;
+pub(crate) mod durable;
+#[cfg(feature = "raft")]
+pub mod file_access;
+pub(crate) mod file_version;
+#[cfg(feature = "server")]
+pub(crate) mod local_socket;
+pub(crate) mod processors;
+#[cfg(feature = "raft")]
+pub mod random;
