@@ -4,7 +4,7 @@ CARGO ?= cargo
 TEST_OPTIMIZED = $(CARGO) test --locked --profile simulation --no-default-features --features raft
 # With a test beside it, the program has the dependencies that `cargo test` has built.
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --test cli
-PYTHON = tests/e2e/.venv/bin/python -B
+PYTHON = PYTHONPATH=tests/e2e/harness:xtask tests/e2e/.venv/bin/python -B
 
 .DEFAULT_GOAL := help
 .PHONY: help run build fast dist reproduce test-dist deb rpm test test-core simulate model planted planted-sample proof crashes \
@@ -60,7 +60,7 @@ model: ## explore all states of small clusters, and plant faults into their rule
 	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 $(or $(PART),model:: protocol::)
 
 proof: ## run the long checks, and write their figures into docs/proof.md (root, hours): make proof PARTS=model
-	python3 -B tests/e2e/proof.py $(PARTS)
+	python3 -B xtask/proof.py $(PARTS)
 ifndef PARTS
 	$(MAKE) --no-print-directory model PART="finds_each_fault each_rule"
 	$(MAKE) --no-print-directory crashes SEEDS=50000
@@ -154,7 +154,7 @@ snapshots: ## accept the current output of the commands and the current OpenAPI 
 	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
 
 client-options: ## read what clients do with each option: make client-options OPENVPN=DIR OPENVPN3=DIR
-	python3 -B tests/e2e/client_options.py $(OPENVPN) $(OPENVPN3)
+	python3 -B xtask/client_options.py $(OPENVPN) $(OPENVPN3)
 
 scaling: ## simulate the capacity of a group of nodes from measured costs
 	$(CARGO) run --release --locked --quiet --no-default-features --example scaling
@@ -166,13 +166,13 @@ bench: build fast ## measure jeton next to its limits, nginx, Redis, PostgreSQL 
 	tests/e2e/install.sh
 	@# `cargo bench` replaces the program by one with the features of the tests.
 	cp target/release/jeton target/release/jeton-measured
-	JETON=$$PWD/target/release/jeton-measured $(PYTHON) tests/e2e/bench.py
+	JETON=$$PWD/target/release/jeton-measured $(PYTHON) benches/bench.py
 
 bench-smoke: ## run each benchmark for a moment, to see that it works
 	tests/e2e/install.sh
 	$(BUILD_TESTED)
 	$(CARGO) test --locked --bench million --bench operations
-	$(PYTHON) tests/e2e/bench.py --smoke
+	$(PYTHON) benches/bench.py --smoke
 
 deny: ## check licenses, bans and sources of the dependencies (needs cargo-deny)
 	$(CARGO) deny --locked check bans licenses sources

@@ -1,8 +1,8 @@
 //! What clients do with the options of a profile.
 //!
 //! `client_options.txt` has one line for each option. A script writes it from the sources of the
-//! clients, and a test compares it with the real ones (`tests/e2e/client_options.py`,
-//! `tests/e2e/test_clients.py`).
+//! clients, and a test compares it with the real ones (`xtask/client_options.py`,
+//! `tests/e2e/system/test_clients.py`).
 
 use std::collections::HashMap;
 use std::sync::LazyLock;

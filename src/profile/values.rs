@@ -1,7 +1,7 @@
 //! Values that clients refuse, and lines that contradict each other.
 //!
 //! OpenVPN 3 ignores many options, whatever their values are. A test compares all of this with the
-//! real clients (`tests/e2e/test_clients.py`).
+//! real clients (`tests/e2e/system/test_clients.py`).
 
 use std::ops::RangeInclusive;
 

@@ -91,5 +91,5 @@ is_installed browser/node_modules browser/package-lock.json || install_browser_d
 is_installed .venv requirements.txt || install_python_packages ||
     give_up 'packages of requirements.txt' 'see the output of pip above'
 # Only root can start these.
-[ "$(id -u)" != 0 ] || { ./clients.sh make && ./machine.sh make; } >&2 ||
+[ "$(id -u)" != 0 ] || { harness/clients.sh make && harness/machine.sh make; } >&2 ||
     give_up 'Debian in directories of its own' 'see the output of mmdebstrap above'

@@ -10,4 +10,4 @@ python=$here/.venv/bin/python
 JETON=$(realpath "$jeton")
 export JETON
 # -B: write no bytecode into the source tree.
-exec "$python" -B "$here/suite.py" "$@"
+exec "$python" -B "$here/harness/suite.py" "$@"

@@ -8,13 +8,13 @@ import subprocess
 import sys
 from pathlib import Path
 
-from jeton import ENVIRONMENT, Case, World
+from jeton import ENVIRONMENT, HARNESS, Case, World
 from operators import Operator
 
 SCHEMATHESIS = Path(sys.executable).with_name("schemathesis")
 SCHEMATHESIS_TIMEOUT_S = 900
 # Loads the hooks of schema_formats.py.
-FORMATS = {"SCHEMATHESIS_HOOKS": "schema_formats", "PYTHONPATH": str(Path(__file__).parent)}
+FORMATS = {"SCHEMATHESIS_HOOKS": "schema_formats", "PYTHONPATH": str(HARNESS)}
 
 
 class OpenApi(Case):

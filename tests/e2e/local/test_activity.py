@@ -8,10 +8,10 @@ import time
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import forge
-from jeton import HERE, REST, Case, World, easy_rsa_source, must, vpn_directory, wait_until
+from jeton import REST, ROOT, Case, World, easy_rsa_source, must, vpn_directory, wait_until
 from operators import Operator
 
-REPOSITORY = HERE.parents[1]
+REPOSITORY = ROOT
 
 
 class Activity(Case):

@@ -2,7 +2,7 @@
 
 import re
 
-from jeton import HERE, must
+from jeton import E2E, must
 
 
 def read_picture(png):
@@ -31,5 +31,5 @@ def read_terminal(text, picture, is_light):
 def read_file(path):
     """Renders an SVG or HTML file in Chromium and returns the texts of its QR codes."""
     png = path.with_suffix(".png")
-    must(["node", HERE / "browser" / "draw.mjs", path, png])
+    must(["node", E2E / "browser" / "draw.mjs", path, png])
     return read_picture(png)

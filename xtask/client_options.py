@@ -10,10 +10,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-TABLE = Path(__file__).parents[2] / "src/profile/client_options.txt"
+TABLE = Path(__file__).parents[1] / "src/profile/client_options.txt"
 BRANCHES = {"2.6": "release/2.6", "2.7": "release/2.7"}
 HEAD = """\
-# What clients do with the options of a profile. Written by tests/e2e/client_options.py from
+# What clients do with the options of a profile. Written by xtask/client_options.py from
 # {sources}.
 #
 # 2.6, 2.7: how many arguments OpenVPN takes, `1+` without a limit. `server`: not in a client's

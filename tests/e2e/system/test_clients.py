@@ -10,10 +10,10 @@ from pathlib import Path
 
 import installers
 import vpn
-from client_options import TABLE
-from jeton import HERE, Case, World, directory_source, require, run, vpn_directory
+from jeton import E2E, HARNESS, ROOT, Case, World, directory_source, require, run, vpn_directory
 
-INSIDE = [HERE / "clients.sh", "run"]
+TABLE = ROOT / "src/profile/client_options.txt"
+INSIDE = [HARNESS / "clients.sh", "run"]
 
 # They end the client before it has read its configuration, or print something else.
 NOT_TRIED = {"config", "daemon", "genkey", "mktun", "rmtun", "test-crypto", "version", "help"}
@@ -240,7 +240,7 @@ class Options(Case):
             self.assertNotRegex((self.dir / f"core{at}.ovpn.log").read_text(), waits, line)
 
     def test_jeton_agrees_with_openvpn_2_about_lines_from_its_manual(self):
-        lines = (HERE / "client_lines.txt").read_text().splitlines()
+        lines = (E2E / "system" / "client_lines.txt").read_text().splitlines()
         expected = self.judged(lines)
         for at, line in enumerate(lines):
             # Clients that accept the line end here.

@@ -18,10 +18,10 @@ import time
 from pathlib import Path
 
 from cluster import enable_cluster_listener
-from jeton import TIMEOUT_S, Case, World
+from jeton import HARNESS, TIMEOUT_S, Case, World
 from operators import Operator
 
-FLOOD = Path(__file__).with_name("flood.py")
+FLOOD = HARNESS / "flood.py"
 # The sizes of the floods, and whether to measure.
 FULL = [int(count) for count in os.environ.get("FLOODS", "").split()]
 # The admin door has 896 slots.

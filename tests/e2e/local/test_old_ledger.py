@@ -2,7 +2,8 @@
 
 The jeton of commit c549093 wrote the first archive. Add one for each release:
 
-    JETON=PROGRAM python3 -B tests/e2e/test_old_ledger.py tests/data/ledger-VERSION.tar.xz
+    JETON=PROGRAM PYTHONPATH=tests/e2e/harness \
+        python3 -B tests/e2e/local/test_old_ledger.py tests/data/ledger-VERSION.tar.xz
 
 An archive has the ledger, the public keys and the links, and no private key.
 """
@@ -13,9 +14,9 @@ import sys
 import time
 
 from clocks import Clock
-from jeton import HERE, Case, World, directory_source, must, profile_of
+from jeton import ROOT, Case, World, directory_source, must, profile_of
 
-DATA = HERE.parent / "data"
+DATA = ROOT / "tests" / "data"
 # A new certificate would not be valid yet at the time of an archive.
 PROFILE = {"ca": "pki/ca.crt", "cert": "pki/issued/alice.crt", "key": "unsafe-test-alice.key"}
 

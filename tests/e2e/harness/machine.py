@@ -8,9 +8,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from jeton import HERE, JETON, TIMEOUT_S, must, require, run, wait_until
+from jeton import HARNESS, JETON, ROOT, TIMEOUT_S, must, require, run, wait_until
 
-PACKAGING = HERE.parents[1] / "packaging"
+PACKAGING = ROOT / "packaging"
 NAME = "vpn.example.com"
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/sbin:/usr/bin", "HOME": "/root", "LANG": "C.UTF-8"}
 NAMESPACES = "--mount --pid --uts --ipc --net --cgroup --root --wd".split()
@@ -37,7 +37,7 @@ def child(parent, name):
 class Machine:
     def __init__(self, case):
         require(os.geteuid() == 0, "only root can boot a machine in namespaces")
-        process = subprocess.Popen([HERE / "machine.sh", "boot"], stdin=subprocess.DEVNULL)
+        process = subprocess.Popen([HARNESS / "machine.sh", "boot"], stdin=subprocess.DEVNULL)
         case.addCleanup(process.wait, TIMEOUT_S)
         case.addCleanup(process.terminate)
         unshare = wait_until("the namespaces", lambda: child(process.pid, "unshare"))
@@ -48,9 +48,9 @@ class Machine:
         self.file("/etc/hosts").write_text(f"127.0.0.1 localhost {NAME}\n")
         for package in packages():
             shutil.copy(package, self.file("/root"))
-        functions = self.file(str(HERE / "openvpn.sh"))
+        functions = self.file(str(HARNESS / "openvpn.sh"))
         functions.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(HERE / "openvpn.sh", functions)
+        shutil.copy(HARNESS / "openvpn.sh", functions)
 
     def file(self, path):
         return self.root / path.lstrip("/")

@@ -14,7 +14,7 @@ from pathlib import Path
 from chaos import DISK_FAULTS, Fault, Nemesis
 from clocks import Clock
 from cluster import join_command, roles
-from jeton import HERE, JETON, must, wait_until
+from jeton import HARNESS, JETON, must, wait_until
 from linearizability import Operation, forbidden
 from redeemers import Client, mint
 
@@ -53,7 +53,7 @@ class Machines(Nemesis):
         self.counts = collections.Counter()
         self.is_a_clock_wrong = False
         self.library = logs / "ordeal.so"
-        must(["cc", "-shared", "-fPIC", "-o", self.library, HERE / "ordeal.c"])
+        must(["cc", "-shared", "-fPIC", "-o", self.library, HARNESS / "ordeal.c"])
         for node, world in enumerate(worlds):
             world.node.kill()
             world.log = world.log.replace(logs / f"{world.id}.log")

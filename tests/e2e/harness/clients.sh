@@ -2,12 +2,12 @@
 # Runs a command in a root of its own with newer clients than Debian 12 has: OpenVPN 2.7 and
 # the OpenVPN 3 client for Linux, which has the core of OpenVPN Connect. It has acme.sh, too.
 #
-#   clients.sh make            makes the root in .clients beside this file, unless it is there
+#   clients.sh make            makes the root in tests/e2e/.clients, unless it is there
 #   clients.sh run COMMAND...  needs root; ends everything that the command started
 #
 # The command sees /tmp and the network of this machine.
 set -euo pipefail
-root=$(cd "$(dirname "$0")" && pwd)/.clients
+root=$(cd "$(dirname "$0")/.." && pwd)/.clients
 debian=http://deb.debian.org/debian
 
 make_root() {

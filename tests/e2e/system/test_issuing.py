@@ -15,7 +15,7 @@ import cluster
 import installers
 import vpn
 from clocks import Clock
-from jeton import ENVIRONMENT, HERE, JETON, REST, Case, World, must, request, run, wait_until
+from jeton import ENVIRONMENT, HARNESS, JETON, REST, Case, World, must, request, run, wait_until
 
 
 class Beside(Case):
@@ -159,7 +159,7 @@ class Devices(Beside):
         [download] = self.issued().values()
         self.assertIn(f"serial={download['serial']}", text)
 
-        inside = f"{HERE}/clients.sh run"
+        inside = f"{HARNESS}/clients.sh run"
         core = f"{inside} openvpn3 session-start --timeout 30 --config {profile} | grep Connected"
         commands = [vpn.connects(profile), vpn.connects_with_newer(profile), core]
         vpn.with_server(self, self.dir, "server", " && ".join(commands))

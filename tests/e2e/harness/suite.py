@@ -13,11 +13,12 @@ import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from jeton import JETON, World
+from jeton import E2E, JETON, World
 
-HERE = Path(__file__).resolve().parent
+# Each file of tests, by its name, which is that of its module.
+FILES = {path.stem: path for path in sorted(E2E.glob("*/test_*.py"))}
+sys.path += sorted({str(path.parent) for path in FILES.values()})
 
 
 class Result(unittest.TextTestResult):
@@ -54,8 +55,7 @@ def run_all():
     are first: these three, and then the longest files."""
     started = time.monotonic()
     slowest = "test_chaos", "test_openapi", "test_browser"
-    files = HERE.glob("test_*.py")
-    files = sorted(files, key=lambda path: (path.stem not in slowest, -path.stat().st_size))
+    files = sorted(FILES.values(), key=lambda path: (path.stem not in slowest, -path.stat().st_size))
 
     def run(path):
         command = [*IN_ITS_OWN_NETWORK, sys.executable, "-B", __file__, path.stem]
@@ -74,10 +74,10 @@ def run_all():
 def named(name):
     """Returns the tests of a file or a class, or the test that has this name in any file."""
     loader = unittest.TestLoader()
-    if "." in name or (HERE / f"{name}.py").exists():
+    if "." in name or name in FILES:
         return loader.loadTestsFromName(name)
     loader.testNamePatterns = [f"*.{name}"]
-    tests = loader.discover(str(HERE), pattern="test_*.py")
+    tests = loader.loadTestsFromNames(FILES)
     return tests if tests.countTestCases() else sys.exit(f"error: no file or test is named {name}")
 
 
@@ -88,7 +88,7 @@ def main(names):
     elif subprocess.run([*IN_ITS_OWN_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0:
         return run_all()
     else:
-        tests = loader.discover(str(HERE), pattern="test_*.py")
+        tests = loader.loadTestsFromNames(FILES)
     started = time.monotonic()
     result = unittest.TextTestRunner(resultclass=Result, verbosity=2).run(tests)
     for test, reason in result.skipped:

@@ -29,8 +29,10 @@ import unittest
 from contextlib import contextmanager
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-JETON = os.environ.get("JETON", str(HERE.parents[1] / "target" / "debug" / "jeton"))
+HARNESS = Path(__file__).resolve().parent
+E2E = HARNESS.parent
+ROOT = E2E.parents[1]
+JETON = os.environ.get("JETON", str(ROOT / "target" / "debug" / "jeton"))
 REST = "/rest/GetProfileViaToken"
 LINK = r"https://localhost:\d+/rest/GetProfileViaToken\?token=[A-Za-z0-9_-]+"
 # The limit of every wait. It allows for a slow, busy machine that stalls for seconds;
@@ -123,7 +125,7 @@ def vpn_directory():
     directory = Path(tempfile.mkdtemp(prefix="jeton-e2e-vpn-"))
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
     port = free_port(socket.SOCK_DGRAM)
-    must(["bash", HERE / "pki.sh", directory, str(port)])
+    must(["bash", HARNESS / "pki.sh", directory, str(port)])
     return directory
 
 

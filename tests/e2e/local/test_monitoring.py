@@ -12,9 +12,9 @@ from grafana_foundation_sdk.cog.encoder import JSONEncoder
 from grafana_foundation_sdk.cog.plugins import register_default_plugins
 from grafana_foundation_sdk.models.dashboard import Dashboard
 
-from jeton import ENVIRONMENT, HERE, Case, World, free_port, must, wait_until
+from jeton import ENVIRONMENT, ROOT, Case, World, free_port, must, wait_until
 
-DOCS = HERE.parents[1] / "docs"
+DOCS = ROOT / "docs"
 DASHBOARD = json.loads((DOCS / "grafana.json").read_text())
 
 # What Grafana puts in place of these.

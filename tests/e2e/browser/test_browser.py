@@ -11,10 +11,10 @@ from pathlib import Path
 
 import installers
 from cluster import Member, enable_cluster_listener, own_id, promote
-from jeton import ENVIRONMENT, HERE, Case, World, run, vpn_directory, wait_until
+from jeton import E2E, ENVIRONMENT, Case, World, run, vpn_directory, wait_until
 from operators import ROLES, Operator, admin_token, record_tokens
 
-SCREENSHOTS = HERE / "screenshots"
+SCREENSHOTS = E2E / "screenshots"
 SCENARIO_TIMEOUT_S = 600
 
 
@@ -40,7 +40,7 @@ class Browser(Case):
             "link": f"{admin_url}/sign-in#{token}",
             "screenshots": str(SCREENSHOTS),
         }
-        script = HERE / "browser" / f"{name}.mjs"
+        script = E2E / "browser" / f"{name}.mjs"
         options = json.dumps(defaults | options)
         # Chromium's temporary files are removed with the world.
         environment = {**ENVIRONMENT, "TMPDIR": str(world.dir)}

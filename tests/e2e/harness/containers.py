@@ -10,9 +10,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from jeton import HERE, JETON, TIMEOUT_S, must, require, run
+from jeton import JETON, ROOT, TIMEOUT_S, must, require, run
 
-PACKAGING = HERE.parents[1] / "packaging" / "container"
+PACKAGING = ROOT / "packaging" / "container"
 
 # $1 the image, $2 the working directory, $3 user:group, then SOURCE TARGET for each volume, `--`,
 # and the command.

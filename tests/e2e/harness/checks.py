@@ -5,7 +5,7 @@ import os
 import subprocess
 
 from cluster import wait_for_same_index
-from jeton import HERE, require_dynamic
+from jeton import ROOT, require_dynamic
 from linearizability import fits, violation
 
 # The search of all orders takes too long for more requests, as those of the probed links.
@@ -45,7 +45,7 @@ def check_steps(logs):
     done = subprocess.run(
         f"cargo test {optimized} --lib {test} -- --ignored --nocapture".split(),
         env=os.environ | {"JETON_TRACE": str(logs)},
-        cwd=HERE.parents[1],
+        cwd=ROOT,
         capture_output=True,
         text=True,
     )

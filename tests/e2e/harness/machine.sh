@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # A Debian machine with systemd in namespaces, without a virtual machine or a container engine.
 #
-#   machine.sh make     makes its file system in .machine beside this file, unless it is there
+#   machine.sh make     makes its file system in tests/e2e/.machine, unless it is there
 #   machine.sh boot     needs root, and runs until it is stopped. Changes to files go to memory
 set -euo pipefail
-root=$(cd "$(dirname "$0")" && pwd)/.machine
+root=$(cd "$(dirname "$0")/.." && pwd)/.machine
 
 make_root() {
     [ ! -e "$root/made" ] || return 0

@@ -2,9 +2,9 @@
 
 import shlex
 
-from jeton import HERE, TIMEOUT_S, must, require, run
+from jeton import HARNESS, TIMEOUT_S, must, require, run
 
-SOURCE = f". {shlex.quote(str(HERE / 'openvpn.sh'))}; "
+SOURCE = f". {shlex.quote(str(HARNESS / 'openvpn.sh'))}; "
 
 
 def require_tunnel():
@@ -31,7 +31,7 @@ def connects_with_newer(profile):
     """Returns the same for OpenVPN 2.7, which has a root of its own. It tries each address of
     `localhost` for a while."""
     command = connects(profile, "--hand-window", 10)
-    return f"OPENVPN={shlex.quote(f'{HERE}/clients.sh run openvpn')} {command}"
+    return f"OPENVPN={shlex.quote(f'{HARNESS}/clients.sh run openvpn')} {command}"
 
 
 def fails(profile, pattern, *options):

@@ -16,10 +16,9 @@ from urllib.parse import unquote, urlsplit
 
 import installers
 import vpn
-from jeton import HERE, JETON, REST, Case, must, run, wait_until
+from jeton import E2E, JETON, REST, ROOT, Case, must, run, wait_until
 from machine import NAME, Machine
 
-ROOT = HERE.parents[1]
 GUIDES = ROOT / "docs" / "guide"
 # The paragraph before a code block, its language and its text.
 BLOCK = re.compile(r"(?ms)(?:^((?:[^\n]+\n)+)\n)?^```(\w+)\n(.*?)^```$")
@@ -238,7 +237,7 @@ class Certificates(Guide):
 
     def test_acme_sh(self):
         self.start_acme()
-        script = must(["chroot", HERE / ".clients", "sh", "-c", "cat $(dpkg -L acme.sh | grep bin/)"])
+        script = must(["chroot", E2E / ".clients", "sh", "-c", "cat $(dpkg -L acme.sh | grep bin/)"])
         self.file("/usr/bin/acme.sh").write_text(script)
         self.file("/usr/bin/acme.sh").chmod(0o755)
         self.follow("certificate.md", "acme.sh", letsencrypt=ACME_URL)
