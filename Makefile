@@ -92,11 +92,11 @@ e2e: ## test the running program with real openvpn, easy-rsa, curl, openssl, Chr
 chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make chaos OLD=older/jeton (root)
 	tests/e2e/install.sh
 	$(BUILD_TESTED)
-	JETON_OLD=$(OLD) CHAOS_FAULTS=$(or $(FAULTS),200) CHAOS_TOKENS=$(or $(TOKENS),10000) tests/e2e/run.sh test_chaos
+	JETON_FIRST=$(OLD) CHAOS_FAULTS=$(or $(FAULTS),200) CHAOS_TOKENS=$(or $(TOKENS),10000) tests/e2e/run.sh test_chaos
 
 ordeal: build ## run five machines with real file systems under 2,000 faults (root, half an hour)
 	tests/e2e/install.sh
-	JETON_OLD=$(OLD) ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
+	JETON_FIRST=$(OLD) ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
 	    JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_ordeal
 
 races: build ## have 64 requests for one link end at the same moment, 100,000 times

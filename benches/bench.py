@@ -22,9 +22,9 @@ from statistics import median
 
 import matplotlib.pyplot as plot
 
-from jeton import JETON, wait_until
 from pages import DOCS, filled, here_and_now, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
+from processes import JETON, wait_until
 
 ROOT = DOCS.parent
 PEERS = ROOT / "benches/peers"

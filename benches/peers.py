@@ -23,7 +23,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from cluster import start_three_voters
-from jeton import REST, World, free_port, must, run, wait_until
+from fixtures import World
+from processes import free_port, must, run, wait_until
+from web import REST
 
 QUIET = ("--log-level", "warn")
 SECRET = "a secret that nginx and the minter share"

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import installers
 from cluster import Member, enable_cluster_listener, own_id, promote
-from jeton import E2E, ENVIRONMENT, Case, World, run, vpn_directory, wait_until
+from fixtures import Case, World, vpn_directory
 from operators import ROLES, Operator, admin_token, record_tokens
+from processes import E2E, ENVIRONMENT, run, wait_until
 
 SCREENSHOTS = E2E / "screenshots"
 SCENARIO_TIMEOUT_S = 600

@@ -5,7 +5,8 @@ from contextlib import ExitStack
 
 from clocks import Clock
 from cluster import Member, enable_cluster_listener, own_id, promote, start_first
-from jeton import JETON, Case, World, must, wait_until
+from fixtures import Case, World
+from processes import JETON, must, wait_until
 
 STEPS = ("+2h", "+2d", "+400d", "-2d", "@2100-01-01 00:00:00")
 

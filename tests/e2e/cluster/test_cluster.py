@@ -23,8 +23,9 @@ from cluster import (
     wait_for_no_alarms,
     wait_for_voters,
 )
-from jeton import TIMEOUT_S, Case, World, free_port, jeton, must, run, tree, wait_until
+from fixtures import Case, World
 from operators import Operator
+from processes import TIMEOUT_S, free_port, jeton, must, run, tree, wait_until
 
 
 def metric(world, name):

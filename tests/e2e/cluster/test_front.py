@@ -9,9 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 from cluster import Member, enable_cluster_listener, leader, own_id, promote
-from jeton import REST, Case, Response, World, free_port, request, wait_until
+from fixtures import Case, World
 from load_balancer import LoadBalancer
 from operators import Operator
+from processes import free_port, wait_until
+from web import REST, Response, request
 
 
 class BehindOneName(Case):

@@ -5,8 +5,9 @@ import tempfile
 from contextlib import ExitStack
 
 from cluster import Member, join_command, start_first, status
-from jeton import Case, free_port, run, wait_until
+from fixtures import Case
 from operators import Operator, admin_token
+from processes import free_port, run, wait_until
 
 
 class Invitations(Case):

@@ -30,8 +30,9 @@ from cluster import (
     wait_for_same_index,
     wait_for_voters,
 )
-from jeton import JETON, TIMEOUT_S, Case, World, copy_directory, must, run, tree, wait_until
+from fixtures import Case, World
 from operators import Operator, admin_token
+from processes import JETON, TIMEOUT_S, copy_directory, must, run, tree, wait_until
 from redeemers import RetryingClients
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from cluster import status
 from faults import Faults
-from jeton import JETON, wait_until
+from processes import JETON, wait_until
 
 NODES = range(3)
 PAIRS = list(itertools.combinations(NODES, 2))

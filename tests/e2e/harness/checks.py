@@ -5,8 +5,8 @@ import os
 import subprocess
 
 from cluster import wait_for_same_index
-from jeton import ROOT, require_dynamic
 from linearizability import fits, violation
+from processes import ROOT, require_dynamic
 
 # The search of all orders takes too long for more requests, as those of the probed links.
 SEARCHED_MAX = 16

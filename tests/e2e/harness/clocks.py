@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from jeton import require_dynamic
+from processes import require_dynamic
 
 LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 

@@ -10,17 +10,8 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from jeton import (
-    copy_directory,
-    LOOPBACK,
-    Case,
-    World,
-    easy_rsa_source,
-    free_port,
-    must,
-    vpn_directory,
-    wait_until,
-)
+from fixtures import Case, World, easy_rsa_source, vpn_directory
+from processes import LOOPBACK, copy_directory, free_port, must, wait_until
 
 
 def enable_cluster_listener(world):

@@ -2,7 +2,7 @@
 
 import re
 
-from jeton import E2E, must
+from processes import E2E, must
 
 
 def read_picture(png):

@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from jeton import JETON, ROOT, TIMEOUT_S, must, require, run
+from processes import JETON, ROOT, TIMEOUT_S, must, require, run
 
 PACKAGING = ROOT / "packaging" / "container"
 

@@ -12,7 +12,7 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from jeton import TIMEOUT_S, must, require, run, wait_until
+from processes import TIMEOUT_S, must, require, run, wait_until
 
 FILE_SYSTEMS = "ext4", "xfs"
 # The least that mkfs.xfs takes. The image has holes.

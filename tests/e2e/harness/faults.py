@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from jeton import TIMEOUT_S, require, run
+from processes import TIMEOUT_S, require, run
 
 
 def require_strace():

@@ -12,7 +12,7 @@ import shutil
 import socket
 from pathlib import Path
 
-from jeton import free_port, must
+from processes import free_port, must
 
 EASY_RSA = Path("/usr/share/easy-rsa")
 

@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from jeton import REST, TIMEOUT_S, Response, free_port, request, wait_until
+from processes import TIMEOUT_S, free_port, wait_until
+from web import REST, Response, request
 
 
 class LoadBalancer:

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from jeton import HARNESS, JETON, ROOT, TIMEOUT_S, must, require, run, wait_until
+from processes import HARNESS, JETON, ROOT, TIMEOUT_S, must, require, run, wait_until
 
 PACKAGING = ROOT / "packaging"
 NAME = "vpn.example.com"

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from jeton import Host, must, require, run
+from processes import Host, must, require, run
 
 WIRE = Path(__file__).with_name("wire.py")
 

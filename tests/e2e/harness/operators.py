@@ -12,7 +12,7 @@ import types
 import urllib.parse
 
 import forge
-from jeton import TIMEOUT_S
+from processes import TIMEOUT_S
 
 ROLES = {"viewer": 0, "operator": 1, "admin": 2}
 COOKIE = "__Host-jeton"

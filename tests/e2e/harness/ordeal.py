@@ -14,8 +14,8 @@ from pathlib import Path
 from chaos import DISK_FAULTS, Fault, Nemesis
 from clocks import Clock
 from cluster import join_command, roles
-from jeton import HARNESS, JETON, must, wait_until
 from linearizability import Operation, forbidden
+from processes import HARNESS, JETON, must, wait_until
 from redeemers import Client, mint
 
 # How often each kind of fault is drawn.

@@ -17,8 +17,9 @@ import ssl
 import threading
 import time
 
-from jeton import REST, TIMEOUT_S, Response, request, wait_until
 from linearizability import Operation
+from processes import TIMEOUT_S, wait_until
+from web import REST, Response, request
 
 # Much longer than a node's own limit for a response (5 s) and a pause of a node (3 s).
 RESPONSE_TIMEOUT_S = 40

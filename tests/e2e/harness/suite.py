@@ -14,7 +14,8 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from jeton import E2E, JETON, World
+from fixtures import World
+from processes import E2E, JETON
 
 # Each file of tests, by its name, which is that of its module.
 FILES = {path.stem: path for path in sorted(E2E.glob("*/test_*.py"))}

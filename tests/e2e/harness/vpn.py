@@ -2,7 +2,7 @@
 
 import shlex
 
-from jeton import HARNESS, TIMEOUT_S, must, require, run
+from processes import HARNESS, TIMEOUT_S, must, require, run
 
 SOURCE = f". {shlex.quote(str(HARNESS / 'openvpn.sh'))}; "
 

@@ -8,8 +8,10 @@ import time
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import forge
-from jeton import REST, ROOT, Case, World, easy_rsa_source, must, vpn_directory, wait_until
+from fixtures import Case, World, easy_rsa_source, vpn_directory
 from operators import Operator
+from processes import ROOT, must, wait_until
+from web import REST
 
 REPOSITORY = ROOT
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import installers
 import vpn
-from jeton import JETON, Case, World, jeton, must, require_dynamic, run
+from fixtures import Case, World
+from processes import JETON, jeton, must, require_dynamic, run
 
 PASSPHRASE = "correct horse"
 KEYS = [{"KEY_SIZE": 2048}, {"ALGO": "ec", "CURVE": "secp384r1"}, {"ALGO": "ed", "CURVE": "ed25519"}]

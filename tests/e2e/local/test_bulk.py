@@ -7,8 +7,10 @@ import json
 import time
 
 import codes
-from jeton import JETON, REST, Case, World, directory_source, run
+from fixtures import Case, World, directory_source
 from operators import Operator
+from processes import JETON, run
+from web import REST
 
 PEOPLE = """\
 user,profile_type,expires,uses

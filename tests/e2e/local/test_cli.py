@@ -7,7 +7,9 @@ import json
 
 import codes
 import forge
-from jeton import LINK, REST, Case, World, jeton
+from fixtures import Case, World
+from processes import jeton
+from web import LINK, REST
 
 
 class Mint(Case):

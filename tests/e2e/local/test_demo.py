@@ -8,7 +8,8 @@ import tempfile
 from pathlib import Path
 
 import vpn
-from jeton import ENVIRONMENT, JETON, TIMEOUT_S, Case, run, wait_until
+from fixtures import Case
+from processes import ENVIRONMENT, JETON, TIMEOUT_S, run, wait_until
 
 CURL = r"(?m)^\s*(echo .*\| curl .*)$"
 TOKEN = "[A-Za-z0-9_-]{80,}"

@@ -2,7 +2,9 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from jeton import REST, Case, World, run
+from fixtures import Case, World
+from processes import run
+from web import REST
 
 # Each writes the file `out`.
 COMMANDS = {

@@ -3,8 +3,9 @@
 import os
 
 import forge
-from jeton import Case, World, must, tree, wait_until
+from fixtures import Case, World
 from operators import Operator
+from processes import must, tree, wait_until
 
 
 class Keys(Case):

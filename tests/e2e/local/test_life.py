@@ -11,22 +11,10 @@ from pathlib import Path
 
 import forge
 from faults import Faults, require_strace
-from jeton import (
-    REST,
-    TIMEOUT_S,
-    Case,
-    Response,
-    World,
-    directory_source,
-    free_port,
-    jeton,
-    must,
-    request,
-    tree,
-    vpn_directory,
-    wait_until,
-)
+from fixtures import Case, World, directory_source, vpn_directory
 from operators import Operator
+from processes import TIMEOUT_S, free_port, jeton, must, tree, wait_until
+from web import REST, Response, request
 
 
 def self_signed(cert, key, host="localhost"):

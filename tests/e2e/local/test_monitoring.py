@@ -12,7 +12,8 @@ from grafana_foundation_sdk.cog.encoder import JSONEncoder
 from grafana_foundation_sdk.cog.plugins import register_default_plugins
 from grafana_foundation_sdk.models.dashboard import Dashboard
 
-from jeton import ENVIRONMENT, ROOT, Case, World, free_port, must, wait_until
+from fixtures import Case, World
+from processes import ENVIRONMENT, ROOT, free_port, must, wait_until
 
 DOCS = ROOT / "docs"
 DASHBOARD = json.loads((DOCS / "grafana.json").read_text())

@@ -14,7 +14,8 @@ import sys
 import time
 
 from clocks import Clock
-from jeton import ROOT, Case, World, directory_source, must, profile_of
+from fixtures import Case, World, directory_source, profile_of
+from processes import ROOT, must
 
 DATA = ROOT / "tests" / "data"
 # A new certificate would not be valid yet at the time of an archive.

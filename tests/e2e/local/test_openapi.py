@@ -8,8 +8,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from jeton import ENVIRONMENT, HARNESS, Case, World
+from fixtures import Case, World
 from operators import Operator
+from processes import ENVIRONMENT, HARNESS
 
 SCHEMATHESIS = Path(sys.executable).with_name("schemathesis")
 SCHEMATHESIS_TIMEOUT_S = 900

@@ -4,8 +4,9 @@ scanners, follow links and spend no use."""
 import re
 import urllib.parse
 
-from jeton import REST, Case, World
+from fixtures import Case, World
 from operators import Operator
+from web import REST
 
 # The user agents of real services.
 USER_AGENTS = [

@@ -6,7 +6,9 @@ from datetime import UTC, datetime
 
 import forge
 from clocks import Clock
-from jeton import ENVIRONMENT, REST, Case, World, must, wait_until
+from fixtures import Case, World
+from processes import ENVIRONMENT, must, wait_until
+from web import REST
 
 NOT_FOUND = "AUTH ERROR: token not found"
 

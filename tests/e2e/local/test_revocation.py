@@ -1,7 +1,8 @@
 """Revoked tokens are refused from the next request on, also after a crash."""
 
 import forge
-from jeton import Case, World, must
+from fixtures import Case, World
+from processes import must
 
 REVOKED = "revoked"
 

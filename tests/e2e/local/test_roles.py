@@ -4,7 +4,7 @@ Admin tokens and profile tokens each work only at their own door."""
 import time
 
 import forge
-from jeton import Case, World
+from fixtures import Case, World
 from operators import ROLES, Operator, admin_token
 
 

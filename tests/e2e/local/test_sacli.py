@@ -5,8 +5,10 @@ import datetime
 import json
 import re
 
-from jeton import ENVIRONMENT, JETON, LINK, Case, World, run
+from fixtures import Case, World
 from operators import Operator
+from processes import ENVIRONMENT, JETON, run
+from web import LINK
 
 ADDED = rf"\AAdded token, import URL openvpn://import-profile/({LINK})\n\Z"
 

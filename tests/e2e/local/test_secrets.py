@@ -11,18 +11,10 @@ import time
 from pathlib import Path
 
 import forge
-from jeton import (
-    REST,
-    Case,
-    World,
-    directory_source,
-    easy_rsa_source,
-    must,
-    require,
-    vpn_directory,
-    wait_until,
-)
+from fixtures import Case, World, directory_source, easy_rsa_source, vpn_directory
 from operators import Operator
+from processes import must, require, wait_until
+from web import REST
 
 # Any fragment of a secret that is at least WINDOW + STEP long is found.
 WINDOW, STEP = 16, 8

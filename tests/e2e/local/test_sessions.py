@@ -6,8 +6,9 @@ import re
 import time
 
 import forge
-from jeton import TIMEOUT_S, Case, World, wait_until
+from fixtures import Case, World
 from operators import COOKIE, Operator, admin_token
+from processes import TIMEOUT_S, wait_until
 
 SAME_ORIGIN = {"Sec-Fetch-Site": "same-origin"}
 

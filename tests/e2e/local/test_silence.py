@@ -18,8 +18,9 @@ import time
 from pathlib import Path
 
 from cluster import enable_cluster_listener
-from jeton import HARNESS, TIMEOUT_S, Case, World
+from fixtures import Case, World
 from operators import Operator
+from processes import HARNESS, TIMEOUT_S
 
 FLOOD = HARNESS / "flood.py"
 # The sizes of the floods, and whether to measure.

@@ -1,7 +1,8 @@
 """A token has one spelling. Every other spelling either is the same token, with the same
 count, or is refused. None adds a download."""
 
-from jeton import REST, Case, World, request
+from fixtures import Case, World
+from web import REST, request
 
 CLOSE = b"Connection: close\r\n"
 

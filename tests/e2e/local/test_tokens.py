@@ -6,8 +6,10 @@ import time
 
 import codes
 import forge
-from jeton import JETON, REST, Case, World, run
+from fixtures import Case, World
 from operators import Operator, record_tokens
+from processes import JETON, run
+from web import REST
 
 HOUR = 3_600
 

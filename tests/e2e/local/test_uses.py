@@ -10,9 +10,11 @@ from collections import Counter
 
 from cluster import ClusterCase, leader
 from faults import Faults, require_strace, strace_command, was_injected
-from jeton import REST, TIMEOUT_S, Case, Response, World, request, wait_until
+from fixtures import Case, World
 from operators import Operator
+from processes import TIMEOUT_S, wait_until
 from redeemers import mint
+from web import REST, Response, request
 
 USED_UP = "used up"
 

@@ -3,7 +3,7 @@
 Three real nodes, each in its own network namespace, serve clients while nodes are
 killed and paused, their disks fail or are slow, and links are cut, lossy and slow. The
 test prints the seed of its fault plan; JETON_SEED=N repeats that plan. CHAOS_FAULTS and
-CHAOS_TOKENS set the number of faults and of tokens. JETON_OLD=PROGRAM has the nodes begin
+CHAOS_TOKENS set the number of faults and of tokens. JETON_FIRST=PROGRAM has the nodes begin
 with an older jeton, and upgrades them meanwhile.
 """
 
@@ -20,8 +20,9 @@ from pathlib import Path
 from chaos import Nemesis, plan
 from checks import check_counts, check_same_state, check_steps
 from cluster import start_three_voters
-from jeton import JETON, Case, World, wait_until
+from fixtures import Case, World
 from namespaces import Network, require_namespaces
+from processes import JETON, wait_until
 from redeemers import History, LoadGenerator, Probers, mint
 
 # The longest time without a grant after the leader's death, less the time that the

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import installers
 import vpn
-from jeton import E2E, HARNESS, ROOT, Case, World, directory_source, require, run, vpn_directory
+from fixtures import Case, World, directory_source, vpn_directory
+from processes import E2E, HARNESS, ROOT, require, run
 
 TABLE = ROOT / "src/profile/client_options.txt"
 INSIDE = [HARNESS / "clients.sh", "run"]

@@ -17,9 +17,9 @@ import yaml
 import vpn
 from containers import PACKAGING, START_SERVER, UNSHARED, Container, Image, new_volume
 from containers import require_containers
-from jeton import JETON, Case, World, directory_source, free_port, must, require, run
-from jeton import profile_of, vpn_directory, wait_until
+from fixtures import Case, World, directory_source, profile_of, vpn_directory
 from namespaces import Network, require_namespaces
+from processes import JETON, free_port, must, require, run, wait_until
 
 USER, OTHER_GROUP = 65_532, 65_531
 AS_POD = ("setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups")

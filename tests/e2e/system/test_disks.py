@@ -13,8 +13,10 @@ from pathlib import Path
 from cluster import alarms
 from devices import FILE_SYSTEMS, Device
 from faults import Faults, require_strace
-from jeton import REST, Case, World, copy_directory, must, require, wait_until
+from fixtures import Case, World
 from operators import Operator
+from processes import copy_directory, must, require, wait_until
+from web import REST
 
 # What no hint may propose while a disk is to blame: both give up all links.
 GIVES_UP_LINKS = re.compile("ledger restore|ledger new|fresh directory")

@@ -7,7 +7,8 @@ from pathlib import Path
 import installers
 from cluster import enable_cluster_listener, own_id
 from faults import require_strace
-from jeton import ENVIRONMENT, JETON, Case, World, copy_directory, must, run
+from fixtures import Case, World
+from processes import ENVIRONMENT, JETON, copy_directory, must, run
 from syncs import strace, unsynced
 
 # A node that does not exist.

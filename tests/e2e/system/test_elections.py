@@ -4,8 +4,9 @@ from contextlib import ExitStack
 
 from cluster import leader, start_three_voters
 from faults import Faults, require_strace
-from jeton import Case, must, wait_until
+from fixtures import Case
 from namespaces import Network, require_namespaces
+from processes import must, wait_until
 
 
 def wait_for_a_counted_profile(minter, world):

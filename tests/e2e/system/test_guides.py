@@ -16,8 +16,10 @@ from urllib.parse import unquote, urlsplit
 
 import installers
 import vpn
-from jeton import E2E, JETON, REST, ROOT, Case, must, run, wait_until
+from fixtures import Case
 from machine import NAME, Machine
+from processes import E2E, JETON, ROOT, must, run, wait_until
+from web import REST
 
 GUIDES = ROOT / "docs" / "guide"
 # The paragraph before a code block, its language and its text.

@@ -15,7 +15,9 @@ import cluster
 import installers
 import vpn
 from clocks import Clock
-from jeton import ENVIRONMENT, HARNESS, JETON, REST, Case, World, must, request, run, wait_until
+from fixtures import Case, World
+from processes import ENVIRONMENT, HARNESS, JETON, must, run, wait_until
+from web import REST, request
 
 
 class Beside(Case):

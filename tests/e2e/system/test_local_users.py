@@ -10,19 +10,9 @@ import time
 import types
 from pathlib import Path
 
-from jeton import (
-    ENVIRONMENT,
-    JETON,
-    Case,
-    World,
-    directory_source,
-    jeton,
-    must,
-    require,
-    run,
-    wait_until,
-)
+from fixtures import Case, World, directory_source
 from load_balancer import LoadBalancer
+from processes import ENVIRONMENT, JETON, jeton, must, require, run, wait_until
 
 NOBODY, OTHER = 65_534, 65_533
 AS_NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups")

@@ -5,8 +5,9 @@ import time
 from contextlib import ExitStack
 
 from cluster import ClusterCase, alarms, leader, start_three_voters
-from jeton import Case, wait_until
+from fixtures import Case
 from namespaces import Network, require_namespaces
+from processes import wait_until
 
 MAX_STALENESS_S = 10
 

@@ -2,7 +2,7 @@
 
 Five voters become three and five again, under load, with the faults of ordeal.py. ORDEAL_FAULTS and
 ORDEAL_TOKENS set the number of faults and of tokens, and JETON_SEED=N repeats a plan.
-JETON_OLD=PROGRAM has the nodes begin with an older jeton, and upgrades them meanwhile.
+JETON_FIRST=PROGRAM has the nodes begin with an older jeton, and upgrades them meanwhile.
 """
 
 import collections
@@ -20,9 +20,10 @@ from checks import check_counts, check_same_state, check_steps
 from clocks import remove_shared_memory
 from cluster import promote, start_first, start_member
 from devices import FILE_SYSTEMS, Device
-from jeton import JETON, Case, World
+from fixtures import Case, World
 from namespaces import Network, require_namespaces
 from ordeal import BusyOperator, Machines, plan
+from processes import JETON
 from redeemers import History, LoadGenerator, Probers, mint
 
 FAULTS = int(os.environ.get("ORDEAL_FAULTS") or 45)

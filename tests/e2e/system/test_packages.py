@@ -2,7 +2,7 @@
 removed. The guides (test_guides.py) use them, too."""
 
 import vpn
-from jeton import Case
+from fixtures import Case
 from machine import NAME, Machine
 from test_guides import Guide
 

@@ -5,7 +5,8 @@ import re
 import shutil
 
 import vpn
-from jeton import Case, World, easy_rsa_source, must, vpn_directory, wait_until
+from fixtures import Case, World, easy_rsa_source, vpn_directory
+from processes import must, wait_until
 
 KINDS = {
     # kind: (line prefixes that must occur, line prefixes that must not)

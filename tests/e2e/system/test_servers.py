@@ -9,7 +9,8 @@ from pathlib import Path
 
 import installers
 import vpn
-from jeton import JETON, Case, World, require_dynamic, run, vpn_directory
+from fixtures import Case, World, vpn_directory
+from processes import JETON, require_dynamic, run
 
 
 class Beside(Case):

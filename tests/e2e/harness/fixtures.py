@@ -1,122 +1,26 @@
-"""Shared fixtures and helpers of the end-to-end tests.
+"""What a test starts from.
 
 A `World` is one installation: the directory that `jeton init` makes (keys, ledger,
 certificate, jeton.toml), with profiles from a real easy-rsa PKI. `World.serve`
-starts a `Node`, a real process that can be killed and restarted. `World.send` sends
-it raw bytes.
-
-Nothing here sleeps for a fixed time. Conditions are polled until a deadline.
+starts its `Node`. `World.send` sends it raw bytes.
 """
 
 import atexit
-import collections
 import functools
-import http.client
 import json
 import os
-import random
 import re
 import shutil
-import signal
 import socket
 import ssl
-import subprocess
 import tempfile
-import time
 import tomllib
 import types
 import unittest
-from contextlib import contextmanager
 from pathlib import Path
 
-HARNESS = Path(__file__).resolve().parent
-E2E = HARNESS.parent
-ROOT = E2E.parents[1]
-JETON = os.environ.get("JETON", str(ROOT / "target" / "debug" / "jeton"))
-REST = "/rest/GetProfileViaToken"
-LINK = r"https://localhost:\d+/rest/GetProfileViaToken\?token=[A-Za-z0-9_-]+"
-# The limit of every wait. It allows for a slow, busy machine that stalls for seconds;
-# only failures take this long.
-TIMEOUT_S = 60
-
-# Where a node runs: its address, and the prefix of commands that run there.
-Host = collections.namedtuple("Host", "address command_prefix")
-LOOPBACK = Host("127.0.0.1", ())
-
-# Keeps the caller's configuration away from the program under test.
-ENVIRONMENT = {
-    name: value
-    for name, value in os.environ.items()
-    if not name.startswith("JETON") and name not in ("RUST_LOG", "NO_COLOR")
-}
-
-
-def wait_until(what, condition, timeout_s=TIMEOUT_S):
-    """Polls `condition` until it returns a true value, and returns that value."""
-    deadline = time.monotonic() + timeout_s
-    while not (found := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out after {timeout_s} s waiting for {what}")
-        time.sleep(0.01)
-    return found
-
-
-def require(is_available, reason):
-    """Skips the test if a prerequisite is missing; on CI, fails it."""
-    if is_available:
-        return
-    if os.environ.get("CI"):
-        raise AssertionError(f"tests must not be skipped on CI: {reason}")
-    raise unittest.SkipTest(reason)
-
-
-def require_dynamic():
-    """The static program loads no library, such as libfaketime, and does not log its steps."""
-    require("libc.so" in run(["ldd", JETON]).stdout, "needs a program that is not static")
-
-
-# Ports below the ephemeral range, so no outgoing connection takes them. Each is
-# handed out once, because a node that is down does not hold its port.
-PORTS = iter(random.sample(range(20_000, 32_000), 12_000))
-
-
-def free_port(kind=socket.SOCK_STREAM):
-    """Returns a port that is free and stays reserved while its node is down."""
-    for port in PORTS:
-        with socket.socket(socket.AF_INET, kind) as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-            return port
-    raise AssertionError("no port is free")
-
-
-def run(command, **options):
-    """Runs a command to completion and returns its `CompletedProcess`."""
-    options = {"env": ENVIRONMENT, "stdin": subprocess.DEVNULL, "timeout": 2 * TIMEOUT_S, **options}
-    if "input" in options:
-        del options["stdin"]
-    return subprocess.run(command, capture_output=True, text=True, **options)
-
-
-def copy_directory(source, target, **options):
-    """Copies a directory of a node, which may be running: without its socket, which
-    cannot be copied."""
-    return shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.sock"), **options)
-
-
-def must(command, **options):
-    """Runs a command that must succeed and returns its standard output."""
-    done = run(command, **options)
-    if done.returncode:
-        raise AssertionError(f"{command} failed:\n{done.stdout}{done.stderr}")
-    return done.stdout
-
-
-def jeton(*arguments, **options):
-    """Runs jeton to completion and returns its `CompletedProcess`."""
-    return run([JETON, *map(str, arguments)], **options)
+from processes import HARNESS, JETON, LOOPBACK, TIMEOUT_S, Node, free_port, must, run
+from web import REST, Response, request
 
 
 @functools.cache
@@ -129,23 +33,12 @@ def vpn_directory():
     return directory
 
 
-def tree(directory):
-    """Returns the contents of a directory: names, modes and file contents."""
-    return {
-        str(path.relative_to(directory)): (
-            oct(path.lstat().st_mode),
-            path.read_bytes() if path.is_file() else None,
-        )
-        for path in sorted(directory.rglob("*"))
-    }
-
-
 class World:
     """The directory of one node, with everything that the node needs."""
 
     alive = []
-    # The program that a machine has. JETON_OLD names an older one, for upgrades.
-    program = os.environ.get("JETON_OLD") or JETON
+    # The program that a machine has. With JETON_FIRST, it starts with an older one, for upgrades.
+    program = os.environ.get("JETON_FIRST") or JETON
 
     def __init__(self, profiles=None, host=LOOPBACK, init=()):
         self.host = host
@@ -352,121 +245,6 @@ def profile_of(directory, files):
         pem = (directory / file).read_text().partition("-----BEGIN")
         profile += f"<{name}>\n{pem[1]}{pem[2]}</{name}>\n"
     return profile
-
-
-def request(target, method="GET", headers=()):
-    """Returns the bytes of a request that closes its connection."""
-    lines = [f"{method} {target} HTTP/1.1", "Host: localhost", "Connection: close", *headers]
-    return "".join(f"{line}\r\n" for line in [*lines, ""]).encode()
-
-
-class Node:
-    """A running `jeton serve`. Its output goes to the world's log."""
-
-    def __init__(self, world, *options, environment=None, limit="true", under=()):
-        """Starts the process from a shell that first runs `limit`. Adds
-        `environment` to the variables. `under` is a command that runs the node,
-        such as strace."""
-        self.world = world
-        self.started = time.monotonic()
-        options = options or ("--log-level", "trace")
-        shell = ["bash", "-c", f'{limit}; exec "$0" "$@"']
-        with world.log.open("ab") as log:
-            self.process = subprocess.Popen(
-                [
-                    *shell,
-                    *world.host.command_prefix,
-                    *under,
-                    *(world.program, "serve", "--config", world.config, *options),
-                ],
-                env={**ENVIRONMENT, **(environment or {})},
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-            )
-
-    @property
-    def pid(self):
-        return self.process.pid
-
-    def wait_until_ready(self):
-        def ready():
-            if self.process.poll() is not None:
-                raise AssertionError(f"the node exited with {self.process.returncode}")
-            return self.world.is_ready()
-
-        wait_until("the node to be ready", ready)
-
-    def kill(self):
-        """Kills the process with SIGKILL and reaps it."""
-        self.process.kill()
-        self.process.wait(TIMEOUT_S)
-
-    @contextmanager
-    def paused(self):
-        """Suspends the process, so that nothing on its disk changes."""
-        self.pause()
-        try:
-            yield
-        finally:
-            self.resume()
-
-    def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
-
-    def resume(self):
-        self.process.send_signal(signal.SIGCONT)
-
-    def send_sighup(self):
-        self.process.send_signal(signal.SIGHUP)
-
-    def terminate(self):
-        self.process.terminate()
-
-    def wait_for_exit(self):
-        """Waits until the process exits and returns the exit code."""
-        return self.process.wait(TIMEOUT_S)
-
-
-class Response:
-    """The response to one request. Its status is `None` if the connection was
-    closed without a response."""
-
-    def __init__(self, status=None, head=b"", body=b"", is_complete=False):
-        self.status, self.head, self.body, self.is_complete = status, head, body, is_complete
-
-    @classmethod
-    def read(cls, connection, is_head=False):
-        reader = http.client.HTTPResponse(connection, method="HEAD" if is_head else None)
-        try:
-            reader.begin()
-            body = reader.read()
-            is_complete = True
-        except http.client.IncompleteRead as cut:
-            body, is_complete = cut.partial, False
-        except (http.client.HTTPException, ConnectionError, ssl.SSLError):
-            return cls()
-        head = "".join(f"{name.lower()}: {value}\n" for name, value in reader.getheaders())
-        return cls(reader.status, head, body, is_complete)
-
-    def header(self, name):
-        found = re.search(rf"(?m)^{name.lower()}: (.*)$", self.head)
-        return found and found[1]
-
-    @property
-    def is_profile(self):
-        """`True` if a complete profile was received."""
-        return self.status == 200 and self.is_complete and b"\nremote " in self.body
-
-    @property
-    def comparable(self):
-        """Everything that a client can compare, except the date. Header order is
-        random in every response, so it is left out."""
-        lines = self.head.splitlines()
-        return self.status, sorted(line for line in lines if line[:5] != "date:"), self.body
-
-    def __repr__(self):
-        return f"Response({self.status}, {self.head!r}, {self.body[:300]!r})"
 
 
 class Case(unittest.TestCase):
