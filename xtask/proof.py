@@ -1,4 +1,4 @@
-"""`make proof`: runs the long checks, and writes what they print into docs/proof.md.
+"""`make proof`: runs the long checks, and writes what they print into docs/reference/checks.md.
 
     proof.py [PART...]
 
@@ -13,7 +13,7 @@ from collections import Counter
 
 from pages import DOCS, filled, here_and_now, table
 
-PAGE = DOCS / "proof.md"
+PAGE = DOCS / "reference" / "checks.md"
 # The fuzz targets with the most executions per second.
 QUICK = "key_metadata token_text"
 

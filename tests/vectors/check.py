@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A second reader of token version 1, which checks the vectors.
 
-It follows docs/token.md, shares no code with jeton, and needs Python 3.11 and
+It follows docs/reference/token.md, shares no code with jeton, and needs Python 3.11 and
 the openssl program. It judges every vector and fails if a verdict or a claim
 differs from the vector's file.
 """

@@ -2,6 +2,7 @@
 own with real services. The names, paths and ports are those of the page."""
 
 import atexit
+import csv
 import functools
 import html.parser
 import json
@@ -72,13 +73,14 @@ class Guide(Case):
     """A machine with the VPN server of an installer, on which the test does what a page says."""
 
     installer = staticmethod(installers.angristan)
+    set_up_by = ("install.md",)
 
     def setUp(self):
         self.machine = Machine(self)
         self.must, self.file = self.machine.must, self.machine.file
         server = made_by(self.installer)
         shutil.copytree(server, self.file("/etc/openvpn/server"), dirs_exist_ok=True)
-        self.follow("install.md")
+        self.follow(*self.set_up_by)
         self.trust_certificate()
 
     def trust_certificate(self):
@@ -92,6 +94,8 @@ class Guide(Case):
         for before, language, block in BLOCK.findall(text):
             if language == "console":
                 self.must("\n".join(["set -ex", *map(self.on_this_machine, commands(block))]))
+            elif language == "csv":
+                self.file("/root/" + re.search(r"`(\w+\.csv)`", before)[1]).write_text(block)
             elif language == "toml":
                 said = " ".join(before.split())
                 self.assertIn("eplace `[public]` in `/etc/jeton/jeton.toml` by:", said)
@@ -158,11 +162,31 @@ class Install(Guide):
         self.file("/root/alice.ovpn").write_text(profile)
         self.must(vpn.SOURCE + vpn.connects("alice.ovpn"))
         crl = self.file("/etc/openvpn/server/crl.pem")
-        self.follow("install.md", "Send a link")
+        self.follow("leaver.md")
         self.assertEqual(self.download(unused), 410)
         # The file also changes when the node's first list arrives, which is empty.
         wait_until("a revoked certificate", lambda: "Revocation Date" in vpn.crl_text(crl))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
+        self.follow("leaver.md", "Check the server's list")
+        self.follow("leaver.md", "Cut her tunnel")
+        self.file("/root/bob.ovpn").write_text(self.profile_of("bob"))
+        self.must(vpn.SOURCE + vpn.connects("bob.ovpn"))
+        self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
+
+
+class Readme(Guide):
+    set_up_by = ("../../README.md", "Install it")
+
+    def test_its_set_up_gives_profiles_by_links_and_tables(self):
+        self.assertIn("<key>", self.profile_of("alice"))
+        self.follow("links.md")
+        self.follow("links.md", "See what became of a link")
+        self.follow("many.md")
+        links = list(csv.DictReader(self.must("cat links.csv").splitlines()))
+        self.assertEqual([link["email"] for link in links], ["alice@example.com", "bob@example.com"])
+        self.assertEqual([self.download(links[1]["token"]) for _ in "12"], [200, 410])
+        self.follow("many.md", "A sheet to print")
+        self.assertIn("bob", self.must("cat links.html"))
 
 
 class Proxies(Guide):
@@ -250,18 +274,18 @@ class Operation(Guide):
     def test_a_lost_disk_is_restored(self):
         used, unused = (self.mint("--user", "alice") for _ in "12")
         self.assertEqual(self.download(used["token"]), 200)
-        self.follow("operation.md", "Back up")
+        self.follow("backup.md", "Back up")
         self.must("systemctl disable --now jeton jeton-crl@etc-openvpn-server-crl.pem")
         self.must("rm -r /etc/jeton /etc/openvpn /var/lib/jeton/*")
-        self.follow("operation.md", "Restore", **{"2026-12-21": date.today().isoformat()})
+        self.follow("backup.md", "Restore", **{"2026-12-21": date.today().isoformat()})
         self.assertEqual([self.download(one["token"]) for one in (used, unused)], [410, 410])
         self.assertIn(used["id"], self.must("jeton downloads"))
         serial = json.loads(self.must("jeton downloads --format json"))[0]["serial"]
         self.must("jeton revoke --downloads --user alice")
         crl = "openssl storeutl -text -crls /etc/openvpn/server/crl.pem"
         wait_until("the new CRL", lambda: serial in self.must(crl))
-        self.follow("operation.md", "Watch")
-        self.follow("operation.md", "Upgrade")
+        self.follow("watch.md")
+        self.follow("upgrade.md", "One node")
 
 
 class Theft(Guide):
@@ -314,14 +338,21 @@ class Book(Case):
 
 
 class Commands(Case):
+    def test_the_readme_and_the_guide_begin_with_the_same_commands(self):
+        sections = section("../../README.md", "Install it"), section("install.md")
+        readme, guide = (commands(BLOCK.search(text)[3]) for text in sections)
+        self.assertEqual(readme[: len(guide)], guide)
+        self.assertTrue(guide)
+
     def test_every_command_in_the_documentation_exists(self):
         found = set()
-        for page in [ROOT / "README.md", *GUIDES.glob("*.md"), *(ROOT / "docs").glob("*.md")]:
+        for page in [ROOT / "README.md", ROOT / "SECURITY.md", *(ROOT / "docs").rglob("*.md")]:
             text = re.sub(r"\$\(.*?\)", "VALUE", page.read_text())
             for block in re.findall(r"(?ms)^ *```console\n(.*?)^ *```$", text):
                 lines = re.findall(r"(?m)^ *\w*[$#] (.*?)(?:   .*)?$", block.replace("\\\n", " "))
                 found |= {part for line in lines for part in re.split(r" [|>]|; ", line)}
-            if page.name != "token.md":
+            # One has texts that begin with the program's name, and the other is its own help.
+            if page.name not in ("token.md", "commands.md"):
                 found |= set(re.findall(r"`(jeton [^`]+)`", text))
         found = {" ".join(one.split()) for one in found}
         found = sorted(one for one in found if re.match("jeton [a-z]", one))
