@@ -135,9 +135,13 @@ pub mod text;
 #[cfg(feature = "server")]
 mod api;
 #[cfg(feature = "server")]
+mod client;
+#[cfg(feature = "server")]
 mod humanize;
 #[cfg(feature = "server")]
 mod node;
+#[cfg(feature = "server")]
+mod setup;
 #[cfg(feature = "server")]
 mod vpn;
 

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use crate::cli::configured::{self, LazyConfig};
+use crate::cli::configured::LazyConfig;
 use crate::failure::Failure;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::mint::signing::signing_key::{load, load_file};
@@ -43,7 +43,7 @@ pub(crate) fn choose(
         Some(KeyChoice::Id(id)) => Some(*id),
         None => None,
     };
-    load(configured::dir_to_sign_with(&config.get()?.keys, purpose)?, purpose, id, &passphrase)
+    load(config.get()?.keys.dir_to_sign_with(purpose)?, purpose, id, &passphrase)
 }
 
 #[cfg(test)]

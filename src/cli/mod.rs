@@ -1,21 +1,19 @@
-//! The command line: the only room that imports all others.
+//! The command line: arguments and output. What a command does is in the modules below it.
 //!
-//! `command/` has one file for each command. Beside it is what they share: `minting/` for tokens
-//! minted offline, `client/` for the admin API of a node, `terminal/` for output. A command writes
-//! its result to stdout and remarks for people to stderr. It fails with a
-//! [`Failure`](crate::failure::Failure).
+//! `command/` has one file for each command. Beside it are the options that they share, and
+//! `terminal/` for output. A command writes its result to stdout and remarks for people to stderr.
+//! It fails with a [`Failure`](crate::failure::Failure).
 
-mod client;
 mod command;
 mod configured;
 mod error;
 mod follow;
 mod global;
 mod key_choice;
-mod login_name;
 mod minting;
+mod node_choice;
 mod pasted;
-mod terminal;
+pub(crate) mod terminal;
 
 use std::ffi::OsString;
 
@@ -25,9 +23,9 @@ use crate::node::core_dump;
 use command::{CliCommand, sacli};
 use global::Global;
 
-pub use error::CliError;
 #[doc(hidden)]
-pub use minting::fuzzing;
+pub use crate::mint::bulk::fuzzing;
+pub use error::CliError;
 
 const EXAMPLES: &str = "\
 Examples:

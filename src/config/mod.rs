@@ -16,6 +16,8 @@ mod limits;
 mod log;
 mod profiles;
 mod setting;
+mod signing_dir;
+pub(crate) mod source;
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

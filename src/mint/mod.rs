@@ -3,11 +3,17 @@
 //! Minting needs a private key, a time and random bytes, but no network and no node. The command
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
+pub(crate) mod bulk;
+pub(crate) mod expiry;
+pub(crate) mod order_check;
+pub(crate) mod permission;
 pub(crate) mod signing;
+pub(crate) mod users_file;
 
 use aws_lc_rs::signature::Ed25519KeyPair;
 use thiserror::Error;
 
+use crate::failure::Failure;
 use crate::ledger::TokenRecord;
 use crate::os::processors;
 use crate::os::random::NoRandomness;
@@ -218,6 +224,15 @@ impl Minted {
     #[must_use]
     pub fn record(&self) -> TokenRecord {
         TokenRecord::of(self.token.id(), self.kind, &self.claims)
+    }
+}
+
+impl From<MintError> for Failure {
+    fn from(error: MintError) -> Self {
+        match error {
+            MintError::Random(error) => error.into(),
+            MintError::Claims(_) => Self::new(&error, "set this machine's clock"),
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 //! [`Node::open`] checks everything before it changes anything, and opens the ledger last.
 //! `opening` opens the parts, and `reload` replaces them at run time. [`cluster_link`] connects the
 //! node with other nodes. `user_certificates` counts those that expire soon.
-//! `minter` mints, [`source`] is the source of profiles, `open_files` limits the connections, and
+//! `minter` mints, [`signals`] stop and reload the node, `open_files` limits the connections, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
 //! process.
 
@@ -14,8 +14,9 @@ pub(crate) mod logging;
 mod minter;
 mod open_files;
 pub(crate) mod opening;
+pub(crate) mod process;
 mod reload;
-pub(crate) mod source;
+pub(crate) mod signals;
 mod user_certificates;
 
 use std::future::Future;

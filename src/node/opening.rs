@@ -10,8 +10,8 @@ use std::sync::Arc;
 use listenfd::ListenFd;
 use socket2::SockRef;
 
-use super::source;
 use crate::ca::CertificateAuthority;
+use crate::config::source;
 use crate::config::{Config, ProfilesConfig, Public};
 use crate::failure::Failure;
 use crate::issuing::Issuer;

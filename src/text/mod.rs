@@ -1,6 +1,8 @@
 //! Forms of text: safe to print, percent-encoded, and as a QR code.
 
 #[cfg(feature = "server")]
+pub(crate) mod cell;
+#[cfg(feature = "server")]
 pub(crate) mod percent;
 pub mod plain_text;
 #[cfg(feature = "server")]

@@ -12,13 +12,14 @@ use serde_json::{Value, json};
 use crate::cli::configured::{AdminAddress, LazyConfig, admin_address};
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
-use crate::cli::login_name;
-use crate::cli::minting::expiry::Expiry;
 use crate::cli::terminal::format::LinkFormat;
+use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
-use crate::cli::terminal::{moment, output};
+use crate::client::login_name;
 use crate::failure::Failure;
+use crate::humanize::local_time;
 use crate::mint;
+use crate::mint::expiry::Expiry;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::random;
@@ -166,7 +167,7 @@ impl SignIn {
         format!(
             "This link signs {user} in as {role} until {}.\n\
              {place}Anyone who has it can sign in. To end it: jeton revoke {}",
-            moment::both(*expires_at),
+            local_time::both(*expires_at),
             token.id().nonce,
         )
     }

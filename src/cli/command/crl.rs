@@ -7,10 +7,10 @@ use std::time::Duration;
 use clap::{Args, Subcommand, ValueHint};
 
 use crate::ca::{CaError, CertificateChain, put_crl, signed_crl};
-use crate::cli::client::public::PublicClient;
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
+use crate::client::public::PublicClient;
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::os::clock::{Clock as _, SystemClock};

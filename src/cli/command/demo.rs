@@ -1,33 +1,22 @@
 //! `jeton demo`: a complete node on this machine, without any setup.
 
-use std::fs::Permissions;
 use std::io::{self, IsTerminal as _};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::os::unix::fs::PermissionsExt as _;
+use std::net::Ipv4Addr;
 use std::path::Path;
 
 use clap::Args;
-use tempfile::TempDir;
 
-use super::init::layout::Layout;
-use super::init::{self, CreatedKeys, Plan, Vpn};
-use super::serve::{self, Hangup, Signals};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::config::{Config, Environment};
 use crate::failure::Failure;
-use crate::mint::{Minted, Minter, Order};
+use crate::mint::Minted;
+use crate::node::process;
+use crate::node::signals::{Hangup, Signals};
 use crate::node::{Node, logging};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::random;
-use crate::token::url::PublicUrl;
-use crate::token::{Lifetime, NewUserName, ProfileKind, UseLimit};
-
-/// The preferred port.
-const PORT: u16 = 8443;
-
-/// The lifetime of the demo's link: one hour, the default of `mint`.
-const LIFETIME_S: u32 = 60 * 60;
+use crate::os::clock::SystemClock;
+use crate::setup::demo::{PORT, address, free, link_for_alice, load_config, public_url, temp_dir};
+use crate::setup::layout::Layout;
+use crate::setup::new_node::{self, Plan, Vpn};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -71,10 +60,10 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
         admin: free((Ipv4Addr::LOCALHOST, address.port().saturating_add(1)).into())?,
         vpn: Vpn::Demo,
     };
-    let keys = init::create(&Layout::in_one(dir.path()), &plan, &SystemClock)?;
+    let keys = new_node::create(&Layout::in_one(dir.path()), &plan, &SystemClock)?;
     let config = load_config(dir.path())?;
     logging::start(global.log_format, global.log_level, &config.log)?;
-    serve::runtime()?.block_on(async {
+    process::runtime()?.block_on(async {
         let signals = Signals::listen()?;
         let node = Node::open(config).await?;
         let minted = link_for_alice(&node, keys, plan.public_url).await?;
@@ -89,34 +78,6 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
         output::remark(&format!("The directory is kept: {}", dir.keep().display()));
     }
     Ok(())
-}
-
-/// Creates the temporary directory, which only its owner can read.
-fn temp_dir() -> Result<TempDir, Failure> {
-    tempfile::Builder::new()
-        .prefix("jeton-demo-")
-        .permissions(Permissions::from_mode(0o700))
-        .tempdir()
-        .map_err(|error| Failure::new(&error, "set TMPDIR to a directory that you may write to"))
-}
-
-/// Allows alice autologin profiles, and mints a link to one for one use.
-async fn link_for_alice(
-    node: &Node,
-    keys: CreatedKeys,
-    public_url: PublicUrl,
-) -> Result<Minted, Failure> {
-    let alice = NewUserName::new("alice").map_err(|error| Failure::bug(&error))?;
-    node.ledger().permit(alice.name().clone(), true).await.map_err(|error| Failure::bug(&error))?;
-    let order = Order {
-        user: alice,
-        kind: ProfileKind::Autologin,
-        lifetime: Lifetime::from_seconds(LIFETIME_S).map_err(|error| Failure::bug(&error))?,
-        uses: UseLimit::ONCE,
-        network: None,
-    };
-    let minter = Minter::new(&keys.profile_key, public_url);
-    Ok(minter.mint_one(&order, SystemClock.now(), random::fill)?)
 }
 
 fn welcome(dir: &Path, minted: &Minted) -> String {
@@ -153,31 +114,4 @@ Ctrl-C ends the demo.
         download = links.download,
         share = links.share,
     )
-}
-
-fn address(port: Option<u16>) -> Result<SocketAddr, Failure> {
-    match port {
-        Some(port) => Ok((Ipv4Addr::LOCALHOST, port).into()),
-        None => free((Ipv4Addr::LOCALHOST, PORT).into()),
-    }
-}
-
-/// Returns `wanted` if its port is free, else the same address with a free port.
-fn free(wanted: SocketAddr) -> Result<SocketAddr, Failure> {
-    let any = SocketAddr::new(wanted.ip(), 0);
-    TcpListener::bind(wanted)
-        .or_else(|_taken| TcpListener::bind(any))
-        .and_then(|listener| listener.local_addr())
-        .map_err(|error| Failure::new(&error, "name a port that you may use with --port"))
-}
-
-fn public_url(address: SocketAddr) -> Result<PublicUrl, Failure> {
-    format!("https://{address}").parse().map_err(|error| Failure::bug(&error))
-}
-
-/// Loads the configuration of the demo, without the environment variables.
-fn load_config(dir: &Path) -> Result<Config, Failure> {
-    let (config, _faults) =
-        Config::examine(Some(&dir.join("jeton.toml")), &Environment::default())?;
-    Ok(config)
 }

@@ -6,15 +6,16 @@ use std::iter::once;
 use serde_json::Value;
 
 use crate::api::downloads::{DownloadInfo, DownloadList};
-use crate::cli::client::query::DownloadFilter;
-use crate::cli::client::{ClientError, NodeChoice};
 use crate::cli::command::{list, revoke};
 use crate::cli::global::Global;
-use crate::cli::minting::expiry::Expiry;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::Table;
+use crate::client::ClientError;
+use crate::client::query::DownloadFilter;
 use crate::failure::Failure;
+use crate::mint::expiry::Expiry;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::profile::DownloadName;
 use crate::token::{Batch, UserName};
@@ -201,11 +202,11 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::cli::client::fake_node::FakeNode;
-    use crate::cli::minting::order_check::OrderCheck;
-    use crate::cli::minting::orders_csv;
-    use crate::cli::minting::permission::Permissions;
+    use crate::client::fake_node::FakeNode;
     use crate::mint::Order;
+    use crate::mint::bulk::orders_csv;
+    use crate::mint::order_check::OrderCheck;
+    use crate::mint::permission::Permissions;
     use crate::mint::tests::order;
     use crate::token::UnixSeconds;
 

@@ -1,18 +1,13 @@
 //! `jeton fetch`: downloads a profile for a key that is made here and never sent.
 
 use std::path::PathBuf;
-use std::{fs, io};
 
 use clap::{Args, ValueHint};
-use zeroize::Zeroizing;
 
-use crate::ca::certificate_request;
-use crate::cli::client::public::PublicClient;
 use crate::cli::pasted;
 use crate::cli::terminal::output;
+use crate::client::fetch::{fetch, file_name};
 use crate::failure::Failure;
-use crate::os::durable;
-use crate::token::UntrustedToken;
 use crate::token::url::origin_in_pasted;
 
 const EXAMPLES: &str = "\
@@ -50,30 +45,8 @@ pub(crate) fn run(args: &FetchArgs) -> Result<(), Failure> {
         Some(out) => out.clone(),
         None => PathBuf::from(format!("{}.ovpn", file_name(token))),
     };
-    let (key, request) = certificate_request()
-        .map_err(|error| Failure::new(&error, "the system gives no randomness; try again"))?;
-    let unwritable = |error: io::Error| {
-        let what = format!("cannot write {}: {error}", out.display());
-        Failure::say(what, "name another file with --out")
-    };
-    // Nothing is spent if the file cannot be written.
-    durable::write_new(&out, 0o600, key.as_bytes()).map_err(unwritable)?;
-    let profile = PublicClient::new(&url).profile(token, &request).inspect_err(|_| {
-        // The failure to report is that of the request.
-        let _ = fs::remove_file(&out);
-    })?;
-    let whole = Zeroizing::new([&*profile, "<key>\n", &key, "</key>\n"].concat());
-    durable::replace(&out, 0o600, whole.as_bytes()).map_err(unwritable)?;
+    fetch(&url, token, &out)?;
     let (out, host) = (out.display(), url.host());
     output::remark(&format!("{out} is ready, from {host}. Its key was made here and never sent."));
     Ok(())
-}
-
-/// Returns the name of the user in the token, as a file can have it.
-fn file_name(token: &str) -> String {
-    let claims = UntrustedToken::parse(token).ok();
-    let claims = claims.and_then(|token| token.untrusted_claims().ok());
-    let user =
-        claims.map_or_else(|| "profile".to_owned(), |claims| claims.user.as_str().to_owned());
-    user.replace(|c: char| c.is_control() || c == '/', "_")
 }

@@ -6,17 +6,18 @@ use clap::ValueHint;
 use serde_json::{Value, json};
 
 use crate::api::inspection::{Prospect, Would};
-use crate::cli::client::AdminClient;
-use crate::cli::client::endpoint::NodeUrl;
 use crate::cli::global::Global;
 use crate::cli::pasted;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
+use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
-use crate::cli::terminal::{moment, output};
+use crate::client::AdminClient;
+use crate::client::endpoint::NodeUrl;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::humanize::Moment;
+use crate::humanize::local_time;
 use crate::keyring::Keyring;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::os::clock::{Clock as _, SystemClock};
@@ -145,8 +146,8 @@ impl Inspection {
         if let Some(network) = self.claims.network {
             facts.add("network", network.to_string());
         }
-        facts.add("issued", moment::both(self.claims.issued_at));
-        facts.add("expires", moment::both(self.claims.expires_at()));
+        facts.add("issued", local_time::both(self.claims.issued_at));
+        facts.add("expires", local_time::both(self.claims.expires_at()));
         facts.add("now", self.validity());
         if let Some(forecast) = &self.forecast {
             facts.add("a click", describe(forecast));

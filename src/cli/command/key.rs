@@ -4,7 +4,6 @@ use clap::builder::PossibleValue;
 use clap::{Subcommand, ValueEnum};
 use serde_json::Value;
 
-use crate::cli::configured;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
@@ -134,7 +133,7 @@ fn list(keys: &Keys, format: ListFormat) -> Result<(), Failure> {
 }
 
 fn new(keys: &Keys, purpose: KeyPurpose, lock: Option<&PassphraseArgs>) -> Result<(), Failure> {
-    let signing = configured::signing_dir(keys)?;
+    let signing = keys.signing_dir()?;
     let passphrase = lock.map(PassphraseArgs::read).transpose()?;
     let encryption = passphrase.as_ref().map(Passphrase::encryption).transpose()?;
     let key = SigningKey::from_seed(&zeroize::Zeroizing::new(random::bytes()?));
@@ -153,7 +152,7 @@ fn new(keys: &Keys, purpose: KeyPurpose, lock: Option<&PassphraseArgs>) -> Resul
 }
 
 fn retire(keys: &Keys, id: KeyId, last: bool, lock: &PassphraseArgs) -> Result<(), Failure> {
-    let signing = configured::signing_dir(keys)?;
+    let signing = keys.signing_dir()?;
     let files = key_files::signing(signing)?;
     if let Some(purpose) = left_without_key(&files, id)
         && !last

@@ -1,17 +1,22 @@
 //! `jeton list`: lists the tokens that the ledger knows.
 
+use clap::ValueEnum;
+use clap::builder::PossibleValue;
 use indicatif::ProgressBar;
 
 use crate::api::tokens::{TokenInfo, TokenList};
-use crate::cli::client::query::TokenFilter;
-use crate::cli::client::{AdminClient, ClientError, NodeChoice};
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::{Table, TableParts};
-use crate::cli::terminal::{moment, output, progress};
+use crate::cli::terminal::{output, progress};
+use crate::client::query::TokenFilter;
+use crate::client::{AdminClient, ClientError};
 use crate::failure::Failure;
 use crate::humanize::counted;
+use crate::humanize::local_time;
 use crate::ledger::StateFilter;
+use crate::ledger::TokenState;
 use crate::os::processors;
 use crate::token::{Batch, ProfileKind, UserName};
 
@@ -144,7 +149,7 @@ fn for_people(tokens: &[TokenInfo], state: StateFilter, is_whole: bool) -> Table
             ("uses left", |token| uses_left(token).into()),
             ("state", |token| token.state.as_str().into()),
             ("expires", |token| token.expires_at.to_string().into()),
-            ("local time", |token| moment::local(token.expires_at).into()),
+            ("local time", |token| local_time::local(token.expires_at).into()),
             ("note", |token| note(token).into()),
         ],
     );
@@ -189,10 +194,28 @@ fn uses_left(token: &TokenInfo) -> String {
     }
 }
 
+impl ValueEnum for StateFilter {
+    fn value_variants<'a>() -> &'a [Self] {
+        &Self::ALL
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        let help = match self {
+            Self::Live => "Unused or in use",
+            Self::Only(TokenState::Unused) => "Never used",
+            Self::Only(TokenState::InUse) => "Used, with uses left",
+            Self::Only(TokenState::UsedUp) => "No uses left",
+            Self::Only(TokenState::Revoked) => "Revoked",
+            Self::All => "Every link that has not expired",
+        };
+        Some(PossibleValue::new(self.as_str()).help(help))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::client::fake_node::tokens;
+    use crate::client::fake_node::tokens;
 
     fn plain(tokens: &[TokenInfo], state: StateFilter) -> String {
         let text = for_people(tokens, state, true).to_text();

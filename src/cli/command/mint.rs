@@ -7,23 +7,24 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
 
-use crate::cli::client::AdminClient;
 use crate::cli::configured::LazyConfig;
 use crate::cli::global::Global;
-use crate::cli::minting::expiry::Expiry;
-use crate::cli::minting::order_check::OrderCheck;
-use crate::cli::minting::orders_csv::{OrderRow, Orders};
-use crate::cli::minting::permission::{PermissionArgs, Permissions};
-use crate::cli::minting::recording::RecordArgs;
-use crate::cli::minting::{self, MinterArgs, orders_csv, sheet};
+use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::table::Table;
-use crate::cli::terminal::{moment, output, progress, qr};
+use crate::cli::terminal::{output, progress, qr};
+use crate::client::AdminClient;
+use crate::config::source;
 use crate::failure::Failure;
 use crate::humanize::counted;
-use crate::mint::{Minted, Minter, Order};
-use crate::node::source;
+use crate::humanize::local_time;
+use crate::mint::bulk::orders_csv::Orders;
+use crate::mint::bulk::{MintedPart, MintedParts, mint_in_parts, orders_csv, sheet};
+use crate::mint::expiry::Expiry;
+use crate::mint::order_check::OrderCheck;
+use crate::mint::permission::Permissions;
+use crate::mint::{Minted, Order};
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::{processors, random};
 use crate::profile::{Passwords, ProfileError};
@@ -52,20 +53,6 @@ If jeton.toml on this machine has [profiles], a user without a profile is refuse
 
 Minting needs a signing key and the public URL, but no network. Send users the share
 link: previews and scanners that open it spend no use.";
-
-/// How many links are minted together.
-const PART_LEN: usize = 1_000;
-
-/// Some links of a batch.
-#[derive(Default)]
-struct MintedPart {
-    links: Vec<Minted>,
-    /// For each link, its cells in the columns that jeton does not know.
-    other_cells: Vec<Vec<String>>,
-}
-
-/// The links of one batch, in parts.
-type MintedParts<'a> = Box<dyn Iterator<Item = Result<MintedPart, Failure>> + Send + 'a>;
 
 /// Mint links to the profiles of users, offline
 ///
@@ -194,9 +181,9 @@ impl MintArgs {
         if self.profile_type == ProfileKind::Autologin
             && matches!(permissions, Permissions::Unknown)
             && let Ok(node) = AdminClient::open(config, None, &self.minter.passphrase)
-            && let Ok(check) = OrderCheck::ask(&node, Permissions::Unknown)
+            && let Ok(users) = node.users()
         {
-            return check;
+            return OrderCheck::of_users(users, Permissions::Unknown);
         }
         let check = OrderCheck::offline(permissions);
         let profiles = config.profiles.as_ref().filter(|_| !self.unchecked);
@@ -282,22 +269,6 @@ impl MintArgs {
             (None, None, None) => Some(MintFormat::Text),
         }
     }
-}
-
-/// Mints each part when it is asked for, so that any number of links needs little memory.
-fn mint_in_parts(
-    minter: &Minter,
-    mut rows: impl Iterator<Item = Result<OrderRow, Failure>>,
-    batch: Batch,
-    now: UnixSeconds,
-) -> impl Iterator<Item = Result<MintedPart, Failure>> {
-    let mut next = move || {
-        let (orders, other_cells): (Vec<_>, _) =
-            rows.by_ref().take(PART_LEN).collect::<Result<_, _>>()?;
-        let links = minter.mint(&orders, batch, now, random::fill)?;
-        Ok((!links.is_empty()).then_some(MintedPart { links, other_cells }))
-    };
-    iter::from_fn(move || next().transpose())
 }
 
 /// Mints all `count` links and writes them to a sheet.
@@ -390,7 +361,7 @@ fn block(minted: &Minted) -> String {
     if let Some(network) = claims.network {
         facts.add("network", network.to_string());
     }
-    facts.add("expires", moment::both(claims.expires_at()));
+    facts.add("expires", local_time::both(claims.expires_at()));
     facts.to_text()
 }
 
@@ -423,8 +394,8 @@ mod tests {
     use clap::ValueEnum as _;
 
     use super::*;
-    use crate::cli::minting::permission::Permissions;
-    use crate::mint::tests::{mint, minter, order};
+    use crate::mint::permission::Permissions;
+    use crate::mint::tests::{mint, order};
     use crate::token::UnixSeconds;
 
     const NOW: u64 = 1_795_435_200;
@@ -448,19 +419,6 @@ mod tests {
             };
             assert_eq!(part(0, 1) + &part(1, 2), part(0, 2));
         }
-    }
-
-    #[test]
-    fn all_parts_are_of_one_batch_and_keep_the_order_and_the_cells() {
-        let names = || (0..=PART_LEN).map(|number| number.to_string());
-        let rows = names().map(|name| Ok((order(&name), vec![name])));
-        let (minter, batch) = (minter(), Batch([1; 4]));
-        let parts = mint_in_parts(&minter, rows, batch, UnixSeconds::new(NOW)).map(Result::unwrap);
-        let found = parts.flat_map(|part| part.links.into_iter().zip(part.other_cells));
-        let found = found.map(|(Minted { claims, .. }, cells)| {
-            (claims.nonce.batch(), claims.user.to_string(), cells)
-        });
-        assert!(found.eq(names().map(|name| (batch, name.clone(), vec![name]))));
     }
 
     #[test]

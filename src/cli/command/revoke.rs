@@ -1,26 +1,22 @@
 //! `jeton revoke`: revokes links, and ends downloads.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use crate::api::downloads::DownloadList;
-use crate::api::revocations::{
-    NewRevocation, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
-};
-use crate::cli::client::query::{DownloadFilter, TokenFilter};
-use crate::cli::client::{AdminClient, NodeChoice};
-use crate::cli::command::user::alike_warning;
+use crate::api::revocations::NewRevocation;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
+use crate::client::typos::{
+    alike_warning, kind_and_id, unissued_warning, unknown_key_warning, unlisted_warnings,
+};
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::keyring::Keyring;
-use crate::ledger::StateFilter;
 use crate::os::clock::{Clock, SystemClock};
 use crate::profile::DownloadName;
 use crate::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
@@ -102,8 +98,9 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     // All arguments are parsed before the first link is revoked.
     let targets = targets(&which, downloads, &config.keys.trusted)?;
     let node = node.open(&config)?;
-    if let Some(key) = which.key {
-        warn_if_unknown(key, &config.keys.trusted);
+    if let Some(warning) = which.key.and_then(|key| unknown_key_warning(key, &config.keys.trusted))
+    {
+        output::remark(&warning);
     }
     if let Some(key) = which.key.filter(|key| node.key_id() == Some(*key)) {
         return Err(own_key(key));
@@ -121,7 +118,8 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     // The warnings come last: a possible typo must not delay the revocation of others.
     unlisted_warnings(&node, &targets).iter().for_each(|warning| output::remark(warning));
     if downloads && let Some(ProfilesConfig::Issue { passwords, .. }) = config.profiles {
-        targets.iter().for_each(|target| warn_if_not_issued(&node, target));
+        let warnings = targets.iter().filter_map(|target| unissued_warning(&node, target));
+        warnings.for_each(|warning| output::remark(&warning));
         if passwords.allow(ProfileKind::ServerLocked) {
             output::remark(
                 "A server-locked profile has no certificate, so only tls-crypt-v2 ends it. If the server \
@@ -177,93 +175,6 @@ fn targets(
     all.map(|target| target.map(|new| if downloads { new.with_downloads() } else { new })).collect()
 }
 
-/// Warns of a key id that may be mistyped. It is revoked anyway: a stolen key may no longer be on
-/// this machine.
-fn warn_if_unknown(id: KeyId, trusted: &Path) {
-    // An unreadable key here is no reason to keep a stolen one valid.
-    if Keyring::load(trusted).is_ok_and(|keys| !knows(&keys, id)) {
-        output::remark(&format!(
-            "warning: no trusted key on this machine has the id {id}; it is revoked anyway\n\
-             hint: if it was mistyped, `jeton key list` shows the ids"
-        ));
-    }
-}
-
-/// Warns if no certificate is listed for a download: its name may be mistyped. Ignores errors of the
-/// node: the revocation is done.
-fn warn_if_not_issued(node: &AdminClient, target: &NewRevocation) {
-    let NewRevocation::Download(RevokeDownload { download }) = target else { return };
-    let of_link =
-        DownloadFilter { token: Some(download.token), ended: true, ..DownloadFilter::default() };
-    let lacks_it = |page: DownloadList| page.downloads.iter().all(|one| one.download != *download);
-    if node.downloads(&of_link).all(|page| page.is_ok_and(lacks_it)) {
-        output::remark(&format!(
-            "warning: no certificate is listed for the download {download}; it is ended anyway\n\
-             hint: if it was mistyped, `jeton downloads` shows the names"
-        ));
-    }
-}
-
-fn knows(keys: &Keyring, id: KeyId) -> bool {
-    keys.iter().any(|(_path, trusted)| trusted.key.id() == id)
-}
-
-/// Returns a warning for each target that may be mistyped, because no listed link has it. Ignores
-/// errors of the node: the revocation is done.
-fn unlisted_warnings(node: &AdminClient, targets: &[NewRevocation]) -> Vec<String> {
-    let all = TokenFilter { state: StateFilter::All, ..TokenFilter::default() };
-    // Ids of one batch are looked up together.
-    let mut batches: BTreeMap<Batch, BTreeSet<Nonce>> = BTreeMap::new();
-    let mut warnings = Vec::new();
-    for target in targets {
-        let query = match target {
-            NewRevocation::User(RevokeUser { user, .. }) => {
-                TokenFilter { user: Some(user.clone()), ..all.clone() }
-            }
-            NewRevocation::Batch(RevokeBatch { batch, .. }) => {
-                TokenFilter { batch: Some(*batch), ..all.clone() }
-            }
-            // A complete, signed token cannot be mistyped.
-            NewRevocation::Token(RevokeToken { token: nonce, expires_at: None, .. }) => {
-                batches.entry(nonce.batch()).or_default().insert(*nonce);
-                continue;
-            }
-            NewRevocation::Token(_) | NewRevocation::Key(_) | NewRevocation::Download(_) => {
-                continue;
-            }
-        };
-        if matches!(node.knows(&query), Ok(false)) {
-            warnings.push(unlisted_warning(target));
-        }
-    }
-    for (batch, mut unlisted) in batches {
-        let query = TokenFilter { batch: Some(batch), ..all.clone() };
-        for page in node.tokens(&query) {
-            match page {
-                Ok(page) => page.tokens.iter().for_each(|token| _ = unlisted.remove(&token.id)),
-                Err(_) => unlisted.clear(),
-            }
-        }
-        let warning = |nonce| unlisted_warning(&NewRevocation::token(nonce, None));
-        warnings.extend(unlisted.into_iter().map(warning));
-    }
-    warnings
-}
-
-fn unlisted_warning(target: &NewRevocation) -> String {
-    let (kind, id) = kind_and_id(target, ToString::to_string);
-    let (what, option) = match target {
-        NewRevocation::Token(_) => ("id", ""),
-        NewRevocation::Batch(_) => (kind, " --format json"),
-        NewRevocation::User(_) | NewRevocation::Key(_) | NewRevocation::Download(_) => (kind, ""),
-    };
-    format!(
-        "warning: no listed link has the {what} {id}; it is revoked anyway\n\
-         hint: links that were never used may be unlisted; if it was mistyped, see `jeton list \
-         --state all{option}`"
-    )
-}
-
 /// Parses an id, or a token or link. Returns the expiry only of a token that a trusted key signed.
 pub(crate) fn token(
     argument: &str,
@@ -308,16 +219,6 @@ fn for_programs(target: &NewRevocation, issued_until: Option<UnixSeconds>) -> Ta
     Table::row([("revoked", kind.into()), ("id", id.into()), ("issued_until", issued_until.into())])
 }
 
-fn kind_and_id(target: &NewRevocation, name: fn(&UserName) -> String) -> (&'static str, String) {
-    match target {
-        NewRevocation::Token(RevokeToken { token, .. }) => ("token", token.to_string()),
-        NewRevocation::Batch(RevokeBatch { batch, .. }) => ("batch", batch.to_string()),
-        NewRevocation::User(RevokeUser { user, .. }) => ("user", name(user)),
-        NewRevocation::Key(RevokeKey { key, .. }) => ("key", key.to_string()),
-        NewRevocation::Download(RevokeDownload { download }) => ("download", download.to_string()),
-    }
-}
-
 /// Waits until the second `until` is over, so that links minted after this command are not revoked.
 fn wait_out(until: UnixSeconds, clock: &impl Clock, mut sleep: impl FnMut(Duration)) {
     if clock.now().plus(WAIT_MAX_S) <= until {
@@ -342,7 +243,6 @@ fn own_key(id: KeyId) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::client::fake_node::{self, FakeNode, client_of};
     use crate::keyring::write_new;
     use crate::mint::tests::{mint, order};
     use crate::os::clock::ManualClock;
@@ -375,14 +275,6 @@ mod tests {
     }
 
     #[test]
-    fn recognizes_trusted_keys() {
-        let (temp, key) = trusted_key();
-        let keys = Keyring::load(&temp.path().join("trusted")).unwrap();
-        assert!(knows(&keys, key.verifying_key().id()));
-        assert!(!knows(&keys, KeyId([9; 4])));
-    }
-
-    #[test]
     fn waits_until_the_second_is_over() {
         let clock = ManualClock::at(UnixSeconds::new(100));
         let mut slept = 0;
@@ -400,32 +292,6 @@ mod tests {
         let clock = ManualClock::at(UnixSeconds::new(100));
         wait_out(UnixSeconds::new(102), &clock, |_| panic!("it slept"));
         wait_out(UnixSeconds::new(99), &clock, |_| panic!("it slept"));
-    }
-
-    #[test]
-    fn warns_of_unlisted_targets_only() {
-        let none = r#"{"tokens":[],"next":null}"#;
-        let one = fake_node::page(&fake_node::tokens()[..1]);
-        let node = FakeNode::answering([(200, none), (200, &one), (200, none)]);
-        let nonce = Nonce::new(Batch([1; 4]), [2; 12]);
-        let warnings = unlisted_warnings(
-            &node.client(),
-            &[
-                NewRevocation::user(UserName::new("alicee").unwrap()),
-                NewRevocation::batch(Batch([1; 4])),
-                NewRevocation::key(KeyId([9; 4])),
-                NewRevocation::token(nonce, Some(UnixSeconds::new(1))),
-                NewRevocation::token(nonce, None),
-            ],
-        );
-        assert_eq!(warnings.len(), 2);
-        assert!(warnings[0].starts_with("warning: no listed link has the user alicee; "));
-        assert!(warnings[1].contains("the id AQEBAQICAgICAgICAgICAg; "), "{}", warnings[1]);
-        assert!(warnings[0].contains("`jeton list --state all`"), "{}", warnings[0]);
-        let requests = node.requests();
-        assert!(requests[0].line().contains("state=all&user=alicee"), "{}", requests[0].line());
-        let gone = client_of(FakeNode::unused_address());
-        assert!(unlisted_warnings(&gone, &[NewRevocation::batch(Batch([1; 4]))]).is_empty());
     }
 
     #[test]

@@ -4,14 +4,15 @@ use clap::Subcommand;
 use serde_json::Value;
 
 use crate::api::users::{ProfileReadiness, UserInfo, UserList};
-use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
-use crate::cli::minting::users_file;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::{ChangeFormat, UserFormat};
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
+use crate::client::typos::alike_warning;
 use crate::failure::Failure;
-use crate::token::{NewUserName, UserName, look_alike};
+use crate::mint::users_file;
+use crate::token::{NewUserName, UserName};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -140,16 +141,6 @@ pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
             Ok(())
         }
     }
-}
-
-/// Returns a warning if people may mistake `user` for another one. Nothing changed for that one.
-pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<String> {
-    let alike = users.iter().find(|known| look_alike(&known.user, user))?;
-    Some(format!(
-        "warning: {user} is not the user {}, who is unchanged\n\
-         hint: a shell reads the escapes in a name within $'...'; `jeton user list` lists the users",
-        alike.user
-    ))
 }
 
 fn has_profile(users: &[UserInfo], user: &UserName) -> bool {

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::format::ListFormat;
 use crate::failure::Failure;
+use crate::text::cell::as_text;
 use crate::text::plain_text::{visible_json, without_steering};
 use crate::token::UseLimit;
 
@@ -21,10 +22,6 @@ const FREE_TEXT: [&str; 2] = ["user", "note"];
 
 /// The columns in which an empty cell would stand for one use, because `mint --csv` reads it so.
 const USES: [&str; 2] = ["uses", "uses_left"];
-
-/// The first characters of a cell that a spreadsheet evaluates as a formula. Source: OWASP, CSV
-/// Injection.
-const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
 /// Column names, and rows with one cell for each column.
 pub(crate) struct Table {
@@ -226,20 +223,6 @@ fn shown(cell: &Value) -> Cow<'_, str> {
             cell.to_string().into()
         }
     }
-}
-
-fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
-    if is_formula(&cell) { format!("'{cell}").into() } else { cell }
-}
-
-/// Returns a cell of free text without the apostrophe that [`Table::to_csv`] added.
-pub(crate) fn without_apostrophe(cell: &str) -> &str {
-    cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
-}
-
-/// A formula after apostrophes gets another one, so that reading removes what writing added.
-fn is_formula(cell: &str) -> bool {
-    cell.trim_start_matches('\'').starts_with(FORMULA)
 }
 
 /// Appends the cells of a row to `text`, without blanks at the end.

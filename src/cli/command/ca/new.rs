@@ -4,17 +4,19 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
 
-use super::files::{AuthorityFiles, CERTIFICATE, DirArgs, KEY, REQUEST};
-use super::parent::Parent;
-use crate::ca::{CertificateChain, NewAuthority};
-use crate::cli::command::init::layout::Layout;
-use crate::cli::command::init::staging::Staging;
+use super::options::{DirArgs, LifetimeArgs};
+use crate::ca::NewAuthority;
 use crate::cli::global::Global;
-use crate::cli::terminal::{moment, output};
+use crate::cli::terminal::output;
 use crate::failure::Failure;
-use crate::keyring::{Encryption, encode_any_private};
+use crate::humanize::local_time;
 use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::setup::authority::files::{AuthorityFiles, CERTIFICATE, KEY, REQUEST};
+use crate::setup::authority::parent::Parent;
+use crate::setup::authority::{authority_name, default_name, under, write};
+use crate::setup::layout::Layout;
+use crate::setup::staging::Staging;
 use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\
@@ -26,14 +28,6 @@ Examples:
 
 With --parent or --request, the VPN server accepts the new certificates without a change,
 because it trusts the authority above.";
-
-/// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
-const NAME_LEN_MAX: usize = 64;
-
-/// The most days that an authority can be valid: 100 years.
-const DAYS_MAX: i64 = 36_525;
-
-const DAY: u64 = 24 * 60 * 60;
 
 /// Create an authority: under that of a PKI, or a root of its own
 ///
@@ -68,43 +62,6 @@ pub(super) struct NewAuthorityArgs {
     /// Encrypt the new key with a passphrase; without --parent, --passphrase-file implies it
     #[arg(long)]
     encrypt: bool,
-}
-
-/// How long an authority is valid by default.
-const DAYS: u32 = 3650;
-
-/// How long a certificate is valid.
-#[derive(Args)]
-pub(in crate::cli::command) struct LifetimeArgs {
-    /// Days until the certificate ends, at the latest with that of the parent
-    #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(1..=DAYS_MAX))]
-    days: u32,
-}
-
-impl Default for LifetimeArgs {
-    fn default() -> Self {
-        Self { days: DAYS }
-    }
-}
-
-impl LifetimeArgs {
-    pub(in crate::cli::command) fn end(&self, now: UnixSeconds) -> UnixSeconds {
-        now.plus(u64::from(self.days) * DAY)
-    }
-
-    /// Returns the remark on a certificate that ends earlier because the one above does.
-    pub(super) fn remark(&self, chain: &CertificateChain, now: UnixSeconds) -> &'static str {
-        if chain.validity().1 < self.end(now) { ", when the authority above ends" } else { "" }
-    }
-}
-
-/// Parses the name of an authority.
-fn authority_name(text: &str) -> Result<String, String> {
-    let is_name = (1..=NAME_LEN_MAX).contains(&text.len())
-        && text.trim() == text
-        && !text.contains(char::is_control);
-    let expected = || format!("expected 1 to {NAME_LEN_MAX} bytes without control characters");
-    is_name.then(|| text.to_owned()).ok_or_else(expected)
 }
 
 pub(super) fn run(
@@ -148,38 +105,6 @@ pub(super) fn run(
     Ok(())
 }
 
-/// Creates an authority under `parent`.
-pub(in crate::cli::command) fn under(
-    parent: &Parent,
-    name: &str,
-    now: UnixSeconds,
-    until: UnixSeconds,
-) -> Result<NewAuthority, Failure> {
-    let new = NewAuthority::under(&parent.authority, name, now, until)?;
-    Ok(NewAuthority { certificates: parent.complete(&new.certificates)?, key: new.key })
-}
-
-/// Writes a new authority into `dir` of `staging`: its certificates or its request as `first`, and
-/// its key.
-pub(in crate::cli::command) fn write(
-    staging: &Staging,
-    dir: &Path,
-    first: &str,
-    new: &NewAuthority,
-    encryption: Option<&Encryption<'_>>,
-) -> Result<(), Failure> {
-    let key = encode_any_private(&new.key, encryption).map_err(|error| Failure::bug(&error))?;
-    let name = |name: &str| dir.join(name).display().to_string();
-    staging.write(&name(KEY), 0o600, &key)?;
-    staging.write(&name(first), 0o644, &new.certificates)
-}
-
-/// Returns the name of an authority for the VPN of `host`.
-pub(in crate::cli::command) fn default_name(host: Option<&str>) -> String {
-    let named = host.map(|host| format!("jeton CA {host}"));
-    named.filter(|name| name.len() <= NAME_LEN_MAX).unwrap_or_else(|| "jeton CA".to_owned())
-}
-
 /// Returns what to do with a request.
 pub(super) fn after_request(files: &AuthorityFiles) -> String {
     format!(
@@ -200,7 +125,7 @@ fn after(
     now: UnixSeconds,
 ) -> Result<String, Failure> {
     let chain = files.chain()?;
-    let (until, remark) = (moment::both(chain.validity().1), args.lifetime.remark(&chain, now));
+    let (until, remark) = (local_time::both(chain.validity().1), args.lifetime.remark(&chain, now));
     let root = if chain.is_root() { for_server(files) } else { String::new() };
     Ok(format!("The certificate is valid until {until}{remark}.\n{root}{}", files.next_steps()?))
 }
@@ -215,20 +140,4 @@ fn for_server(files: &AuthorityFiles) -> String {
          cat {certificate} > SERVER_CA\n\
          Then restart the VPN server.\n"
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_name_fits_into_a_certificate() {
-        assert_eq!(default_name(Some("vpn.example.com")), "jeton CA vpn.example.com");
-        assert_eq!(default_name(Some(&"a".repeat(56))), "jeton CA");
-        assert_eq!(default_name(None), "jeton CA");
-        assert!(authority_name(&"a".repeat(64)).is_ok());
-        for name in [&"a".repeat(65), "", " a", "a\n"] {
-            assert!(authority_name(name).is_err(), "{name}");
-        }
-    }
 }

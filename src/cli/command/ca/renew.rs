@@ -1,19 +1,20 @@
 //! `jeton ca renew`: replaces the certificate of an authority by one that is valid for longer.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 
-use super::files::{DirArgs, REQUEST, unwritable};
-use super::new::LifetimeArgs;
-use super::parent::Parent;
-use crate::ca::{CaError, CertificateChain, renew, request_renewal};
+use super::options::{DirArgs, LifetimeArgs};
+use crate::ca::{CaError, request_renewal};
 use crate::cli::global::Global;
-use crate::cli::terminal::{moment, output};
+use crate::cli::terminal::output;
 use crate::failure::Failure;
+use crate::humanize::local_time;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::durable;
+use crate::setup::authority::files::{REQUEST, unwritable};
+use crate::setup::authority::renewal::{self, next_steps};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -64,48 +65,10 @@ pub(super) fn run(
         return Ok(());
     }
     let (now, until) = (SystemClock.now(), args.lifetime.end(SystemClock.now()));
-    let new = if let Some(pki) = &args.parent {
-        let parent = Parent::open(pki, &passphrase, now)?;
-        parent.complete(&renew(&old, &parent.authority, now, until)?)?
-    } else if old.is_root() {
-        // A root can renew itself after its end, too.
-        let authority = files.open(&files.certificate, &passphrase, old.validity().0)?;
-        renew(&old, &authority, now, until)?
-    } else {
-        return Err(Failure::say(
-            format!("{} was issued by another authority, {}", old.name(), old.issuer()),
-            "name its PKI with --parent, or create a request for it with --request",
-        ));
-    };
-    let new = old.renewed(&new, &files.certificate)?;
-    let end = new.validity().1;
-    if end <= old.validity().1 {
-        let hint = if end < until {
-            "the authority above ends then, so renew that first"
-        } else {
-            "choose more --days"
-        };
-        let what = format!("a new certificate would end at {end}, no later than the old one");
-        return Err(Failure::say(what, hint));
-    }
-    let kept = files.renew(&old, &new)?;
+    let (new, kept) =
+        renewal::renew(&files, &old, args.parent.as_deref(), &passphrase, now, until)?;
     output::show(&format!("{}\n", files.certificate.display()))?;
-    let (until, remark) = (moment::both(end), args.lifetime.remark(&new, now));
+    let (until, remark) = (local_time::both(new.validity().1), args.lifetime.remark(&new, now));
     output::remark(&format!("Valid until {until}{remark}.\n{}", next_steps(&old, &kept)));
     Ok(())
-}
-
-/// Returns what to do after a renewal. The old certificates are in `kept`.
-pub(super) fn next_steps(old: &CertificateChain, kept: &Path) -> String {
-    let server = if old.is_root() {
-        "Put it into the file that `ca` names in the configuration of the VPN server, too, and restart \
-         that.\n"
-    } else {
-        ""
-    };
-    format!(
-        "{server}The old one is in {}. In a cluster, copy the new one to the other nodes.\n\
-         Then reload the nodes: systemctl reload jeton, or kill -HUP.",
-        kept.display()
-    )
 }

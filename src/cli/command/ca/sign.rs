@@ -5,13 +5,14 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 
-use super::new::LifetimeArgs;
-use super::parent::Parent;
+use super::options::LifetimeArgs;
 use crate::ca::{CertificateChain, sign_request};
-use crate::cli::terminal::{moment, output};
+use crate::cli::terminal::output;
 use crate::failure::Failure;
+use crate::humanize::local_time;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::setup::authority::parent::Parent;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -50,7 +51,7 @@ pub(super) fn run(args: &SignArgs, passphrase: &PassphraseArgs) -> Result<(), Fa
     let signed = parent.complete(&signed?)?;
     let chain = CertificateChain::parse(signed.as_bytes(), &args.request)?;
     output::show(&signed)?;
-    let (until, remark) = (moment::both(chain.validity().1), args.lifetime.remark(&chain, now));
+    let (until, remark) = (local_time::both(chain.validity().1), args.lifetime.remark(&chain, now));
     output::remark(&format!(
         "Signed {} until {until}{remark}.\n\
          Put this on the machine that sent the request: jeton ca install FILE",

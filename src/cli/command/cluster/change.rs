@@ -2,14 +2,14 @@
 
 use clap::{Args, Subcommand};
 
-use super::members;
 use crate::api::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
-use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
+use crate::client::members;
 use crate::failure::Failure;
 use crate::token::AdminRole;
 

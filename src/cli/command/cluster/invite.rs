@@ -4,8 +4,8 @@ use clap::Args;
 use serde_json::json;
 
 use crate::api::cluster::{Invite, NewInvite};
-use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::failure::Failure;

@@ -3,7 +3,6 @@
 mod change;
 mod invite;
 mod join;
-mod members;
 mod status;
 
 use clap::{Args, Subcommand};

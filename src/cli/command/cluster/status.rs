@@ -3,13 +3,13 @@
 use clap::Args;
 use serde_json::Value;
 
-use super::members;
 use crate::api::cluster::{MemberInfo, Members};
-use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::MembersFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::{self, Table};
+use crate::client::members;
 use crate::failure::Failure;
 use crate::humanize::clock_offset;
 

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use clap::{Args, ValueHint};
 
-use crate::cli::client::{AdminClient, NodeChoice};
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
+use crate::client::AdminClient;
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
 use crate::vpn::gate_rules::write;

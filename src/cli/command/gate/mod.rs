@@ -4,8 +4,7 @@ mod follow;
 
 use std::env;
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 
@@ -13,9 +12,8 @@ use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
-use crate::ledger::DownloadRules;
-use crate::os::clock::{Clock as _, SystemClock};
 use crate::profile::KeyMetadata;
+use crate::vpn::gate::Gate;
 
 const EXAMPLES: &str = "\
 In the configuration of the OpenVPN server, which needs a key for tls-crypt-v2:
@@ -85,7 +83,7 @@ pub(crate) fn run(args: GateArgs, global: &Global) -> Result<(), Failure> {
         let what = format!("cannot read the metadata of the key, {}: {error}", file.display());
         Failure::say(what, "let the user that runs OpenVPN read its `tmp-dir`")
     })?;
-    let warning = args.decide(KeyMetadata::read(&metadata).as_ref())?;
+    let warning = args.gate().decide(KeyMetadata::read(&metadata).as_ref())?;
     if let Some(warning) = warning {
         output::remark(&format!("warning: {warning}; the client may connect all the same"));
     }
@@ -93,50 +91,21 @@ pub(crate) fn run(args: GateArgs, global: &Global) -> Result<(), Failure> {
 }
 
 impl GateArgs {
-    /// Decides about a client whose key names `download`. Returns a warning if it may connect only
-    /// because nothing is known.
-    fn decide(&self, download: Option<&KeyMetadata>) -> Result<Option<String>, Failure> {
-        let Some(download) = download else {
-            return if self.named_only {
-                let hint = "give its user a new link, or leave out --named-only";
-                Err(Failure::say("the key of the client names no download", hint))
-            } else {
-                Ok(None)
-            };
-        };
-        let (rules, fault) = match read(&self.rules, self.max_age) {
-            Ok(read) => read,
-            Err(fault) => (DownloadRules::default(), Some(fault)),
-        };
-        let KeyMetadata { token, number, user, made_at, .. } = download;
-        if rules.cover(*token, *number, user, *made_at) {
-            let what = format!("the download {}/{number} of {user} is ended", token.nonce);
-            return Err(Failure::say(what, "if the user may connect, mint a new link"));
-        }
-        match (fault, self.stale) {
-            (Some(fault), WhenStale::Closed) => {
-                let hint = "check that the node or `jeton gate follow` runs, and its log";
-                Err(Failure::say(fault, hint))
-            }
-            (fault, _) => Ok(fault),
+    fn gate(&self) -> Gate<'_> {
+        let fails_closed = self.stale == WhenStale::Closed;
+        Gate {
+            rules: &self.rules,
+            max_age: self.max_age,
+            fails_closed,
+            named_only: self.named_only,
         }
     }
 }
 
-/// Returns the rules, and what is wrong if they are out of date.
-fn read(path: &Path, max_age: u64) -> Result<(DownloadRules, Option<String>), String> {
-    let fault = |error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let text = fs::read_to_string(path).map_err(|error| fault(&error))?;
-    let rules = text.parse().map_err(|error| fault(&error))?;
-    let written_at = fs::metadata(path).map_err(|error| fault(&error))?.mtime();
-    // A file from the future says nothing about its age.
-    let age = SystemClock.now().get().cast_signed().abs_diff(written_at);
-    let old = (age > max_age).then(|| fault(&format!("it was written {age} s ago")));
-    Ok((rules, old))
-}
-
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use clap::Parser;
 
     use super::*;
@@ -144,7 +113,7 @@ mod tests {
     use crate::vpn::gate_rules::write;
 
     #[derive(Parser)]
-    struct Gate {
+    struct Line {
         #[command(flatten)]
         args: GateArgs,
     }
@@ -162,8 +131,8 @@ mod tests {
     /// Returns `ok`, `warning` or `refused`.
     fn decide(path: &Path, options: &[&str], download: Option<&KeyMetadata>) -> &'static str {
         let rules = ["gate", "--rules", path.to_str().unwrap()];
-        let args = Gate::try_parse_from(rules.iter().chain(options)).unwrap().args;
-        match args.decide(download) {
+        let args = Line::try_parse_from(rules.iter().chain(options)).unwrap().args;
+        match args.gate().decide(download) {
             Ok(None) => "ok",
             Ok(Some(_)) => "warning",
             Err(_) => "refused",

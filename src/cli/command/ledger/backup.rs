@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 
-use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::output;
 use crate::failure::Failure;
 use crate::ledger::raft::LedgerCopy;

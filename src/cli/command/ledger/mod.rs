@@ -1,7 +1,6 @@
 //! `jeton ledger`: creates, saves, restores, compares and corrects ledgers.
 
 mod backup;
-pub(super) mod creation;
 mod hash;
 mod moved;
 mod new;

@@ -3,13 +3,13 @@
 use clap::Args;
 use serde_json::json;
 
-use super::creation::become_owner_above;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::failure::Failure;
 use crate::ledger::raft;
 use crate::node::opening;
+use crate::setup::ledger::become_owner_above;
 
 const EXAMPLES: &str = "\
 Examples:

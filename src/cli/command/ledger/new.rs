@@ -3,13 +3,13 @@
 use clap::Args;
 use serde_json::json;
 
-use super::creation::{become_owner_above, create};
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::config::{ControlKey, ProfilesConfig};
 use crate::failure::Failure;
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::setup::ledger::{become_owner_above, create};
 use crate::token::CLOCK_ALLOWANCE;
 
 const EXAMPLES: &str = "\

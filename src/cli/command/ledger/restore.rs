@@ -1,24 +1,17 @@
 //! `jeton ledger restore`: creates a ledger from an older copy.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use clap::{Args, ValueHint};
 use serde_json::{Value, json};
 
-use super::creation::{become_owner_above, draw_identity, explain};
-use crate::cli::command::serve::runtime;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::failure::Failure;
-use crate::keyring::Keyring;
-use crate::ledger::CLOCK_OFFSET_MAX;
-use crate::ledger::log::LogError;
-use crate::ledger::raft::{self, LedgerCopy, OpenError};
-use crate::node::opening;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
+use crate::ledger::raft::LedgerCopy;
+use crate::setup::restore::{Restored, restore};
+use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -69,36 +62,9 @@ pub(super) struct RestoreArgs {
 
 pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     let config = global.load()?;
+    let Restored { copy, born_at, is_set_back } =
+        restore(&config, &args.dir, args.others_are_gone, args.trust_clock)?;
     let dir = config.ledger.dir;
-    if dir.exists() {
-        return Err(explain(&OpenError::Exists(dir)));
-    }
-    let mut copy = LedgerCopy::read(&args.dir).map_err(|error| unreadable(&error))?;
-    if !args.others_are_gone && !copy.others().is_empty() {
-        return Err(shared(&copy));
-    }
-    let clock = SystemClock.now();
-    let is_ahead = |copy: &LedgerCopy| clock.plus(CLOCK_OFFSET_MAX) < copy.log_time();
-    let is_set_back = args.trust_clock && is_ahead(&copy);
-    if is_set_back {
-        let keys = Keyring::load(&config.keys.trusted)?;
-        let keys = keys.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
-        copy.set_time_back(clock, keys.map(|(_, trusted)| trusted.key.id()).collect());
-    }
-    if is_ahead(&copy) {
-        return Err(ahead(&copy, clock, args.trust_clock));
-    }
-    // `born_at` must be later than the log.
-    let now = clock.max(copy.log_time());
-    let born_at = now.plus(CLOCK_ALLOWANCE.into());
-    become_owner_above(&dir)?;
-    let created = runtime()?.block_on(raft::create_from(
-        &dir,
-        draw_identity(born_at)?,
-        Arc::new(SystemClock),
-        &copy,
-    ));
-    created.map_err(|error| explain(&error))?;
     output::show_change(args.format, dir.display(), &for_programs(&dir, &copy, born_at))?;
     output::remark(&summary(&copy, born_at));
     if is_set_back {
@@ -142,41 +108,4 @@ fn summary(copy: &LedgerCopy, born_at: UnixSeconds) -> String {
          This node is now a single node. Start it. Nodes that shared the old ledger join again, \
          with new directories."
     )
-}
-
-/// Returns the failure of a copy that other nodes may still serve.
-fn shared(copy: &LedgerCopy) -> Failure {
-    let others = copy.others().join(", ");
-    Failure::say(
-        format!("according to the copy, other nodes share this ledger: {others}"),
-        "if they still run, let this machine join them again: `jeton cluster invite` there, `jeton \
-         cluster join` here. If they are lost for good, use --others-are-gone; if they ran again, a \
-         link would work both there and here",
-    )
-}
-
-/// Returns the failure of a copy that is ahead of this machine's clock.
-fn ahead(copy: &LedgerCopy, clock: UnixSeconds, is_trusted: bool) -> Failure {
-    let hint = if is_trusted {
-        "it was ahead for more than a day. Run `jeton key new` and `jeton ledger new`, and remove the \
-         old profile keys from keys.trusted"
-    } else {
-        "set this machine's clock. If it is right, a clock was ahead when the copy was made: use \
-         --trust-clock"
-    };
-    let end = copy.log_time();
-    Failure::say(format!("the copy ends at {end}, but this machine's clock shows {clock}"), hint)
-}
-
-/// Adds a hint to the error of a copy that cannot be read.
-fn unreadable(error: &OpenError) -> Failure {
-    let hint = if matches!(error, OpenError::Log { source: LogError::Locked, .. }) {
-        "a node serves it: name a copy, or stop the node and move its directory aside"
-    } else if matches!(error, OpenError::Permissions(_)) {
-        opening::CLOSE_TO_OTHERS
-    } else {
-        "nothing was created. Name the directory of a ledger that was copied as a whole while no node \
-         wrote to it. Without one, use `jeton ledger new`, which has no revocations"
-    };
-    Failure::new(error, hint)
 }

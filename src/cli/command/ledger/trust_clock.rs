@@ -3,8 +3,8 @@
 use clap::Args;
 
 use crate::api::node::{NewClockTrust, TrustedClock};
-use crate::cli::client::NodeChoice;
 use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::failure::Failure;

@@ -6,16 +6,17 @@ use std::time::Duration;
 use std::{io, slice};
 
 use crate::api::inspection::Would;
-use crate::cli::client::{AdminClient, ClientError};
 use crate::cli::global::Global;
-use crate::cli::minting::order_check::OrderCheck;
-use crate::cli::minting::permission::{PermissionArgs, Permissions};
+use crate::cli::minting::PermissionArgs;
 use crate::cli::minting::{self, MinterArgs};
 use crate::cli::terminal::output;
+use crate::client::{AdminClient, ClientError};
 use crate::config::Config;
+use crate::config::source;
 use crate::failure::Failure;
+use crate::mint::order_check::OrderCheck;
+use crate::mint::permission::Permissions;
 use crate::mint::{Links, Minted, Order};
-use crate::node::source;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::local_socket;
 use crate::os::random;
@@ -92,7 +93,7 @@ impl ReachableNode {
 
     /// Asks the node for its users; returns `None` if it is unreachable.
     fn ask(client: AdminClient) -> Result<Option<Self>, ClientError> {
-        match OrderCheck::ask(&client, Permissions::Unknown) {
+        match client.users().map(|users| OrderCheck::of_users(users, Permissions::Unknown)) {
             Ok(check) => Ok(Some(Self { client, check })),
             Err(ClientError::Unreachable { .. } | ClientError::Forbidden { .. }) => Ok(None),
             Err(error) => Err(error),
@@ -143,7 +144,7 @@ fn cannot_ask(failure: &Failure) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::client::fake_node::{FakeNode, USERS, client_of};
+    use crate::client::fake_node::{FakeNode, USERS, client_of};
     use crate::mint::tests::{mint, order};
 
     const DELIVER: &str = r#"{"would":"deliver","reason":null,"uses_left":1}"#;

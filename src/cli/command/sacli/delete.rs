@@ -7,10 +7,10 @@ use std::path::Path;
 
 use crate::api::revocations::NewRevocation;
 use crate::api::tokens::TokenInfo;
-use crate::cli::client::AdminClient;
-use crate::cli::client::query::TokenFilter;
 use crate::cli::command::revoke;
 use crate::cli::terminal::output;
+use crate::client::AdminClient;
+use crate::client::query::TokenFilter;
 use crate::failure::Failure;
 use crate::ledger::{StateFilter, TokenState};
 use crate::os::clock::{Clock as _, SystemClock};
@@ -93,7 +93,7 @@ fn unknown(nonce: Nonce) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::client::fake_node::{FakeNode, client_of};
+    use crate::client::fake_node::{FakeNode, client_of};
     use crate::token::Batch;
 
     /// One hour before the token below expires.

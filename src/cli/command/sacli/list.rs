@@ -3,11 +3,11 @@
 use serde_json::Value;
 
 use crate::api::tokens::TokenInfo;
-use crate::cli::client::AdminClient;
-use crate::cli::client::query::TokenFilter;
 use crate::cli::command::list;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::Table;
+use crate::client::AdminClient;
+use crate::client::query::TokenFilter;
 use crate::failure::Failure;
 use crate::token::UserName;
 
@@ -54,7 +54,7 @@ fn table(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::client::fake_node::tokens;
+    use crate::client::fake_node::tokens;
 
     #[test]
     fn each_format_has_the_five_columns_of_access_server() {

@@ -13,12 +13,12 @@ use clap::Parser;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::cli::client::AdminClient;
 use crate::cli::error::CliError;
 use crate::cli::global::Global;
 use crate::cli::minting::MinterArgs;
-use crate::cli::minting::permission::PermissionArgs;
+use crate::cli::minting::PermissionArgs;
 use crate::cli::terminal::format::ListFormat;
+use crate::client::AdminClient;
 use crate::failure::Failure;
 use crate::mint::{Links, Order};
 use crate::token::{Lifetime, NewUserName, ProfileKind, UseLimit, UserName};

@@ -1,0 +1,237 @@
+//! Admission: checks the admin token of each request.
+
+use std::fmt::Debug;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
+use actix_web::HttpRequest;
+use actix_web::http::header::{self, HeaderName};
+
+use super::AdminDoor;
+use super::operator::{Holder, Operator, StaleViewer};
+use crate::admin::error::AdminError;
+use crate::admin::request_fault::RequestFault;
+use crate::admin::same_origin::{self, Sender};
+use crate::admin::session::Session;
+use crate::ledger::{LedgerError, TimeRange};
+use crate::net::http_server::{self, TrustedProxies};
+use crate::net::web_security::values;
+use crate::token::{
+    AdminRole, CLOCK_ALLOWANCE, Claims, IpNetwork, Purpose, TimeError, TrustedKeys as _,
+    VerifiedToken,
+};
+
+/// The header for tokens of Access Server's API.
+const ACCESS_SERVER_TOKEN: HeaderName = HeaderName::from_static("x-openvpn-as-authtoken");
+
+/// The longest lifetime of an admin token that is accepted by a clock that may be wrong. The
+/// command line makes a token for each request, which lives no longer.
+const SHORT_LIFETIME_S: u32 = 60;
+
+/// In the data of an application that other machines reach, where metrics need a token, too.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::admin) struct Exposed;
+
+/// How current the known revocations have to be.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Knowledge {
+    /// So current that the ledger vouches for them.
+    Fresh,
+    /// The last ones that this node has heard of.
+    LastKnown,
+}
+
+/// Why an admin token is not accepted.
+#[derive(Debug)]
+pub(in crate::admin) enum TokenFault {
+    /// It is not a token of a trusted key.
+    Unverified,
+    /// It is a profile token.
+    Profile,
+    /// It is not valid now.
+    Time(TimeError),
+    /// The client is not in the token's network.
+    Network,
+    /// The token, its batch, its user or its key is revoked.
+    Revoked,
+    /// It is older than the ledger, which may lack its revocation.
+    BeforeLedger,
+    /// The ledger cannot say whether it is revoked.
+    Ledger(LedgerError),
+}
+
+impl AdminDoor {
+    /// Admits a request with an admin token of at least the role `needed`, which is verified, valid
+    /// now, used from its network and not revoked.
+    ///
+    /// The token is a bearer token or, in a request without `Authorization`, that in the header of
+    /// Access Server's API, or that of the session in the cookie. A browser adds the cookie to
+    /// requests from any site, so a change with a cookie must come from a page of this door.
+    pub(in crate::admin) fn enter(
+        &self,
+        request: &HttpRequest,
+        needed: AdminRole,
+    ) -> Result<Operator, AdminError> {
+        let token = self.token_of(request)?;
+        let operator = self.admit(request, &token, Knowledge::Fresh)?;
+        let has = operator.holder.role;
+        if has < needed {
+            return Err(AdminError::AdminRole { has, needs: needed });
+        }
+        Ok(operator)
+    }
+
+    /// Admits a request with an admin token of any role to see the state of the nodes, even if this
+    /// node has been cut off for so long that its revocations may be out of date. That is when an
+    /// operator has to see the cause.
+    ///
+    /// A token that was revoked after this node last heard from the others is admitted. After a
+    /// restart, a node with others knows its last snapshot until it hears from a majority. Time,
+    /// network and key are checked as in [`enter`](Self::enter).
+    pub(in crate::admin) fn enter_to_look(
+        &self,
+        request: &HttpRequest,
+    ) -> Result<StaleViewer, AdminError> {
+        let token = self.token_of(request)?;
+        Ok(StaleViewer(self.admit(request, &token, Knowledge::LastKnown)?))
+    }
+
+    /// Admits a monitoring system. It needs no token on this machine.
+    pub(in crate::admin) fn enter_to_monitor(
+        &self,
+        request: &HttpRequest,
+    ) -> Result<(), AdminError> {
+        let is_exposed = request.app_data::<Exposed>().is_some();
+        if is_exposed { self.enter_to_look(request).map(|_viewer| ()) } else { Ok(()) }
+    }
+
+    /// Returns the verified token of a request, with nothing else checked.
+    fn token_of(&self, request: &HttpRequest) -> Result<Arc<VerifiedToken>, AdminError> {
+        let verify = |text: &str| self.redeemer.verify(text).map_err(|_| AdminError::NotAdmitted);
+        let of_access_server = values(request.headers(), ACCESS_SERVER_TOKEN);
+        let authorization = values(request.headers(), header::AUTHORIZATION);
+        match (authorization.as_slice(), of_access_server.as_slice()) {
+            ([], []) => self.token_of_session(request),
+            ([], [value]) => verify(value.ok_or(AdminError::NoToken)?),
+            ([value], _) => verify(value.and_then(bearer).ok_or(AdminError::NoToken)?),
+            // A proxy in between may have judged another one.
+            ([], _) | ([_, _, ..], _) => Err(RequestFault::TwoTokens.into()),
+        }
+    }
+
+    /// Returns the token of the session, if its key is still trusted.
+    fn token_of_session(&self, request: &HttpRequest) -> Result<Arc<VerifiedToken>, AdminError> {
+        let session = self.sessions.find(request, self.now()).ok_or(AdminError::NoToken)?;
+        if self.redeemer.keys().find(session.key.key.id()) != Some(&session.key) {
+            return Err(AdminError::NotAdmitted);
+        }
+        let is_change = !request.method().is_safe();
+        if is_change && same_origin::sender(request.headers()) != Sender::Own {
+            return Err(AdminError::CrossSite);
+        }
+        Ok(session.token)
+    }
+
+    /// Verifies and checks an admin token for this request, and returns its operator and a new
+    /// session. A session opens nothing by itself, so the last known revocations are enough, as in
+    /// [`enter_to_look`](Self::enter_to_look).
+    pub(in crate::admin) fn sign_in(
+        &self,
+        request: &HttpRequest,
+        text: &str,
+    ) -> Result<(StaleViewer, Session), TokenFault> {
+        let token = self.redeemer.verify(text).map_err(|_| TokenFault::Unverified)?;
+        let viewer = StaleViewer(self.admit(request, &token, Knowledge::LastKnown)?);
+        let key = self.redeemer.keys().find(token.id().key_id).copied();
+        Ok((viewer, Session { token, key: key.ok_or(TokenFault::Unverified)? }))
+    }
+
+    fn admit(
+        &self,
+        request: &HttpRequest,
+        token: &Arc<VerifiedToken>,
+        knowledge: Knowledge,
+    ) -> Result<Operator, TokenFault> {
+        let claims = token.claims();
+        let Purpose::Admin(role) = claims.purpose else { return Err(TokenFault::Profile) };
+        self.check_time(claims).map_err(TokenFault::Time)?;
+        let client = client_address(request);
+        let is_inside = |network: IpNetwork| network.contains(client);
+        if !claims.network.is_none_or(is_inside) {
+            return Err(TokenFault::Network);
+        }
+        let standing = match knowledge {
+            Knowledge::Fresh => self.ledger.standing(token),
+            Knowledge::LastKnown => self.ledger.last_known_standing(token),
+        };
+        let standing = standing.map_err(TokenFault::Ledger)?;
+        if standing.revoked {
+            return Err(TokenFault::Revoked);
+        }
+        if standing.before_ledger && self.may_be_revoked_by_lost_ledger(claims) {
+            return Err(TokenFault::BeforeLedger);
+        }
+        http_server::exempt_connection(request);
+        let (name, key_id) = (claims.user.clone(), token.id().key_id);
+        Ok(Operator {
+            token: Arc::clone(token),
+            ledger: Arc::clone(&self.ledger),
+            holder: Holder { name, role, key_id, expires_at: claims.expires_at() },
+            client,
+            redeemer: Arc::clone(&self.redeemer),
+            activity: Arc::clone(&self.activity),
+        })
+    }
+
+    /// Returns `true` if a token is from before this ledger was created, which is up to
+    /// [`CLOCK_ALLOWANCE`] before its start time. Those of the command line are exempt, so that no
+    /// wrong clock locks out the operator.
+    fn may_be_revoked_by_lost_ledger(&self, claims: &Claims) -> bool {
+        claims.lifetime.seconds() > SHORT_LIFETIME_S
+            && claims.issued_at.plus(CLOCK_ALLOWANCE.into()) < self.ledger.status().born_at
+    }
+
+    /// Checks that an admin token is valid now.
+    ///
+    /// If something contradicts the clock, a token of the command line is also accepted if it is
+    /// valid at the earliest time. So an operator can always revoke. A longer one is not: setting a
+    /// clock back must not revive a link in a browser's history.
+    fn check_time(&self, claims: &Claims) -> Result<(), TimeError> {
+        let TimeRange { earliest, latest } = self.ledger.time();
+        claims.validate_time(latest).or_else(|error| {
+            let is_short = claims.lifetime.seconds() <= SHORT_LIFETIME_S;
+            if is_short { claims.validate_time(earliest) } else { Err(error) }
+        })
+    }
+}
+
+/// Programs learn the reason only if it is the time or the ledger.
+impl From<TokenFault> for AdminError {
+    fn from(fault: TokenFault) -> Self {
+        match fault {
+            TokenFault::Unverified
+            | TokenFault::Profile
+            | TokenFault::Network
+            | TokenFault::Revoked
+            | TokenFault::BeforeLedger => Self::NotAdmitted,
+            TokenFault::Time(error) => Self::Time(error),
+            TokenFault::Ledger(error) => Self::Ledger(error),
+        }
+    }
+}
+
+/// Returns the address that a request comes from, behind trusted proxies. One through the socket
+/// has none, and comes from this machine; so does one that names no client, as from a command
+/// there.
+pub(in crate::admin) fn client_address(request: &HttpRequest) -> IpAddr {
+    let proxies = request.app_data::<TrustedProxies>();
+    let client = proxies.and_then(|proxies| proxies.client(request).ok());
+    let peer = || request.peer_addr().map(|peer| peer.ip());
+    client.or_else(peer).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST))
+}
+
+/// Returns the token in a value of `Authorization`.
+fn bearer(value: &str) -> Option<&str> {
+    let (scheme, token) = value.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then_some(token)
+}

@@ -1,0 +1,72 @@
+//! Carries out each change and records who made it.
+
+use std::fmt::Debug;
+use std::future::Future;
+use std::sync::Arc;
+
+use super::{AdminDoor, Inviter, Operator};
+use crate::activity::{Event, EventFilter};
+use crate::admin::error::AdminError;
+use crate::ledger::{Ledger, LedgerError, Membership, OutcomeUnknown};
+use crate::token::AdminRole;
+
+/// What an operator can change.
+#[derive(Debug)]
+pub(in crate::admin) struct Changeable {
+    pub(in crate::admin) ledger: Arc<dyn Ledger>,
+    pub(in crate::admin) cluster: Arc<dyn Membership>,
+    pub(in crate::admin) inviter: Option<Arc<dyn Inviter>>,
+}
+
+impl AdminDoor {
+    /// Carries out a change and records who made it. Every change at this door goes through here.
+    ///
+    /// It runs as a task of its own: a handler is dropped when its client disconnects, and the
+    /// change would then be in no log.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of `change`. If the change may have been made, that is recorded.
+    pub(in crate::admin) async fn change<T, Changed, Failed>(
+        &self,
+        operator: Operator,
+        what: String,
+        change: impl FnOnce(Changeable) -> Changed,
+    ) -> Result<T, AdminError>
+    where
+        T: Send + 'static,
+        Changed: Future<Output = Result<T, Failed>> + Send + 'static,
+        Failed: Into<AdminError>,
+    {
+        let changed = change(Changeable {
+            ledger: Arc::clone(&self.ledger),
+            cluster: Arc::clone(&self.cluster),
+            inviter: self.inviter.clone(),
+        });
+        let task = tokio::spawn(async move {
+            let changed = changed.await.map_err(Into::into);
+            match &changed {
+                Ok(_) => operator.did(&what),
+                Err(error) if error.is_outcome_unknown() => {
+                    operator.did(&format!("perhaps {what}"));
+                }
+                Err(_) => {}
+            }
+            changed
+        });
+        let aborted = |_| LedgerError::OutcomeUnknown(OutcomeUnknown::Aborted);
+        task.await.unwrap_or_else(|error| Err(aborted(error).into()))
+    }
+
+    /// Returns at most `max` recent events that a `viewer` may see, newest first. Only admins see
+    /// the ids of admin tokens, because an id is what a revocation needs.
+    pub(in crate::admin) fn recent_events(
+        &self,
+        viewer: AdminRole,
+        max: usize,
+        filter: &EventFilter,
+    ) -> Vec<Event> {
+        let may_see = |event: &Event| viewer == AdminRole::Admin || !event.kind.names_admin_token();
+        self.activity.recent(max, |event| may_see(event) && filter.accepts(event))
+    }
+}

@@ -1,0 +1,114 @@
+//! The state of the admin listener. `admission` checks the admin token of each request, which gives
+//! an `operator`; `audit` carries out and records each change.
+
+mod admission;
+mod audit;
+mod operator;
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use arc_swap::ArcSwapOption;
+use zeroize::Zeroizing;
+
+use crate::activity::Activity;
+use crate::admin::error::NoInvitation;
+use crate::admin::session::Sessions;
+use crate::ledger::{Ledger, Membership};
+use crate::metrics::Metrics;
+use crate::mint::Minter;
+use crate::redeem::Redeemer;
+use crate::token::{KeyId, UnixSeconds};
+use crate::vpn::GateFaults;
+
+pub(super) use admission::{Exposed, TokenFault, client_address};
+pub(super) use audit::Changeable;
+pub use operator::Operator;
+pub(super) use operator::{Holder, StaleViewer};
+
+/// The parts of a node that the admin door shows and changes.
+#[derive(Debug)]
+pub struct AdminDoor {
+    pub(super) redeemer: Arc<Redeemer>,
+    pub(super) ledger: Arc<dyn Ledger>,
+    pub(super) cluster: Arc<dyn Membership>,
+    /// `None` if this node does not listen for others.
+    pub(super) inviter: Option<Arc<dyn Inviter>>,
+    pub(super) activity: Arc<Activity>,
+    pub(super) metrics: Arc<Metrics>,
+    /// The certificate of the public door, if it has TLS.
+    pub(super) certificate: Option<Arc<dyn ServedCertificate>>,
+    /// `None` if this node has no signing key.
+    pub(super) minter: ArcSwapOption<Minter>,
+    /// The sessions of the pages.
+    pub(super) sessions: Sessions,
+    pub(crate) gate_faults: GateFaults,
+}
+
+/// The certificate that the public door currently presents.
+pub trait ServedCertificate: Debug + Send + Sync {
+    /// Returns the first moment at which it is no longer valid.
+    fn not_after(&self) -> UnixSeconds;
+
+    /// Returns what is wrong with it, such as `expired at ...`.
+    fn fault(&self) -> Option<String>;
+
+    /// Returns `true` if clients refuse it because of that.
+    fn is_refused(&self) -> bool;
+}
+
+/// Creates invitations for new nodes.
+pub trait Inviter: Debug + Send + Sync {
+    /// Returns a join line and how long it is valid, in seconds.
+    ///
+    /// # Errors
+    ///
+    /// [`NoInvitation`].
+    fn invite(&self, by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation>;
+}
+
+impl AdminDoor {
+    /// Creates the state of the admin door. `inviter` is `None` if this node does not listen for
+    /// others, and `certificate` if the public door has no TLS. It does not mint before
+    /// [`mint_with`](Self::mint_with).
+    #[must_use]
+    pub fn new(
+        redeemer: Arc<Redeemer>,
+        ledger: Arc<dyn Ledger>,
+        cluster: Arc<dyn Membership>,
+        inviter: Option<Arc<dyn Inviter>>,
+        activity: Arc<Activity>,
+        metrics: Arc<Metrics>,
+        certificate: Option<Arc<dyn ServedCertificate>>,
+    ) -> Self {
+        let (minter, sessions) = (ArcSwapOption::empty(), Sessions::default());
+        Self {
+            redeemer,
+            ledger,
+            cluster,
+            inviter,
+            activity,
+            metrics,
+            certificate,
+            minter,
+            sessions,
+            gate_faults: GateFaults::default(),
+        }
+    }
+
+    /// Mints with `minter` from now on, or no longer.
+    pub fn mint_with(&self, minter: Option<Minter>) {
+        self.minter.store(minter.map(Arc::new));
+    }
+
+    /// Returns the key that this node mints with, if it has one.
+    #[must_use]
+    pub fn mints_with(&self) -> Option<KeyId> {
+        self.minter.load().as_ref().map(|minter| minter.key_id())
+    }
+
+    /// Returns the time by which tokens are judged, which is never before the ledger's.
+    pub(super) fn now(&self) -> UnixSeconds {
+        self.redeemer.now()
+    }
+}

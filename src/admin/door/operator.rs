@@ -1,0 +1,78 @@
+//! Who was admitted. Only this directory can create an [`Operator`].
+
+use std::fmt::Debug;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use crate::activity::{Activity, Event, EventKind};
+use crate::ledger::Ledger;
+use crate::redeem::Redeemer;
+use crate::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
+
+/// An admitted operator. Only `AdminDoor::enter` creates one, after it has checked the admin
+/// token.
+#[derive(Clone, Debug)]
+pub struct Operator {
+    pub(super) token: Arc<VerifiedToken>,
+    pub(super) ledger: Arc<dyn Ledger>,
+    pub(super) holder: Holder,
+    pub(super) client: IpAddr,
+    pub(super) redeemer: Arc<Redeemer>,
+    pub(super) activity: Arc<Activity>,
+}
+
+/// The holder of an admin token.
+#[derive(Clone, Debug)]
+pub(in crate::admin) struct Holder {
+    pub(in crate::admin) name: UserName,
+    pub(in crate::admin) role: AdminRole,
+    /// The key that signed the token.
+    pub(in crate::admin) key_id: KeyId,
+    /// The first moment at which the token is no longer valid.
+    pub(in crate::admin) expires_at: UnixSeconds,
+}
+
+/// An operator who may see the state of the nodes and nothing else, because this node may not know
+/// the latest revocations. Only `enter_to_look` and `sign_in` create one.
+#[derive(Debug)]
+pub(in crate::admin) struct StaleViewer(pub(super) Operator);
+
+impl StaleViewer {
+    pub(in crate::admin) const fn holder(&self) -> &Holder {
+        self.0.holder()
+    }
+
+    /// Records an action of the holder.
+    pub(in crate::admin) fn did(&self, what: &str) {
+        self.0.did(what);
+    }
+}
+
+impl From<Operator> for StaleViewer {
+    fn from(operator: Operator) -> Self {
+        Self(operator)
+    }
+}
+
+impl Operator {
+    pub(in crate::admin) const fn holder(&self) -> &Holder {
+        &self.holder
+    }
+
+    /// Returns `true` while the key of the token is trusted, and this node knows of no revocation.
+    /// The token may have expired: one of the command line lives for a minute.
+    pub(crate) fn is_trusted(&self) -> bool {
+        self.redeemer.keys().find(self.holder.key_id).is_some()
+            && self.ledger.last_known_standing(&self.token).is_ok_and(|standing| !standing.revoked)
+    }
+
+    /// Records an action of the operator.
+    pub(crate) fn did(&self, did: &str) {
+        let Holder { name, role, .. } = &self.holder;
+        // As a debug value, the name cannot be mistaken for other fields.
+        tracing::info!(target: "jeton::audit", operator = ?name.as_str(), %role, did);
+        let (operator, role, did) = (name.clone(), *role, did.to_owned());
+        let kind = EventKind::Operation { operator, role, did };
+        self.activity.record(Event::new(self.redeemer.now(), Some(self.client), kind));
+    }
+}

@@ -1,0 +1,138 @@
+//! `jeton config`: prints an example configuration, checks the current one, and lets the node read
+//! what it names.
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use crate::cli::global::Global;
+use crate::cli::terminal::format::CheckFormat;
+use crate::cli::terminal::{output, table};
+use crate::config::{Config, EXAMPLE, Environment};
+use crate::failure::Failure;
+use crate::humanize::counted;
+use crate::os::clock::SystemClock;
+use crate::setup::check::{self, Use};
+use crate::setup::grant::grant;
+use crate::text::plain_text::one_line;
+
+/// Print an example configuration, check the current one, or let the node read its files
+#[derive(Args, Debug)]
+pub(crate) struct ConfigArgs {
+    #[command(subcommand)]
+    command: ConfigCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum ConfigCommand {
+    Check(CheckArgs),
+    Example(ExampleArgs),
+    Grant(GrantArgs),
+}
+
+/// Print every key with its default and a comment
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  jeton config example
+  jeton config example > jeton.toml")]
+struct ExampleArgs {}
+
+/// Let the node's user read what the configuration names
+///
+/// The user that runs the node owns its ledger. Certificates, keys and profiles usually belong to
+/// root. This adds that user to the access control list of each file that the node needs, and of
+/// none beside it: the key of the VPN server's authority stays root's alone.
+///
+/// The service of the packages does this when it starts and when it reloads. So after a new user of
+/// an easy-rsa PKI: systemctl reload jeton
+///
+/// It takes nothing back when the configuration no longer names a file: `setfacl` does.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  jeton config grant
+  getfacl /etc/jeton/tls/key.pem       show who can read a file
+  setfacl -R -x user:jeton PATH        take the access back")]
+struct GrantArgs {}
+
+const CHECK_EXAMPLES: &str = "\
+Examples:
+  jeton config check
+  jeton config check --config /etc/jeton/jeton.toml
+  jeton config check --for mint              on a machine that only mints
+  ExecStartPre=/usr/bin/jeton config check   in a systemd unit
+
+Exit codes: 0 no problems, or only warnings; 1 problems, or warnings with --strict. Each has its
+own line on stderr. What concerns single users, such as an expired certificate, is a warning: the
+node serves all others.";
+
+/// Report every problem of the configuration at once
+///
+/// Checks jeton.toml, the JETON_* variables, and the keys, certificates and profiles that they
+/// name. It changes nothing, and works while a node is running.
+#[derive(Args, Debug)]
+#[command(after_help = CHECK_EXAMPLES)]
+struct CheckArgs {
+    /// What the configuration is for
+    #[arg(long = "for", value_name = "USE", value_enum, default_value_t = Use::Serve)]
+    wanted: Use,
+
+    /// Exit with 1 if there are warnings
+    #[arg(long)]
+    strict: bool,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = CheckFormat::Text)]
+    format: CheckFormat,
+}
+
+pub(crate) fn run(args: ConfigArgs, global: &Global) -> Result<(), Failure> {
+    match args.command {
+        ConfigCommand::Check(args) => check(&args, global),
+        ConfigCommand::Example(ExampleArgs {}) => output::show(EXAMPLE),
+        ConfigCommand::Grant(GrantArgs {}) => {
+            grant(&global.load()?)?.inspect(|remark| output::remark(remark));
+            Ok(())
+        }
+    }
+}
+
+fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
+    let environment = Environment::from_variables(std::env::vars_os());
+    let (config, faults) = Config::examine(global.config.as_deref(), &environment)?;
+    let (faults, warnings) = check::check(&config, &faults, args.wanted, &SystemClock);
+    let file = config.name();
+    match args.format {
+        CheckFormat::Text if faults.is_empty() => {
+            let but = match warnings.len() {
+                0 => String::new(),
+                count => format!(", but {}", counted(count, "warning")),
+            };
+            output::show(&format!("{file}: no problems{but}\n"))?;
+        }
+        CheckFormat::Text => {}
+        CheckFormat::Json => {
+            let result = json!({ "file": config.file, "faults": faults, "warnings": warnings });
+            output::show(&table::to_json(&result)?)?;
+        }
+    }
+    for warning in &warnings {
+        output::remark(&one_line(&format!("{file}: warning: {warning}")));
+    }
+    if faults.is_empty() {
+        if args.strict && !warnings.is_empty() {
+            return Err(Failure::say(
+                format!("{} for {file}, see above", counted(warnings.len(), "warning")),
+                "without --strict, warnings are no failure",
+            ));
+        }
+        return Ok(());
+    }
+    for fault in &faults {
+        output::remark(&one_line(&format!("{file}: {fault}")));
+    }
+    Err(Failure::say(
+        format!("{} in {file}, see above", counted(faults.len(), "problem")),
+        "`jeton config example` shows every key",
+    ))
+}

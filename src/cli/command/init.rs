@@ -1,0 +1,107 @@
+//! `jeton init`: creates everything that a node needs, or nothing.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueHint};
+
+use crate::ca::NewAuthority;
+use crate::cli::global::Global;
+use crate::cli::terminal::output;
+use crate::failure::Failure;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::setup::authority::parent::Parent;
+use crate::setup::layout::Layout;
+use crate::setup::new_node::{Plan, Vpn, admin_beside, create, listen, next_steps};
+use crate::setup::{authority, openvpn_server};
+use crate::token::url::PublicUrl;
+
+const EXAMPLES: &str = "\
+Examples:
+  jeton init --openvpn /etc/openvpn/server --public-url https://vpn.example.com
+                                     for the OpenVPN server of this machine
+  jeton init --openvpn /etc/openvpn/server --issue ...
+                                     with a certificate of its own for each download
+  jeton init --public-url https://vpn.example.com:8443
+                                     set [profiles] by hand
+  jeton init --dir node1 ...         in a directory, and not as the service of the packages
+  jeton init                         to try it on this machine: https://localhost:8443
+  jeton init --demo --dir demo       with a small OpenVPN PKI
+
+This creates jeton.toml, keys/trusted, keys/signing, ledger and tls. Anyone who has the
+profile-*.pem in keys/signing can mint. A node that only serves links does not need it, so
+move it to the machine that mints.";
+
+/// Create keys, ledger, certificate and jeton.toml
+///
+/// This creates everything or, if it fails, nothing. It never changes an existing file. The
+/// certificate is self-signed; replace it with one that your users' devices trust.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct InitArgs {
+    /// Directory of the node; created if it does not exist [default: for root, the directories of
+    /// the service, if jeton was installed as a package; else the current directory]
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    dir: Option<PathBuf>,
+
+    /// Origin of the links: https://HOST or https://HOST:PORT
+    #[arg(long, value_name = "URL", env = "JETON_PUBLIC_URL", value_hint = ValueHint::Url)]
+    #[arg(default_value = "https://localhost:8443")]
+    public_url: PublicUrl,
+
+    /// Serve the profiles of this OpenVPN server: its configuration, or the directory with it
+    ///
+    /// This reads the configuration and looks for the easy-rsa PKI, the client template and the TLS
+    /// key beside it. It changes none of them.
+    #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    openvpn: Option<PathBuf>,
+
+    /// Give each download a certificate of its own, instead of one for each user
+    ///
+    /// This creates an authority under that of the server's PKI, as `jeton ca new --parent` does.
+    /// All users can then have profiles, on several devices, and `jeton revoke --downloads` ends
+    /// one of them. If the key of the PKI has a passphrase, --passphrase-file names it.
+    #[arg(long, requires = "openvpn")]
+    issue: bool,
+
+    #[command(flatten)]
+    passphrase: PassphraseArgs,
+
+    /// Create an OpenVPN PKI as well: a CA, a server, and the users alice, bob and carol
+    #[arg(long, conflicts_with = "openvpn")]
+    demo: bool,
+}
+
+pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
+    let layout = Layout::choose(args.dir.as_deref());
+    let vpn = match &args.openvpn {
+        Some(path) => {
+            let host = args.public_url.host();
+            let mut found = openvpn_server::find(path, host, args.issue, &layout)?;
+            if args.issue {
+                found.authority = Some(new_authority(&found.pki, &args)?);
+            }
+            Vpn::Found(found)
+        }
+        None if args.demo => Vpn::Demo,
+        None => Vpn::Unknown,
+    };
+    let plan = Plan {
+        listen: listen(&args.public_url),
+        admin: admin_beside(listen(&args.public_url)),
+        public_url: args.public_url,
+        vpn,
+    };
+    let keys = create(&layout, &plan, &SystemClock)?;
+    output::show(&keys.paths(&layout))?;
+    output::remark(&next_steps(&layout, &plan));
+    Ok(())
+}
+
+/// Creates the authority for downloads under that of `pki`.
+fn new_authority(pki: &Path, args: &InitArgs) -> Result<NewAuthority, Failure> {
+    let now = SystemClock.now();
+    let parent = Parent::open(pki, &args.passphrase.read()?, now)?;
+    let name = authority::default_name(Some(args.public_url.host()));
+    authority::under(&parent, &name, now, authority::end(now, authority::DAYS))
+}

@@ -1,0 +1,120 @@
+//! The options of minting, shared by `mint` and `sacli`.
+
+use std::path::PathBuf;
+
+use clap::ValueHint;
+
+use crate::cli::configured::LazyConfig;
+use crate::cli::global::Global;
+use crate::cli::key_choice::{self, KeyChoice};
+use crate::client::AdminClient;
+use crate::client::endpoint::NodeUrl;
+use crate::client::recording::Recorder;
+use crate::config::ProfilesConfig;
+use crate::failure::Failure;
+use crate::ledger::Note;
+use crate::mint::Minter;
+use crate::mint::permission::Permissions;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::mint::users_file;
+use crate::profile::Passwords;
+use crate::token::KeyPurpose;
+use crate::token::url::PublicUrl;
+
+#[derive(clap::Args)]
+pub(crate) struct MinterArgs {
+    /// Signing key: an id from `jeton key list`, or a file [default: the newest profile key in the
+    /// signing directory]
+    #[arg(long, value_name = "KEYID|FILE", value_hint = ValueHint::FilePath)]
+    key: Option<KeyChoice>,
+
+    /// Origin of the links, https://HOST or https://HOST:PORT [default: `public_url` in the
+    /// configuration]
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url, env = "JETON_PUBLIC_URL")]
+    public_url: Option<PublicUrl>,
+
+    #[command(flatten)]
+    pub passphrase: PassphraseArgs,
+}
+
+impl MinterArgs {
+    /// Opens the key. The configuration is loaded only for what the command line does not set, so
+    /// minting with a key file needs none.
+    pub(crate) fn open(&self, global: &Global) -> Result<Minter, Failure> {
+        let config = LazyConfig::new(global);
+        let public_url = match &self.public_url {
+            Some(public_url) => public_url.clone(),
+            None => config.get()?.public_url.clone().ok_or_else(no_public_url)?,
+        };
+        let key =
+            key_choice::choose(self.key.as_ref(), KeyPurpose::Profile, &config, &self.passphrase)?;
+        Ok(Minter::new(&key, public_url))
+    }
+}
+
+/// Returns whether the VPN server asks for passwords, as far as the configuration of this machine
+/// tells.
+pub(crate) fn passwords(global: &Global) -> Passwords {
+    let config = LazyConfig::new(global);
+    let profiles = config.get().ok().and_then(|config| config.profiles.as_ref());
+    profiles.map_or_else(Passwords::default, ProfilesConfig::passwords)
+}
+
+fn no_public_url() -> Failure {
+    Failure::say(
+        "a link needs the public URL, which is not set",
+        "give --public-url https://HOST, or set `public_url` in the configuration",
+    )
+}
+
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct PermissionArgs {
+    /// File with the users who may have autologin, written by `jeton user list --format toml`
+    #[arg(long = "users", value_name = "FILE", value_hint = ValueHint::FilePath)]
+    users_file: Option<PathBuf>,
+
+    /// Mint autologin links without --users: you vouch that their users may have them
+    #[arg(long, conflicts_with = "users_file")]
+    allow_autologin: bool,
+}
+
+impl PermissionArgs {
+    pub(crate) fn read(&self) -> Result<Permissions, Failure> {
+        match &self.users_file {
+            Some(path) => users_file::read(path).map(Permissions::Listed),
+            None if self.allow_autologin => Ok(Permissions::Vouched),
+            None => Ok(Permissions::Unknown),
+        }
+    }
+}
+
+#[derive(clap::Args)]
+pub(crate) struct RecordArgs {
+    /// Record the links at the node on this machine, so that `jeton list` lists them before their
+    /// first use
+    #[arg(long)]
+    record: bool,
+
+    /// Record them at the node at this URL instead, such as http://127.0.0.1:8444 through a tunnel
+    #[arg(long, value_name = "URL", requires = "record", value_hint = ValueHint::Url)]
+    node: Option<NodeUrl>,
+
+    /// Note that `jeton list` shows with each of the links, such as their purpose
+    #[arg(long, value_name = "TEXT", requires = "record")]
+    note: Option<Note>,
+}
+
+impl RecordArgs {
+    /// Returns the node's client, with its key, if the tokens are to be recorded.
+    pub(crate) fn open(
+        &self,
+        passphrase: &PassphraseArgs,
+        global: &Global,
+    ) -> Result<Option<Recorder>, Failure> {
+        if !self.record {
+            return Ok(None);
+        }
+        let node = AdminClient::open(&global.load()?, self.node.as_ref(), passphrase)?;
+        Ok(Some(Recorder::new(node, self.note.clone())))
+    }
+}

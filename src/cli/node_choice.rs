@@ -1,0 +1,37 @@
+//! The options that say which node a command asks.
+
+use std::path::Path;
+
+use clap::ValueHint;
+
+use crate::client::AdminClient;
+use crate::client::endpoint::NodeUrl;
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::mint::signing::passphrase::PassphraseArgs;
+
+/// The options of a command that asks a node.
+#[derive(Debug, clap::Args)]
+pub(crate) struct NodeChoice {
+    /// Ask the node at this URL, such as http://127.0.0.1:8444 through a tunnel [default: the node
+    /// on this machine]
+    #[arg(id = "node-url", long = "node", global = true, value_name = "URL")]
+    #[arg(value_hint = ValueHint::Url)]
+    url: Option<NodeUrl>,
+
+    #[command(flatten)]
+    passphrase: PassphraseArgs,
+}
+
+impl NodeChoice {
+    /// Returns a client of the node, with the admin key that the configuration names.
+    pub(crate) fn open(&self, config: &Config) -> Result<AdminClient, Failure> {
+        AdminClient::open(config, self.url.as_ref(), &self.passphrase)
+    }
+
+    /// Returns a client of the node that the command line names, with the admin token in `file`.
+    pub(crate) fn open_with_token(&self, file: &Path) -> Result<AdminClient, Failure> {
+        let url = self.url.clone().ok_or_else(|| Failure::say("no node is named", "--node URL"))?;
+        AdminClient::with_token_file(url, file)
+    }
+}

@@ -1,0 +1,105 @@
+//! Asks the public listener of a node whether it is ready.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::crypto::aws_lc_rs;
+use ureq::Agent;
+use ureq::tls::TlsConfig;
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::{
+    ConnectionDetails, Connector, RustlsConnector, TcpConnector, Transport,
+};
+
+use crate::client::reachable::reachable;
+use crate::config::Public;
+use crate::net::http_server::TrustedProxies;
+
+/// The time limit for the whole request.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The most bytes of a response that are read. A node's response is shorter.
+const BODY_MAX: u64 = 1_000;
+
+/// Returns the status of the answer of `url`, and the first line of its body.
+pub(crate) fn ask(url: &str, header: ProxyHeader) -> Result<(u16, Option<String>), ureq::Error> {
+    let tls = TlsConfig::builder()
+        .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
+        .disable_verification(true)
+        .build();
+    let config = Agent::config_builder()
+        .timeout_global(Some(TIMEOUT))
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .proxy(None)
+        .tls_config(tls)
+        .build();
+    let connector = ().chain(TcpConnector::default()).chain(header);
+    let connector = connector.chain(RustlsConnector::default());
+    let agent = Agent::with_parts(config, connector, DefaultResolver::default());
+    let mut response = agent.get(url).call()?;
+    let body = response.body_mut().with_config().limit(BODY_MAX).read_to_string();
+    let line = body.ok().and_then(|body| body.lines().next().map(str::to_owned));
+    Ok((response.status().as_u16(), line.filter(|line| !line.is_empty())))
+}
+
+/// Whether to begin a connection as a proxy that asks for itself. With `public.proxy_protocol`, a
+/// node expects that of its proxies, which may be on its own machine.
+#[derive(Debug, Default)]
+pub(crate) struct ProxyHeader(bool);
+
+impl ProxyHeader {
+    /// Returns what the listener `public` expects of this machine.
+    pub(crate) fn of(public: &Public) -> Self {
+        let proxies = TrustedProxies::new(public.trusted_proxies.clone());
+        // A connection to an address of this machine comes from the same one.
+        Self(proxies.announcing(public.proxy_protocol).announces(reachable(public.listen).ip()))
+    }
+}
+
+impl<In: Transport> Connector<In> for ProxyHeader {
+    type Out = In;
+
+    fn connect(
+        &self,
+        details: &ConnectionDetails<'_>,
+        connected: Option<In>,
+    ) -> Result<Option<In>, ureq::Error> {
+        let Some(mut transport) = connected else { return Ok(None) };
+        if !self.0 {
+            return Ok(Some(transport));
+        }
+        let header = b"PROXY UNKNOWN\r\n";
+        if let Some(output) = transport.buffers().output().get_mut(..header.len()) {
+            output.copy_from_slice(header);
+        }
+        transport.transmit_output(header.len(), details.timeout)?;
+        Ok(Some(transport))
+    }
+}
+
+/// Returns the URL of the public listener, as seen from its own machine.
+pub(crate) fn local(public: &Public) -> String {
+    let scheme = if public.plain_http { "http" } else { "https" };
+    format!("{scheme}://{}/readyz", reachable(public.listen))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn asks_a_listener_on_all_addresses_on_loopback() {
+        let public = |listen: &str, plain_http| Public {
+            listen: listen.parse().unwrap(),
+            tls_cert: None,
+            tls_key: None,
+            plain_http,
+            trusted_proxies: Vec::new(),
+            proxy_protocol: false,
+        };
+        assert_eq!(local(&public("0.0.0.0:443", false)), "https://127.0.0.1:443/readyz");
+        assert_eq!(local(&public("[::]:8443", true)), "http://[::1]:8443/readyz");
+        assert_eq!(local(&public("192.0.2.1:443", false)), "https://192.0.2.1:443/readyz");
+    }
+}

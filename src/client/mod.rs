@@ -1,0 +1,496 @@
+//! The clients of a node; above all, that of its admin API.
+//!
+//! It signs each request with a new admin token, which is valid for a minute and never shown. So no
+//! one has to sign in, and no session remains. It connects to the socket in the configuration, or
+//! to the URL that the command line names, and to nothing else ([`endpoint`]).
+//!
+//! [`query`] selects tokens and downloads, and [`members`] nodes. [`recording`] records minted
+//! tokens, and [`typos`] finds revocations that may be mistyped. [`public`], [`fetch`] and
+//! [`health`] ask the public listener. Tests use a `fake_node`.
+
+pub(crate) mod endpoint;
+mod error;
+#[cfg(test)]
+pub(crate) mod fake_node;
+pub(crate) mod fetch;
+pub(crate) mod health;
+pub(crate) mod login_name;
+pub(crate) mod members;
+pub(crate) mod public;
+pub(crate) mod query;
+mod reachable;
+pub(crate) mod recording;
+mod socket_transport;
+pub(crate) mod typos;
+
+use std::fmt::Display;
+use std::io::ErrorKind::PermissionDenied;
+use std::net::IpAddr;
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, iter, thread};
+
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
+use ureq::http::Response;
+use ureq::typestate::WithBody;
+use ureq::{Agent, Body, RequestBuilder};
+use zeroize::Zeroizing;
+
+use crate::api::downloads::DownloadList;
+use crate::api::inspection::{Prospect, Question};
+use crate::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
+use crate::api::tokens::{NewRecords, TokenList};
+use crate::api::users::{Permission, UserList};
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::ledger::{Cursor, DownloadCursor, Note};
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::signing_key;
+use crate::mint::{self, MintError};
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::file_access::{OpenToOthers, check_writers};
+use crate::os::random;
+use crate::text::percent;
+use crate::token::{
+    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UnixSeconds, UserName,
+};
+use endpoint::{Endpoint, NodeUrl};
+pub(crate) use error::ClientError;
+use query::{DownloadFilter, TokenFilter};
+
+/// The lifetime of a request's admin token, in seconds.
+const TOKEN_LIFETIME: u32 = 60;
+
+/// The user of the admin token if the login name is unknown.
+const DEFAULT_USER: &str = "cli";
+
+/// The most bytes of a response that are read: the backup of ten million links.
+const RESPONSE_LEN_MAX: u64 = 2 << 30;
+
+/// How long a backup may take: the longest response at 5 Mbit/s.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// The number of tokens or downloads in one request, the most that a node returns.
+const PAGE_LEN: u32 = 1_000;
+
+/// A client of one node's admin API.
+pub(crate) struct AdminClient {
+    agent: Agent,
+    endpoint: Endpoint,
+    credential: Credential,
+}
+
+/// What shows a node who asks.
+enum Credential {
+    /// Signs a token for each request.
+    Key(Box<SigningKey>),
+    /// One token for all requests.
+    Token(Zeroizing<String>),
+}
+
+impl AdminClient {
+    /// Creates a client of the node at `url`, or else of the node on this machine, with the admin
+    /// key that the configuration names.
+    pub(crate) fn open(
+        config: &Config,
+        url: Option<&NodeUrl>,
+        passphrase: &PassphraseArgs,
+    ) -> Result<Self, Failure> {
+        let endpoint = match url {
+            Some(url) => Endpoint::Url(url.clone()),
+            None => own_node(config)?,
+        };
+        let dir = config.keys.dir_to_sign_with(KeyPurpose::Admin)?;
+        let key = signing_key::load(dir, KeyPurpose::Admin, None, &passphrase.read()?)?;
+        Ok(Self::new(endpoint, key))
+    }
+
+    /// Creates a client of the node at `url`, with the admin token in `file`.
+    pub(crate) fn with_token_file(url: NodeUrl, file: &Path) -> Result<Self, Failure> {
+        let hint = "make it with `jeton admin-link --role viewer --format token`";
+        let read = fs::read_to_string(file).map(Zeroizing::new).map_err(|error| {
+            Failure::say(format!("cannot read {}: {error}", file.display()), hint)
+        });
+        let token = Zeroizing::new(read?.trim().to_owned());
+        let (endpoint, credential) = (Endpoint::Url(url), Credential::Token(token));
+        Ok(Self { agent: endpoint.agent(), endpoint, credential })
+    }
+
+    pub(crate) fn new(endpoint: Endpoint, key: SigningKey) -> Self {
+        Self { agent: endpoint.agent(), endpoint, credential: Credential::Key(Box::new(key)) }
+    }
+
+    /// Returns the id of the key that it signs with; `None` if it has only a token.
+    pub(crate) const fn key_id(&self) -> Option<KeyId> {
+        match &self.credential {
+            Credential::Key(key) => Some(key.verifying_key().id()),
+            Credential::Token(_) => None,
+        }
+    }
+
+    /// Requests all tokens that match `filter`, page by page. Ends after the first error.
+    pub(crate) fn tokens(
+        &self,
+        filter: &TokenFilter,
+    ) -> impl Iterator<Item = Result<TokenList, ClientError>> {
+        let path = format!("tokens?limit={PAGE_LEN}{}", filter.to_text());
+        self.pages(path, Cursor::gt)
+    }
+
+    /// Requests all downloads that match `filter`, in the same way.
+    pub(crate) fn downloads(
+        &self,
+        filter: &DownloadFilter,
+    ) -> impl Iterator<Item = Result<DownloadList, ClientError>> {
+        let path = format!("downloads?limit={PAGE_LEN}{}", filter.to_text());
+        self.pages(path, DownloadCursor::lt)
+    }
+
+    /// Requests a list page by page, and parses each while the node makes the next. `is_after`
+    /// returns whether a cursor is after another one.
+    fn pages<T: DeserializeOwned, C: Copy + DeserializeOwned + Display>(
+        &self,
+        path: String,
+        is_after: fn(&C, &C) -> bool,
+    ) -> impl Iterator<Item = Result<T, ClientError>> {
+        #[derive(Deserialize)]
+        struct PageEnd<C> {
+            next: Option<C>,
+        }
+        let (mut waiting, mut after) = (Some(self.get_bytes(&path)), None);
+        iter::from_fn(move || {
+            let page = waiting.take()?.and_then(|body| {
+                let PageEnd { next: Some(cursor) } = self.parse(&body)? else {
+                    return self.parse(&body);
+                };
+                // A cursor that does not advance would be requested forever.
+                if after.replace(cursor).is_some_and(|after| !is_after(&cursor, &after)) {
+                    let at = self.endpoint.clone();
+                    return Err(ClientError::NotAnAdminApi { at, status: 200 });
+                }
+                let next = format!("{path}&after={cursor}");
+                thread::scope(|scope| {
+                    scope.spawn(|| waiting = Some(self.get_bytes(&next)));
+                    self.parse(&body)
+                })
+            });
+            Some(page.inspect_err(|_| waiting = None))
+        })
+    }
+
+    /// Returns `true` if the node knows a token that matches `filter`.
+    pub(crate) fn knows(&self, filter: &TokenFilter) -> Result<bool, ClientError> {
+        let page: TokenList = self.get(&format!("tokens?limit=1{}", filter.to_text()))?;
+        Ok(!page.tokens.is_empty())
+    }
+
+    /// Records tokens that were minted here, so that they are listed before their first use: at most
+    /// [`RECORDS_MAX`](crate::api::tokens::RECORDS_MAX).
+    pub(crate) fn record(&self, tokens: &[Token], note: Option<&Note>) -> Result<(), ClientError> {
+        let tokens = tokens.iter().map(|token| token.as_str().to_owned()).collect();
+        let records = NewRecords { tokens, note: note.cloned() };
+        let IgnoredAny = self.post(AdminRole::Operator, "records", &records)?;
+        Ok(())
+    }
+
+    /// Revokes tokens; for a user, returns the last second whose tokens are refused.
+    pub(crate) fn revoke(
+        &self,
+        revocation: &NewRevocation,
+    ) -> Result<Option<UnixSeconds>, ClientError> {
+        // An operator may revoke only what the node lists, and only so often.
+        let revoked: RevocationInfo = self.post(AdminRole::Admin, "revocations", revocation)?;
+        Ok(revoked.issued_until)
+    }
+
+    /// Returns which downloads are ended, as `jeton gate` reads it.
+    pub(crate) fn download_rules(&self) -> Result<String, ClientError> {
+        let ended: EndedDownloads = self.get("ended-downloads")?;
+        Ok(ended.rules)
+    }
+
+    pub(crate) fn users(&self) -> Result<UserList, ClientError> {
+        self.get("users")
+    }
+
+    /// Returns the users, and what each can have.
+    pub(crate) fn users_with_readiness(&self) -> Result<UserList, ClientError> {
+        self.get("users?ready=true")
+    }
+
+    /// Allows or denies `user` autologin profiles.
+    pub(crate) fn permit(&self, user: &UserName, allowed: bool) -> Result<(), ClientError> {
+        let path = format!("users/{}/autologin", percent::encode(user.as_str()));
+        let request = self.agent.put(self.url(&path));
+        let IgnoredAny = self.send(AdminRole::Admin, request, &Permission { allowed })?;
+        Ok(())
+    }
+
+    /// Asks what a download with `token` would do, and spends nothing. It comes from `client`, or
+    /// else from this machine.
+    pub(crate) fn inspect(
+        &self,
+        token: &str,
+        client: Option<IpAddr>,
+    ) -> Result<Prospect, ClientError> {
+        let question = Question { token: token.to_owned(), client };
+        self.post(AdminRole::Viewer, "inspect", &question)
+    }
+
+    /// Returns everything that the node has counted, as `jeton ledger restore` reads it.
+    pub(crate) fn backup(&self) -> Result<Vec<u8>, ClientError> {
+        let request = self
+            .agent
+            .get(self.url("backup"))
+            .config()
+            .timeout_global(Some(BACKUP_TIMEOUT))
+            .build();
+        self.read_bytes(request.header("Authorization", &*self.bearer(AdminRole::Admin)?).call())
+    }
+
+    /// Sends `body` to `path` in `role` and returns the response.
+    pub(crate) fn post<T: DeserializeOwned>(
+        &self,
+        role: AdminRole,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, ClientError> {
+        self.send(role, self.agent.post(self.url(path)), body)
+    }
+
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
+        self.parse(&self.get_bytes(path)?)
+    }
+
+    fn get_bytes(&self, path: &str) -> Result<Vec<u8>, ClientError> {
+        let request = self.agent.get(self.url(path));
+        self.read_bytes(request.header("Authorization", &*self.bearer(AdminRole::Viewer)?).call())
+    }
+
+    fn send<T: DeserializeOwned>(
+        &self,
+        role: AdminRole,
+        request: RequestBuilder<WithBody>,
+        body: &impl Serialize,
+    ) -> Result<T, ClientError> {
+        let response = request.header("Authorization", &*self.bearer(role)?).send_json(body);
+        self.parse(&self.read_bytes(response)?)
+    }
+
+    fn url(&self, path: &str) -> String {
+        format!("{}/api/v1/{path}", self.endpoint.origin())
+    }
+
+    /// Returns the header with the token of one request, which has no more than the role it needs
+    /// if it is minted here.
+    fn bearer(&self, role: AdminRole) -> Result<Zeroizing<String>, ClientError> {
+        let key = match &self.credential {
+            Credential::Key(key) => key,
+            Credential::Token(token) => return Ok(Zeroizing::new(format!("Bearer {}", &**token))),
+        };
+        #[expect(clippy::expect_used, reason = "the constant is a name")]
+        let user = login_name::get()
+            .unwrap_or_else(|| NewUserName::new(DEFAULT_USER).expect("it is a user name"));
+        let lifetime = Lifetime::from_seconds(TOKEN_LIFETIME).map_err(MintError::from)?;
+        let token = mint::mint_admin(key, role, user, lifetime, SystemClock.now(), random::fill)?;
+        Ok(Zeroizing::new(format!("Bearer {}", token.as_str())))
+    }
+
+    /// Reads a response in JSON, or the error in it.
+    fn parse<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, ClientError> {
+        let at = self.endpoint.clone();
+        // From bytes, each string would be checked for UTF-8 by itself.
+        let parsed = str::from_utf8(body).ok().and_then(|text| serde_json::from_str(text).ok());
+        parsed.ok_or(ClientError::NotAnAdminApi { at, status: 200 })
+    }
+
+    fn read_bytes(
+        &self,
+        response: Result<Response<Body>, ureq::Error>,
+    ) -> Result<Vec<u8>, ClientError> {
+        let at = || self.endpoint.clone();
+        let mut response = response.map_err(|source| ClientError::unanswered(at(), source))?;
+        let status = response.status();
+        let body = response.body_mut().with_config().limit(RESPONSE_LEN_MAX).read_to_vec();
+        let body = body.map_err(|source| ClientError::NoResponse { at: at(), source })?;
+        if status.is_success() {
+            return Ok(body);
+        }
+        let unreadable = |_| ClientError::NotAnAdminApi { at: at(), status: status.as_u16() };
+        Err(ClientError::refusal(&body).map_err(unreadable)?)
+    }
+}
+
+/// Returns the socket of the node on this machine.
+///
+/// # Errors
+///
+/// [`Failure`] if another user may have created it: they would receive admin tokens.
+fn own_node(config: &Config) -> Result<Endpoint, Failure> {
+    let at = Endpoint::Socket(config.admin.socket.clone());
+    match check_writers(&config.admin.socket, &config.users()) {
+        Ok(()) => Ok(at),
+        Err(OpenToOthers::Io { source, .. }) if source.kind() == PermissionDenied => {
+            Err(ClientError::Forbidden { at }.into())
+        }
+        Err(error) => {
+            let hint = "nothing was sent: another program may listen in place of the node";
+            Err(Failure::new(&error, hint))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::slice;
+
+    use serde_json::json;
+
+    use super::fake_node::{FakeNode, client_of};
+    use super::*;
+    use crate::ledger::TokenState;
+    use crate::mint::tests::{mint, order};
+    use crate::token::{Batch, Nonce, Purpose, UntrustedToken};
+
+    fn failure<T: std::fmt::Debug>(response: Result<T, ClientError>) -> String {
+        Failure::from(response.unwrap_err()).to_string()
+    }
+
+    #[test]
+    fn each_request_carries_its_own_admin_token() {
+        let node =
+            FakeNode::answering([(200, r#"{"tokens":[],"next":null}"#), (200, r#"{"users":[]}"#)]);
+        let client = node.client();
+        assert!(!client.knows(&TokenFilter::default()).unwrap());
+        assert!(client.users().unwrap().users.is_empty());
+        let requests = node.requests();
+        let tokens: Vec<_> = requests.iter().map(|request| request.bearer()).collect();
+        assert_ne!(tokens[0], tokens[1]);
+        for token in tokens {
+            let claims = UntrustedToken::parse(token).unwrap().untrusted_claims().unwrap();
+            assert_eq!(claims.purpose, Purpose::Admin(AdminRole::Viewer), "the least role");
+            assert_eq!(claims.lifetime.seconds(), 60);
+        }
+        assert_eq!(requests[0].line(), "GET /api/v1/tokens?limit=1&state=live HTTP/1.1");
+        assert_eq!(requests[1].line(), "GET /api/v1/users HTTP/1.1");
+    }
+
+    /// Returns a token as a node writes it. Each `byte` makes another token.
+    fn token_json(byte: u8, note: &str) -> String {
+        let id = Nonce::new(Batch([1; 4]), [byte; 12]);
+        format!(
+            r#"{{"id":"{id}","key_id":"3f2a9c01","batch":"01010101","user":"alice","profile_type":"user-locked","uses":3,"used":1,"uses_left":2,"state":"in-use","note":{note},"issued_at":"2026-11-23T12:00:00Z","expires_at":"2026-11-23T13:00:00Z"}}"#
+        )
+    }
+
+    #[test]
+    fn tokens_are_read_page_by_page() {
+        let first = format!(
+            r#"{{"tokens":[{},{}],"next":"7.3f2a9c01.AQEBAQMDAwMDAwMDAwMDAw"}}"#,
+            token_json(2, "\"\""),
+            token_json(3, r#""her \u001b\u202e phone""#)
+        );
+        let last = format!(r#"{{"tokens":[{}],"next":null}}"#, token_json(4, "\"\""));
+        let node = FakeNode::answering([(200, first.as_str()), (200, last.as_str())]);
+        let filter =
+            TokenFilter { user: Some(UserName::new("a b").unwrap()), ..Default::default() };
+        let pages: Result<Vec<_>, _> = node.client().tokens(&filter).collect();
+        let tokens: Vec<_> = pages.unwrap().into_iter().flat_map(|page| page.tokens).collect();
+        let ids: Vec<_> = tokens.iter().map(|token| token.id).collect();
+        assert_eq!(ids, [2, 3, 4].map(|byte| Nonce::new(Batch([1; 4]), [byte; 12])));
+        assert_eq!(tokens[0].batch, Batch([1; 4]));
+        assert_eq!((tokens[0].uses, tokens[0].used, tokens[0].uses_left), (Some(3), 1, Some(2)));
+        assert_eq!((tokens[0].state, tokens[0].note.is_empty()), (TokenState::InUse, true));
+        assert_eq!(tokens[1].note.as_str(), "her \u{fffd}\u{fffd} phone");
+        assert_eq!(tokens[0].expires_at, UnixSeconds::new(1_795_438_800));
+        let lines: Vec<_> =
+            node.requests().iter().map(|request| request.line().to_owned()).collect();
+        assert_eq!(
+            lines,
+            [
+                "GET /api/v1/tokens?limit=1000&state=live&user=a%20b HTTP/1.1",
+                "GET /api/v1/tokens?limit=1000&state=live&user=a%20b&after=7.3f2a9c01.AQEBAQMDAwMDAwMDAwMDAw HTTP/1.1",
+            ]
+        );
+    }
+
+    #[test]
+    fn a_cursor_that_does_not_advance_ends_the_listing() {
+        let page = r#"{"tokens":[],"next":"7.3f2a9c01.AQEBAQMDAwMDAwMDAwMDAw"}"#;
+        let node = FakeNode::answering([(200, page), (200, page)]);
+        let pages = node.client().tokens(&TokenFilter::default()).collect::<Result<Vec<_>, _>>();
+        let failure = failure(pages);
+        assert!(failure.contains("is not the admin API"), "{failure}");
+        assert_eq!(node.requests().len(), 2);
+    }
+
+    #[test]
+    fn a_minted_token_is_recorded_with_its_note() {
+        let node = FakeNode::answering([(200, r#"{"id":"x"}"#), (200, r#"{"id":"x"}"#)]);
+        let client = node.client();
+        let minted = mint(&[order("alice")], 1_000).remove(0).token;
+        let token = minted.as_str();
+        client.record(slice::from_ref(&minted), None).unwrap();
+        client.record(slice::from_ref(&minted), Some(&"her phone".parse().unwrap())).unwrap();
+        let requests = node.requests();
+        assert_eq!(requests[0].line(), "POST /api/v1/records HTTP/1.1");
+        assert_eq!(requests[0].body(), json!({ "tokens": [token] }));
+        let with_note = json!({ "tokens": [token], "note": "her phone" });
+        assert_eq!(requests[1].body(), with_note);
+    }
+
+    #[test]
+    fn revoking_a_user_returns_the_last_second() {
+        let node = FakeNode::answering([
+            (200, r#"{"revoked":"user alice","issued_until":"2026-11-23T13:00:00Z"}"#),
+            (200, r#"{"revoked":"batch 0a1b2c3d"}"#),
+        ]);
+        let client = node.client();
+        let until = client.revoke(&NewRevocation::user(UserName::new("alice").unwrap())).unwrap();
+        assert_eq!(until, Some(UnixSeconds::new(1_795_438_800)));
+        assert_eq!(client.revoke(&NewRevocation::batch(Batch([10, 27, 44, 61]))).unwrap(), None);
+        let requests = node.requests();
+        assert_eq!(requests[0].line(), "POST /api/v1/revocations HTTP/1.1");
+        assert_eq!(requests[0].body(), json!({ "user": "alice" }));
+    }
+
+    #[test]
+    fn a_user_name_is_one_path_segment() {
+        let node = FakeNode::answering([(200, r#"{"user":"x","autologin":true}"#)]);
+        let user = UserName::new("a b?#%\u{fc}@example.com").unwrap();
+        node.client().permit(&user, true).unwrap();
+        let requests = node.requests();
+        assert_eq!(
+            requests[0].line(),
+            "PUT /api/v1/users/a%20b%3F%23%25%C3%BC%40example.com/autologin HTTP/1.1"
+        );
+        assert_eq!(requests[0].body(), json!({ "allowed": true }));
+    }
+
+    #[test]
+    fn a_refusal_has_the_message_and_hint_of_the_node() {
+        let body = r#"{"error":{"code":"forbidden","message":"no \u001b[31mway","hint":"ask"}}"#;
+        let node = FakeNode::answering([(403, body)]);
+        let failure = failure(node.client().users());
+        assert_eq!(failure, "error: no \u{fffd}[31mway\nhint: ask");
+    }
+
+    #[test]
+    fn other_responses_are_rejected() {
+        for response in [(200, "<html>"), (404, "not found"), (302, ""), (200, "{}")] {
+            let node = FakeNode::answering([response]);
+            let failure = failure(node.client().users());
+            assert!(failure.contains("is not the admin API"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn a_refused_connection_names_the_address() {
+        let address = FakeNode::unused_address();
+        let failure = failure(client_of(address).users());
+        let reason = format!("cannot reach the node at http://{address}");
+        assert!(failure.contains(&reason), "{failure}");
+        assert!(failure.contains("hint: check that the node and the tunnel"), "{failure}");
+    }
+}

@@ -1,0 +1,137 @@
+//! Records minted tokens at a node.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+
+use indicatif::ProgressBar;
+
+use crate::api::tokens::RECORDS_MAX;
+use crate::client::AdminClient;
+use crate::failure::Failure;
+use crate::ledger::Note;
+use crate::mint::Minted;
+use crate::mint::order_check::OrderCheck;
+use crate::mint::permission::Permissions;
+use crate::redeem::Refusal;
+use crate::token::Token;
+
+/// The most requests under way at once. The node writes what they record to its disk together.
+const WORKERS_MAX: usize = 32;
+
+/// Fewer requests are not worth another worker.
+const REQUESTS_PER_WORKER: usize = 4;
+
+pub(crate) struct Recorder {
+    node: AdminClient,
+    note: Option<Note>,
+}
+
+impl Recorder {
+    pub(crate) const fn new(node: AdminClient, note: Option<Note>) -> Self {
+        Self { node, note }
+    }
+
+    /// Asks the node for its users. Call this before minting, so that nothing is minted if the node
+    /// is unreachable.
+    pub(crate) fn ask(&self, given: Permissions) -> Result<OrderCheck, Failure> {
+        Ok(OrderCheck::of_users(self.node.users()?, given))
+    }
+
+    /// Rejects a link that the node would refuse, as it does all links of a key that it does not trust
+    /// or that is revoked. A permission that `is_given` on the command line may not be on the node yet.
+    pub(crate) fn check(&self, minted: &Minted, is_given: bool) -> Result<(), Failure> {
+        let client = minted.claims.network.map(|network| network.address());
+        let reason = self.node.inspect(minted.token.as_str(), client)?.reason;
+        let is_expected = |why: &String| is_given && *why == Refusal::AutologinDenied.to_string();
+        let Some(reason) = reason.filter(|why| !is_expected(why)) else { return Ok(()) };
+        Err(Failure::say(
+            format!("the node would refuse the link for {}: {reason}", minted.claims.user),
+            "no link was shown; reload the node if the key is new, and see `jeton config check` there. \
+             `--unchecked` mints without this check",
+        ))
+    }
+
+    /// Records the tokens of one batch, and stops at the first error.
+    pub(crate) fn record(&self, batch: &[Token], bar: &ProgressBar) -> Result<(), Failure> {
+        let requests: Vec<_> = batch.chunks(RECORDS_MAX).collect();
+        let (next, recorded) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let failed = Mutex::new(None);
+        let work = || {
+            while let Some(some) = requests.get(next.fetch_add(1, Ordering::Relaxed)) {
+                if let Err(error) = self.node.record(some, self.note.as_ref()) {
+                    next.store(requests.len(), Ordering::Relaxed);
+                    let mut failed = failed.lock().unwrap_or_else(PoisonError::into_inner);
+                    *failed = Some(error);
+                    return;
+                }
+                recorded.fetch_add(some.len(), Ordering::Relaxed);
+                bar.inc(some.len() as u64);
+            }
+        };
+        let workers = (requests.len() / REQUESTS_PER_WORKER).clamp(1, WORKERS_MAX);
+        thread::scope(|scope| (0..workers).for_each(|_| _ = scope.spawn(work)));
+        let failed = failed.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let (Some(error), Some(one)) = (failed, batch.first()) else { return Ok(()) };
+        Err(Failure::say(
+            format!(
+                "the node confirmed {} of {} records: {}",
+                recorded.into_inner(),
+                batch.len(),
+                Failure::from(error).reason()
+            ),
+            format!(
+                "links need no record to work; `jeton list` lists the unrecorded ones from their first \
+                 use on. To revoke all: jeton revoke --batch {}",
+                one.id().nonce.batch()
+            ),
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::client::fake_node::FakeNode;
+    use crate::mint::tests::{mint, order};
+
+    fn batch() -> Vec<Token> {
+        let orders = [(); RECORDS_MAX + 3].map(|()| order("alice"));
+        mint(&orders, 1_000).into_iter().map(|minted| minted.token).collect()
+    }
+
+    fn recorder(node: &FakeNode) -> Recorder {
+        Recorder { node: node.client(), note: Some("a sheet".parse().unwrap()) }
+    }
+
+    #[test]
+    fn records_every_token() {
+        let node = FakeNode::answering([(200, "{}"), (200, "{}")]);
+        let batch = batch();
+        recorder(&node).record(&batch, &ProgressBar::hidden()).unwrap();
+        for (request, tokens) in node.requests().iter().zip(batch.chunks(RECORDS_MAX)) {
+            let tokens: Vec<_> = tokens.iter().map(Token::as_str).collect();
+            assert_eq!(request.body(), json!({ "tokens": tokens, "note": "a sheet" }));
+        }
+    }
+
+    #[test]
+    fn the_error_counts_what_was_recorded_and_shows_no_token() {
+        let no = r#"{"error":{"code":"x","message":"the ledger is not ready","hint":"wait"}}"#;
+        let node = FakeNode::answering([(200, "{}"), (503, no)]);
+        let batch = batch();
+        let failure = recorder(&node).record(&batch, &ProgressBar::hidden()).unwrap_err();
+        let message = failure.to_string();
+        assert!(
+            message.starts_with(
+                "error: the node confirmed 25 of 28 records: the ledger is not ready\nhint: links need"
+            ),
+            "{message}"
+        );
+        assert!(message.ends_with("jeton revoke --batch 01010101"), "{message}");
+        assert!(!message.contains(batch[25].as_str()));
+        assert_eq!(node.requests().len(), 2);
+    }
+}

@@ -1,0 +1,231 @@
+//! Rejects orders for links that nodes would refuse. It relies on the command line and, if one is
+//! asked, on a node.
+//!
+//! This prevents useless links and is not a security check: the nodes check again when a link is
+//! used.
+
+use std::collections::BTreeSet;
+
+use thiserror::Error;
+
+use super::permission::{NeedAutologin, Permissions};
+use crate::api::users::UserList;
+use crate::failure::Failure;
+use crate::mint::Order;
+use crate::profile::{Passwords, ProfileError, ProfileSource};
+use crate::token::{ProfileKind, UnixSeconds, UserName, look_alike};
+
+/// What is known about the users.
+#[derive(Debug)]
+pub(crate) struct OrderCheck {
+    /// Users with a profile; `None` if no node was asked.
+    known: Option<BTreeSet<UserName>>,
+    permissions: Permissions,
+    passwords: Passwords,
+    /// The profiles on this machine, and the time by which they are checked.
+    profiles: Option<(Box<dyn ProfileSource>, UnixSeconds)>,
+}
+
+/// Why the link of an order would be refused.
+#[derive(Debug, Error)]
+pub(crate) enum OrderError {
+    /// There is no profile for the user.
+    #[error("unknown user {0}")]
+    UnknownUser(UserName),
+    /// The profiles on this machine include none for the user.
+    #[error("there is no profile to deliver: {reason}")]
+    NoProfile { user: UserName, reason: ProfileError },
+    /// The server takes no client without a certificate, which a server-locked profile lacks.
+    #[error("there are no server-locked profiles: the server requires certificates")]
+    NoServerLocked,
+    /// The user is not known to be allowed autologin.
+    #[error(transparent)]
+    NeedAutologin(#[from] NeedAutologin),
+}
+
+impl OrderCheck {
+    /// Checks permissions only.
+    pub(crate) const fn offline(permissions: Permissions) -> Self {
+        Self { known: None, permissions, passwords: Passwords::Asked, profiles: None }
+    }
+
+    /// Returns the check for a server that asks for passwords or does not.
+    pub(crate) fn with_passwords(self, passwords: Passwords) -> Self {
+        Self { passwords, ..self }
+    }
+
+    /// Returns the check that also loads the profile that each order is for.
+    pub(crate) fn with_profiles(self, source: Box<dyn ProfileSource>, now: UnixSeconds) -> Self {
+        Self { profiles: Some((source, now)), ..self }
+    }
+
+    /// Returns the check that accepts users without a profile.
+    pub(crate) fn without_profiles(self) -> Self {
+        Self { known: None, profiles: None, ..self }
+    }
+
+    /// Checks by the users of a node. The `given` permissions override those of the node.
+    pub(crate) fn of_users(UserList { users, any_user }: UserList, given: Permissions) -> Self {
+        let allowed = users.iter().filter(|user| user.autologin).map(|user| user.user.clone());
+        let permissions = match given {
+            Permissions::Unknown => Permissions::Listed(allowed.collect()),
+            Permissions::Vouched | Permissions::Listed(_) => given,
+        };
+        let known = users.into_iter().filter(|user| user.profile).map(|user| user.user);
+        let known = (!any_user).then(|| known.collect());
+        Self { known, ..Self::offline(permissions) }
+    }
+
+    /// Rejects an order whose link would be refused, and says what to do.
+    pub(crate) fn accept(&self, order: &Order) -> Result<(), Failure> {
+        self.check(order).map_err(|error| self.explain(&error))
+    }
+
+    /// Adds what to do to an error.
+    pub(crate) fn explain(&self, error: &OrderError) -> Failure {
+        Failure::new(error, self.hint(error))
+    }
+
+    /// Returns what to do about an error. It may name a user whose name looks the same.
+    fn hint(&self, error: &OrderError) -> String {
+        let alike = |user: &UserName| {
+            let listed = self.profiles.as_ref().and_then(|(source, _)| source.users().ok());
+            let mut known = listed.iter().flatten().chain(self.known.iter().flatten());
+            known.find(|known| look_alike(known, user)).cloned()
+        };
+        match error {
+            OrderError::UnknownUser(user) => match alike(user) {
+                Some(alike) => {
+                    format!("there is a profile for {alike}; `jeton user list` lists the users")
+                }
+                None => "`jeton user list` lists the users with a profile".to_owned(),
+            },
+            OrderError::NoProfile { user, .. } => {
+                let alike = alike(user).map(|alike| format!("did you mean {alike}? "));
+                format!(
+                    "{}`jeton user list` lists the users with a profile; `--unchecked` mints for \
+                     others",
+                    alike.unwrap_or_default()
+                )
+            }
+            OrderError::NoServerLocked => {
+                "mint user-locked links; if it takes passwords alone, set `profiles.passwords` to \"asked\""
+                    .to_owned()
+            }
+            OrderError::NeedAutologin(error) => error.hint.clone(),
+        }
+    }
+
+    /// Rejects an order whose link would be refused.
+    pub(crate) fn check(&self, order: &Order) -> Result<(), OrderError> {
+        if !self.passwords.allow(order.kind) {
+            return Err(OrderError::NoServerLocked);
+        }
+        // A server-locked profile may be for a user without a certificate, who is not in the list.
+        if order.kind != ProfileKind::ServerLocked {
+            self.check_profile(order.user.name()).map_err(|unknown| {
+                // The files on this machine may say more than that.
+                match self.load_profile(order) {
+                    Err(error) if error.is_revoked() => error,
+                    _ => unknown,
+                }
+            })?;
+        }
+        self.permissions.check(order)?;
+        self.load_profile(order)
+    }
+
+    /// Rejects an order without a profile. What this user cannot read is not checked.
+    fn load_profile(&self, order: &Order) -> Result<(), OrderError> {
+        let Some((source, now)) = &self.profiles else { return Ok(()) };
+        let user = order.user.name();
+        match source.load(user, order.kind, *now) {
+            Ok(_) | Err(ProfileError::Io { .. }) => Ok(()),
+            Err(reason) => Err(OrderError::NoProfile { user: user.clone(), reason }),
+        }
+    }
+
+    /// Rejects a user who is known to have no profile.
+    pub(crate) fn check_profile(&self, user: &UserName) -> Result<(), OrderError> {
+        match &self.known {
+            Some(known) if !known.contains(user) => Err(OrderError::UnknownUser(user.clone())),
+            Some(_) | None => Ok(()),
+        }
+    }
+}
+
+impl OrderError {
+    const fn is_revoked(&self) -> bool {
+        matches!(self, Self::NoProfile { reason: ProfileError::CertificateRevoked { .. }, .. })
+    }
+
+    /// Returns the column of the table of orders that causes the error.
+    pub(crate) const fn column(&self) -> &'static str {
+        match self {
+            Self::UnknownUser(_) | Self::NoProfile { .. } => "user",
+            Self::NoServerLocked | Self::NeedAutologin(_) => "profile_type",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::fake_node::{FakeNode, USERS};
+    use crate::mint::tests::order;
+    use crate::profile::fake::FakeProfiles;
+
+    fn asked(given: Permissions) -> impl Fn(ProfileKind, &str) -> String {
+        let node = FakeNode::answering([(200, USERS)]);
+        let check = OrderCheck::of_users(node.client().users().unwrap(), given);
+        move |kind, user| match check.check(&Order { kind, ..order(user) }) {
+            Ok(()) => "fine".to_owned(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn checks_users_and_permissions_by_the_node() {
+        let check = asked(Permissions::Unknown);
+        assert_eq!(check(ProfileKind::Autologin, "alice"), "fine");
+        assert_eq!(check(ProfileKind::UserLocked, "bob"), "fine");
+        assert_eq!(check(ProfileKind::Autologin, "bob"), "need autologin");
+        assert_eq!(check(ProfileKind::UserLocked, "eve"), "unknown user eve");
+        assert_eq!(check(ProfileKind::Autologin, "eve"), "unknown user eve");
+        assert_eq!(check(ProfileKind::UserLocked, "gone"), "unknown user gone");
+        assert_eq!(check(ProfileKind::ServerLocked, "eve"), "fine");
+    }
+
+    #[test]
+    fn the_hint_names_a_user_who_looks_alike() {
+        let node = FakeNode::answering([(200, USERS)]);
+        let check = OrderCheck::of_users(node.client().users().unwrap(), Permissions::Unknown);
+        let hint = |user| check.accept(&order(user)).unwrap_err().hint().to_owned();
+        assert!(hint("Alice").starts_with("there is a profile for alice; "), "{}", hint("Alice"));
+        assert!(hint("eve").starts_with("`jeton user list`"), "{}", hint("eve"));
+    }
+
+    #[test]
+    fn vouching_covers_autologin_and_not_profiles() {
+        let check = asked(Permissions::Vouched);
+        assert_eq!(check(ProfileKind::Autologin, "bob"), "fine");
+        assert_eq!(check(ProfileKind::Autologin, "eve"), "unknown user eve");
+    }
+
+    #[test]
+    fn checks_the_profiles_on_this_machine() {
+        let now = UnixSeconds::new(1_000);
+        let check = OrderCheck::offline(Permissions::Unknown)
+            .with_profiles(Box::new(FakeProfiles::default()), now);
+        assert!(check.check(&order("alice")).is_ok());
+        let error = check.accept(&order("absent")).unwrap_err().to_string();
+        assert!(error.contains("there is no profile to deliver: "), "{error}");
+        assert!(error.contains("--unchecked"), "{error}");
+    }
+
+    #[test]
+    fn accepts_any_user_offline() {
+        let check = OrderCheck::offline(Permissions::Unknown);
+        assert!(check.check(&order("eve")).is_ok());
+    }
+}

@@ -1,0 +1,86 @@
+//! Creates and renews the authority that gives each download a certificate.
+
+pub(crate) mod files;
+mod hints;
+pub(crate) mod parent;
+pub(crate) mod renewal;
+
+use std::path::Path;
+
+use self::files::KEY;
+use self::parent::Parent;
+use crate::ca::NewAuthority;
+use crate::failure::Failure;
+use crate::keyring::{Encryption, encode_any_private};
+use crate::setup::staging::Staging;
+use crate::token::UnixSeconds;
+
+/// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
+const NAME_LEN_MAX: usize = 64;
+
+const DAY: u64 = 24 * 60 * 60;
+
+/// How long an authority is valid by default.
+pub(crate) const DAYS: u32 = 3650;
+
+/// Returns the end of a certificate that is valid for `days`.
+pub(crate) fn end(now: UnixSeconds, days: u32) -> UnixSeconds {
+    now.plus(u64::from(days) * DAY)
+}
+
+/// Parses the name of an authority.
+pub(crate) fn authority_name(text: &str) -> Result<String, String> {
+    let is_name = (1..=NAME_LEN_MAX).contains(&text.len())
+        && text.trim() == text
+        && !text.contains(char::is_control);
+    let expected = || format!("expected 1 to {NAME_LEN_MAX} bytes without control characters");
+    is_name.then(|| text.to_owned()).ok_or_else(expected)
+}
+
+/// Creates an authority under `parent`.
+pub(crate) fn under(
+    parent: &Parent,
+    name: &str,
+    now: UnixSeconds,
+    until: UnixSeconds,
+) -> Result<NewAuthority, Failure> {
+    let new = NewAuthority::under(&parent.authority, name, now, until)?;
+    Ok(NewAuthority { certificates: parent.complete(&new.certificates)?, key: new.key })
+}
+
+/// Writes a new authority into `dir` of `staging`: its certificates or its request as `first`, and
+/// its key.
+pub(crate) fn write(
+    staging: &Staging,
+    dir: &Path,
+    first: &str,
+    new: &NewAuthority,
+    encryption: Option<&Encryption<'_>>,
+) -> Result<(), Failure> {
+    let key = encode_any_private(&new.key, encryption).map_err(|error| Failure::bug(&error))?;
+    let name = |name: &str| dir.join(name).display().to_string();
+    staging.write(&name(KEY), 0o600, &key)?;
+    staging.write(&name(first), 0o644, &new.certificates)
+}
+
+/// Returns the name of an authority for the VPN of `host`.
+pub(crate) fn default_name(host: Option<&str>) -> String {
+    let named = host.map(|host| format!("jeton CA {host}"));
+    named.filter(|name| name.len() <= NAME_LEN_MAX).unwrap_or_else(|| "jeton CA".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_fits_into_a_certificate() {
+        assert_eq!(default_name(Some("vpn.example.com")), "jeton CA vpn.example.com");
+        assert_eq!(default_name(Some(&"a".repeat(56))), "jeton CA");
+        assert_eq!(default_name(None), "jeton CA");
+        assert!(authority_name(&"a".repeat(64)).is_ok());
+        for name in [&"a".repeat(65), "", " a", "a\n"] {
+            assert!(authority_name(name).is_err(), "{name}");
+        }
+    }
+}

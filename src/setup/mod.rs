@@ -1,0 +1,20 @@
+//! Setting up a machine, and checking that it is set up.
+//!
+//! [`new_node`] creates the first node of a ledger and [`join`] a further one. Both write through
+//! [`staging`], all or nothing, to where [`layout`] says. [`openvpn_server`] finds the files of a
+//! VPN server, [`authority`] creates the authority for downloads, and [`ledger`] and [`restore`]
+//! create a ledger. [`check`] finds the faults of a configuration, and [`grant`] lets the node read
+//! what it names.
+
+pub(crate) mod authority;
+mod certificate;
+pub(crate) mod check;
+pub(crate) mod demo;
+pub(crate) mod grant;
+pub(crate) mod join;
+pub(crate) mod layout;
+pub(crate) mod ledger;
+pub(crate) mod new_node;
+pub(crate) mod openvpn_server;
+pub(crate) mod restore;
+pub(crate) mod staging;

@@ -1,0 +1,336 @@
+//! Creates everything that the first node needs, or nothing.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
+
+use zeroize::Zeroizing;
+
+use super::layout::Layout;
+use super::openvpn_server::FoundServer;
+use super::staging::Staging;
+use super::{authority, certificate, demo, ledger};
+use crate::config::ADMIN_LISTEN;
+use crate::failure::Failure;
+use crate::keyring;
+use crate::os::clock::Clock;
+use crate::os::random;
+use crate::token::url::PublicUrl;
+use crate::token::{KeyId, KeyPurpose, SigningKey};
+
+/// The port of a public URL without one.
+const HTTPS_PORT: u16 = 443;
+
+#[derive(Debug)]
+pub(crate) struct Plan {
+    pub(crate) public_url: PublicUrl,
+    /// The address of the public door.
+    pub(crate) listen: SocketAddr,
+    /// The address of the admin door.
+    pub(crate) admin: SocketAddr,
+    pub(crate) vpn: Vpn,
+}
+
+/// The OpenVPN server whose profiles the node will serve.
+#[derive(Debug)]
+pub(crate) enum Vpn {
+    /// The operator will set `[profiles]`.
+    Unknown,
+    /// An OpenVPN PKI is created as well.
+    Demo,
+    /// `--openvpn`
+    Found(FoundServer),
+}
+
+#[derive(Debug)]
+pub(crate) struct CreatedKeys {
+    pub(crate) profile_key: SigningKey,
+    admin_key: KeyId,
+}
+
+/// Carries out `plan`, completely or not at all.
+pub(crate) fn create(
+    layout: &Layout,
+    plan: &Plan,
+    clock: &dyn Clock,
+) -> Result<CreatedKeys, Failure> {
+    let now = clock.now();
+    let mut names = vec!["keys", "ledger", "tls"];
+    match &plan.vpn {
+        Vpn::Demo => names.push("openvpn"),
+        Vpn::Found(found) => {
+            names.extend(found.template.as_ref().map(|_| "client-template.txt"));
+            names.extend(found.authority.as_ref().map(|_| authority::files::DIR));
+        }
+        Vpn::Unknown => {}
+    }
+    // jeton.toml is last, so that a directory with it is complete.
+    names.push("jeton.toml");
+    let staging = Staging::begin(layout, &names)?;
+    let profile_key = write_key(&staging, KeyPurpose::Profile)?;
+    let admin_key = write_key(&staging, KeyPurpose::Admin)?;
+    ledger::create(&staging.path("ledger"), now)?;
+    certificate::write(&staging, &plan.public_url, now)?;
+    match &plan.vpn {
+        Vpn::Demo => {
+            demo::pki::write(&staging, "openvpn/pki", now)?;
+            demo::openvpn::write(&staging, "openvpn")?;
+        }
+        Vpn::Found(found) => {
+            if let Some(template) = &found.template {
+                staging.write("client-template.txt", 0o600, template)?;
+            }
+            if let Some(new) = &found.authority {
+                let dir = Path::new(authority::files::DIR);
+                authority::write(&staging, dir, authority::files::CERTIFICATE, new, None)?;
+            }
+        }
+        Vpn::Unknown => {}
+    }
+    let profile_id = profile_key.verifying_key().id();
+    staging.write("jeton.toml", 0o644, &jeton_toml(layout, plan, profile_id))?;
+    staging.publish(&names)?;
+    Ok(CreatedKeys { admin_key: admin_key.verifying_key().id(), profile_key })
+}
+
+fn write_key(staging: &Staging, purpose: KeyPurpose) -> Result<SigningKey, Failure> {
+    let seed = Zeroizing::new(random::bytes()?);
+    let key = SigningKey::from_seed(&seed);
+    let (trusted, signing) = (staging.path("keys/trusted"), staging.path("keys/signing"));
+    keyring::write_new(&trusted, &signing, purpose, &key, None).map_err(|error| {
+        Failure::new(&error, "nothing was created; check that the disk is not full")
+    })?;
+    Ok(key)
+}
+
+fn jeton_toml(layout: &Layout, plan: &Plan, profile_key: KeyId) -> String {
+    let Plan { public_url, listen, admin, vpn } = plan;
+    let profiles = match vpn {
+        Vpn::Unknown => PROFILES,
+        Vpn::Demo => DEMO_PROFILES,
+        Vpn::Found(server) => &server.section,
+    };
+    // A demo shows everything. Otherwise a node mints only if the operator enables it.
+    let off = if matches!(vpn, Vpn::Demo) { "" } else { "#" };
+    let (socket, sections) = (layout.socket(), layout.sections());
+    format!(
+        "\
+# Created by `jeton init`. `jeton config example` prints every key with its default.
+
+public_url = \"{public_url}\"
+
+[public]
+listen = \"{listen}\"
+# Self-signed, for the host above. Replace it with a certificate that your users'
+# devices trust.
+tls_cert = \"tls/cert.pem\"
+tls_key = \"tls/key.pem\"
+
+[admin]
+listen = \"{admin}\"
+{socket}# The key that this node mints with, for the web page and the API.
+{off}signing_key = \"keys/signing/profile-{profile_key}.pem\"
+
+[keys]
+trusted = \"keys/trusted\"
+# Anyone who has a profile-*.pem from this directory can mint: move it to the machine that
+# mints. `jeton list`, `revoke` and `user` sign in with the admin-*.pem.
+signing = \"keys/signing\"
+
+{profiles}
+# To share the ledger with more nodes: `jeton cluster --help`.
+#[cluster]
+#listen = \"0.0.0.0:7443\"
+#address = \"node1.example.com:7443\"
+
+{sections}"
+    )
+}
+
+pub(crate) const PROFILES: &str = "\
+# Where profiles come from. Uncomment one of these two, and adjust it.
+#[profiles]
+#source = \"easy-rsa\"
+#pki = \"/etc/openvpn/server/easy-rsa/pki\"
+#template = \"/etc/openvpn/server/client-template.txt\"
+#tls_crypt = \"/etc/openvpn/server/tls-crypt.key\"
+#[profiles]
+#source = \"directory\"
+#root = \"/var/lib/jeton/profiles\"
+";
+
+const DEMO_PROFILES: &str = "\
+[profiles]
+source = \"easy-rsa\"
+pki = \"openvpn/pki\"
+template = \"openvpn/client-template.txt\"
+tls_crypt = \"openvpn/tls-crypt.key\"
+";
+
+impl CreatedKeys {
+    pub(crate) fn paths(&self, layout: &Layout) -> String {
+        let (profile, admin) = (self.profile_key.verifying_key().id(), self.admin_key);
+        let names = [
+            format!("keys/trusted/profile/{profile}.pem"),
+            format!("keys/trusted/admin/{admin}.pem"),
+            format!("keys/signing/profile-{profile}.pem"),
+            format!("keys/signing/admin-{admin}.pem"),
+            "ledger".to_owned(),
+            "tls/cert.pem".to_owned(),
+            "tls/key.pem".to_owned(),
+            "jeton.toml".to_owned(),
+        ];
+        names.iter().map(|name| format!("{}\n", layout.path(name).display())).collect()
+    }
+}
+
+pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
+    let named = layout.config_option();
+    let (mut found, mut steps) = (String::new(), Vec::new());
+    match &plan.vpn {
+        Vpn::Unknown => {
+            steps.push(format!("set [profiles] in {}", layout.path("jeton.toml").display()));
+        }
+        Vpn::Found(server) => found = server.summary(&named),
+        Vpn::Demo => {}
+    }
+    if !matches!(plan.vpn, Vpn::Demo) {
+        steps.push(format!("jeton config check{named}"));
+    }
+    steps.push(layout.start_command());
+    if let Vpn::Found(FoundServer { authority: Some(_), crl: Some(crl), .. }) = &plan.vpn
+        && layout.service
+    {
+        let crl = crl.display();
+        steps.push(format!("systemctl enable --now jeton-crl@$(systemd-escape --path {crl})"));
+    }
+    steps.push(format!("jeton mint{named} --user alice"));
+    format!("{found}\nNext:\n  {}", steps.join("\n  "))
+}
+
+/// Returns the address to listen on for `url`: loopback if the host is, otherwise all addresses.
+pub(crate) fn listen(url: &PublicUrl) -> SocketAddr {
+    let address = match url.host() {
+        "localhost" => IpAddr::from(Ipv4Addr::LOCALHOST),
+        host => match host.parse::<IpAddr>() {
+            Ok(address) if address.is_loopback() => address,
+            Ok(_) | Err(_) => Ipv4Addr::UNSPECIFIED.into(),
+        },
+    };
+    SocketAddr::new(address, port(url))
+}
+
+/// Returns the address of the admin door: its default port, or the next one if the public door uses
+/// that.
+pub(crate) fn admin_beside(public: SocketAddr) -> SocketAddr {
+    let is_taken = public.port() == ADMIN_LISTEN.port();
+    SocketAddr::new(ADMIN_LISTEN.ip(), ADMIN_LISTEN.port() + u16::from(is_taken))
+}
+
+/// Returns the port of `url`, which follows its last colon.
+fn port(url: &PublicUrl) -> u16 {
+    let url = url.to_string();
+    url.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).unwrap_or(HTTPS_PORT)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt as _;
+    use std::path::PathBuf;
+
+    use super::*;
+    use crate::config::{Config, Environment, ProfilesConfig};
+    use crate::os::clock::SystemClock;
+
+    fn plan(url: &str, demo: bool) -> Plan {
+        let public_url: PublicUrl = url.parse().unwrap();
+        let vpn = if demo { Vpn::Demo } else { Vpn::Unknown };
+        Plan { listen: listen(&public_url), admin: ADMIN_LISTEN, public_url, vpn }
+    }
+
+    fn created(url: &str, demo: bool) -> (tempfile::TempDir, PathBuf, CreatedKeys) {
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path().join("new");
+        let keys = create(&Layout::in_one(&dir), &plan(url, demo), &SystemClock).unwrap();
+        (temp, dir, keys)
+    }
+
+    fn names(dir: &Path) -> Vec<String> {
+        let entries = fs::read_dir(dir).unwrap();
+        let mut names: Vec<_> =
+            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        names.sort();
+        names
+    }
+
+    #[test]
+    fn writes_a_configuration_without_faults() {
+        let (_temp, dir, _) = created("https://vpn.example.com", false);
+        assert_eq!(names(&dir), ["jeton.toml", "keys", "ledger", "tls"]);
+        let file = dir.join("jeton.toml");
+        let (config, faults) = Config::examine(Some(&file), &Environment::default()).unwrap();
+        assert_eq!(faults, []);
+        assert_eq!(config.public.listen, "0.0.0.0:443".parse().unwrap());
+        assert_eq!(config.public.tls_cert, Some(dir.join("tls/cert.pem")));
+        assert_eq!(config.keys.signing, Some(dir.join("keys/signing")));
+        assert_eq!(config.ledger.dir, dir.join("ledger"));
+        assert_eq!(config.log.audit, Some(dir.join("audit.jsonl")));
+        assert_eq!(config.profiles, None);
+    }
+
+    #[test]
+    fn a_demo_sets_the_source_of_profiles() {
+        let (_temp, dir, _) = created("https://localhost:8443", true);
+        let file = dir.join("jeton.toml");
+        let (config, faults) = Config::examine(Some(&file), &Environment::default()).unwrap();
+        assert_eq!(faults, []);
+        assert_eq!(config.public.listen, "127.0.0.1:8443".parse().unwrap());
+        assert!(matches!(config.profiles, Some(ProfilesConfig::EasyRsa { .. })));
+    }
+
+    #[test]
+    fn only_the_owner_can_read_secrets() {
+        let (_temp, dir, keys) = created("https://localhost", true);
+        let mode = |name: &str| fs::metadata(dir.join(name)).unwrap().permissions().mode() & 0o7777;
+        let key = format!("keys/signing/profile-{}.pem", keys.profile_key.verifying_key().id());
+        for name in [&key, "tls/key.pem", "openvpn/pki/private/alice.key", "openvpn/tls-crypt.key"]
+        {
+            assert_eq!(mode(name), 0o600, "{name}");
+        }
+        for name in ["", "keys/signing", "ledger", "tls", "openvpn/pki/private"] {
+            assert_eq!(mode(name), 0o700, "{name}");
+        }
+    }
+
+    #[test]
+    fn never_changes_what_exists() {
+        for name in ["jeton.toml", "keys", "ledger", "tls"] {
+            let temp = tempfile::tempdir().unwrap();
+            fs::write(temp.path().join(name), "precious").unwrap();
+            let failure = create(
+                &Layout::in_one(temp.path()),
+                &plan("https://localhost", false),
+                &SystemClock,
+            )
+            .unwrap_err();
+            assert!(failure.to_string().contains("exists"), "{failure}");
+            assert_eq!(names(temp.path()), [name]);
+            assert_eq!(fs::read_to_string(temp.path().join(name)).unwrap(), "precious");
+        }
+    }
+
+    #[test]
+    fn the_port_of_the_url_is_the_port_to_listen_on() {
+        for (url, address) in [
+            ("https://vpn.example.com", "0.0.0.0:443"),
+            ("https://vpn.example.com:8443", "0.0.0.0:8443"),
+            ("https://localhost:8443", "127.0.0.1:8443"),
+            ("https://[::1]", "[::1]:443"),
+            ("https://[::1]:9", "[::1]:9"),
+            ("https://192.0.2.1", "0.0.0.0:443"),
+            ("https://[2001:db8::443]", "0.0.0.0:443"),
+        ] {
+            assert_eq!(listen(&url.parse().unwrap()), address.parse().unwrap(), "{url}");
+        }
+    }
+}
