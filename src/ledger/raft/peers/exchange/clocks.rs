@@ -1,0 +1,26 @@
+//! Clocks: this node's, and how it compares with those of the others.
+
+use super::Peers;
+use crate::ledger::raft::peers::reports::is_off;
+use crate::ledger::raft::runtime::Instant;
+use crate::ledger::raft::store::ClockReading;
+
+impl Peers {
+    /// Reads the clocks.
+    pub(crate) fn reading(&self) -> ClockReading {
+        ClockReading { monotonic: Instant::now(), wall: self.clock.now() }
+    }
+
+    /// Returns `true` if the other nodes' reports show that this node's clock is off.
+    pub(crate) fn is_clock_off(&self) -> bool {
+        self.others_ahead().is_some()
+    }
+
+    /// Returns how far the clocks of most other nodes are ahead of this node's, in seconds, if they
+    /// show that it is off.
+    pub(crate) fn others_ahead(&self) -> Option<i64> {
+        let mut offsets = self.reports.offsets(self.clock.now());
+        offsets.sort_unstable();
+        offsets.get(offsets.len() / 2).copied().filter(|_median| is_off(&offsets))
+    }
+}
