@@ -6,7 +6,12 @@ use std::fmt;
 
 use crate::os::disk_fault::DiskFault;
 use crate::os::random::NoRandomness;
+use crate::text::format_version::NewerFormat;
 use crate::text::plain_text::{error_chain, one_line};
+
+/// The hint for data of a newer jeton. Any advice for damaged data would end links without need.
+pub(crate) const NEWER: &str =
+    "install the version of jeton that wrote it, or a later one. Nothing was changed";
 
 /// Why a command failed, in words for the user.
 #[derive(Debug)]
@@ -16,11 +21,13 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Makes a failure from `error` with all its sources. If a disk is to blame, the hint is its
-    /// remedy instead of `hint`.
+    /// Makes a failure from `error` with all its sources. If a disk or data of a newer jeton is to
+    /// blame, the hint is the remedy for that instead of `hint`.
     pub fn new(error: &(dyn Error + 'static), hint: impl Into<String>) -> Self {
-        let remedy = DiskFault::behind(error).map(|fault| fault.remedy().to_owned());
-        Self::say(error_chain(error), remedy.unwrap_or_else(|| hint.into()))
+        let mut causes = std::iter::successors(Some(error), |&error| error.source());
+        let newer = causes.any(<dyn Error>::is::<NewerFormat>).then_some(NEWER);
+        let remedy = newer.or_else(|| DiskFault::behind(error).map(|fault| fault.remedy()));
+        Self::say(error_chain(error), remedy.map_or_else(|| hint.into(), str::to_owned))
     }
 
     /// Makes a failure from texts.

@@ -16,6 +16,7 @@ use zeroize::Zeroizing;
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
 use crate::ledger::NodeId;
+use crate::text::format_version::NewerFormat;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;
@@ -65,10 +66,16 @@ pub struct JoinLine {
     pub secret: Secret,
 }
 
-/// The text is not a join line.
+/// Why a text is not a join line.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-#[error("not a complete join line: expected jeton-join:1:HOST:PORT:FINGERPRINT:SECRET")]
-pub struct JoinLineError;
+pub enum JoinLineError {
+    /// A part of it is missing or wrong.
+    #[error("not a complete join line: expected jeton-join:1:HOST:PORT:FINGERPRINT:SECRET")]
+    Incomplete,
+    /// It has a newer format.
+    #[error("cannot read the join line")]
+    Newer(#[from] NewerFormat),
+}
 
 impl Invites {
     /// How long an invitation is valid.
@@ -131,8 +138,8 @@ impl FromStr for Secret {
 
     fn from_str(text: &str) -> Result<Self, JoinLineError> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).map(Zeroizing::new);
-        let bytes = bytes.map_err(|_| JoinLineError)?;
-        bytes.as_slice().try_into().map(Self::new).map_err(|_| JoinLineError)
+        let bytes = bytes.map_err(|_| JoinLineError::Incomplete)?;
+        bytes.as_slice().try_into().map(Self::new).map_err(|_| JoinLineError::Incomplete)
     }
 }
 
@@ -155,13 +162,14 @@ impl FromStr for JoinLine {
     type Err = JoinLineError;
 
     fn from_str(text: &str) -> Result<Self, JoinLineError> {
-        let rest = text.trim().strip_prefix(PREFIX).ok_or(JoinLineError)?;
+        NewerFormat::check(PREFIX, text.trim())?;
+        let rest = text.trim().strip_prefix(PREFIX).ok_or(JoinLineError::Incomplete)?;
         // The address may contain colons.
         let mut parts = rest.rsplitn(3, ':');
-        let mut part = || parts.next().ok_or(JoinLineError);
+        let mut part = || parts.next().ok_or(JoinLineError::Incomplete);
         let secret = part()?.parse()?;
-        let fingerprint = part()?.parse().map_err(|_| JoinLineError)?;
-        let address = part()?.parse().map_err(|_| JoinLineError)?;
+        let fingerprint = part()?.parse().map_err(|_| JoinLineError::Incomplete)?;
+        let address = part()?.parse().map_err(|_| JoinLineError::Incomplete)?;
         Ok(Self { address, fingerprint, secret })
     }
 }
@@ -219,13 +227,15 @@ mod tests {
             assert_eq!(text.parse::<JoinLine>().unwrap(), line);
             assert_eq!(format!(" {}\n", *text).parse::<JoinLine>().unwrap(), line);
             for wrong in [
-                text.replace(":1:", ":2:"),
+                text.replace(":1:", ":0:"),
                 text.replace("abab", "ABAB"),
                 text[..text.len() - 1].to_owned(),
                 format!("{}A", *text),
             ] {
-                assert_eq!(wrong.parse::<JoinLine>(), Err(JoinLineError), "{wrong}");
+                assert_eq!(wrong.parse::<JoinLine>(), Err(JoinLineError::Incomplete), "{wrong}");
             }
+            let newer = text.replacen(":1:", ":2:", 1).parse::<JoinLine>();
+            assert!(matches!(newer, Err(JoinLineError::Newer(_))), "{newer:?}");
             assert!(!format!("{line:?}").contains("BwcH"), "{line:?}");
         }
     }

@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::TokenRecord;
+use crate::text::format_version::NewerFormat;
 use crate::token::{Batch, KeyId, Nonce, TokenId, UnixSeconds, UserName};
 
 const FIRST_LINE: &str = "jeton download rules 1";
@@ -163,6 +164,7 @@ impl FromStr for DownloadRules {
     type Err = DownloadRulesError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
+        NewerFormat::check(FIRST_LINE, text).map_err(DownloadRulesError::Newer)?;
         let rules = text.strip_prefix(FIRST_LINE).and_then(|rest| rest.strip_prefix('\n'));
         let rules = rules.ok_or(DownloadRulesError::FirstLine)?;
         let mut lines = rules.strip_suffix('\n').unwrap_or_default().split('\n');
@@ -195,7 +197,10 @@ fn rule(line: &str) -> Option<DownloadRule> {
 /// Why a text has no rules.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 pub enum DownloadRulesError {
-    /// It is another file, or one of a newer jeton.
+    /// It has a newer format.
+    #[error("{0}")]
+    Newer(NewerFormat),
+    /// It is another file.
     #[error("the first line is not `{FIRST_LINE}`")]
     FirstLine,
     /// It is incomplete.
@@ -258,7 +263,9 @@ mod tests {
             }
         }
         let newer = text.replace("rules 1", "rules 2").parse::<DownloadRules>();
-        assert_eq!(newer, Err(DownloadRulesError::FirstLine));
+        assert!(newer.unwrap_err().to_string().contains("written by a newer jeton"));
+        let other = text.replace("rules 1", "rulers 1").parse::<DownloadRules>();
+        assert_eq!(other, Err(DownloadRulesError::FirstLine));
         let unknown = text.replace("batch", "butch").parse::<DownloadRules>();
         assert_eq!(unknown, Err(DownloadRulesError::Rule(4)));
     }

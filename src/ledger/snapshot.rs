@@ -28,6 +28,7 @@ use thiserror::Error;
 use super::state::Parts;
 use super::state::token_table::TokenTable;
 use super::{DownloadRecord, State, StateVersion, TokenUse, UnknownStateVersion};
+use crate::text::format_version::NewerFormat;
 
 const MAGIC: &[u8] = b"jeton snapshot 1\n";
 const TAG_PARTS: u8 = 1;
@@ -53,10 +54,13 @@ pub(super) type NextBytes<'a> = &'a mut dyn FnMut(usize) -> Vec<u8>;
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
 #[non_exhaustive]
 pub enum SnapshotError {
-    /// They do not begin with the magic of this version.
-    #[error("not a snapshot, or one of an unknown version")]
+    /// They do not begin with the magic.
+    #[error("not a snapshot")]
     Magic,
-    /// A newer version of jeton wrote them.
+    /// They have a newer format.
+    #[error("the format is unknown")]
+    Newer(#[from] NewerFormat),
+    /// They have a newer state version.
     #[error(transparent)]
     Version(#[from] UnknownStateVersion),
     /// A section is truncated, damaged or out of order.
@@ -268,7 +272,9 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// Reads the magic, and the head of the first section.
     fn new(input: NextBytes<'a>) -> Result<Self, SnapshotError> {
-        if input(MAGIC.len()) != MAGIC {
+        let magic = input(MAGIC.len());
+        NewerFormat::check(MAGIC, &magic)?;
+        if magic != MAGIC {
             return Err(SnapshotError::Magic);
         }
         Ok(Self { offset: MAGIC.len(), head: input(HEAD_LEN), input })

@@ -13,10 +13,12 @@
 //!
 //! CONTRIBUTING.md says when a change needs a new version, and how to add one.
 
+use std::error::Error;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use thiserror::Error;
+
+use crate::text::format_version::NewerFormat;
 
 /// A version of the rules by which nodes apply the log.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -68,16 +70,29 @@ impl fmt::Display for StateVersion {
 }
 
 /// A newer jeton has raised the ledger to a state version that this one does not support.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Error, PartialEq, Serialize)]
-#[error(
-    "a newer version of jeton has raised the ledger to state version {ledger}, and this one supports \
-     state versions up to {newest}"
-)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct UnknownStateVersion {
     /// The version in force.
     pub ledger: StateVersion,
     /// The highest version that this program supports.
     pub newest: StateVersion,
+}
+
+impl fmt::Display for UnknownStateVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { ledger, newest } = self;
+        write!(
+            f,
+            "a newer version of jeton has raised the ledger to state version {ledger}, and this one \
+             supports state versions up to {newest}"
+        )
+    }
+}
+
+impl Error for UnknownStateVersion {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        Some(&NewerFormat::Content)
+    }
 }
 
 #[cfg(test)]

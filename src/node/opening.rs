@@ -13,7 +13,7 @@ use socket2::SockRef;
 use crate::ca::CertificateAuthority;
 use crate::config::source;
 use crate::config::{Config, ProfilesConfig, Public};
-use crate::failure::Failure;
+use crate::failure::{Failure, NEWER};
 use crate::issuing::Issuer;
 use crate::keyring::{Keyring, KeyringError, SigningKeys};
 use crate::ledger::log::LogError;
@@ -196,9 +196,6 @@ const UNGUARDED: &str = "if it was neither copied nor restored, or if it is the 
 const ACCESS: &str = "let the user that runs this command read and write the ledger directory and \
      everything in it";
 
-/// The hint for data of an unknown version.
-const OTHER_VERSION: &str = "another version of jeton wrote it: install that version";
-
 /// The hint for a ledger that has lost data for good.
 const DAMAGED: &str = "keep the directory for analysis: move it away. Then `jeton ledger restore` \
      creates one from a backup, and `jeton ledger new` an empty one. Both refuse all older links. A \
@@ -221,17 +218,21 @@ pub(crate) fn explain_ledger(error: &OpenError) -> Failure {
         | OpenError::SnapshotFile(SnapshotFileError::Io { .. })
         | OpenError::Snapshots(_)
         | OpenError::Io { .. } => ACCESS,
-        OpenError::Snapshot {
-            source: SnapshotError::Magic | SnapshotError::Version(_), ..
-        } => OTHER_VERSION,
+        OpenError::Newer(..)
+        | OpenError::StateVersion(_)
+        | OpenError::Identity(IdentityError::Newer(..))
+        | OpenError::SnapshotFile(SnapshotFileError::Newer(..))
+        | OpenError::Snapshot {
+            source: SnapshotError::Newer(_) | SnapshotError::Version(_), ..
+        } => NEWER,
         OpenError::Identity(IdentityError::Damaged(_))
         | OpenError::SnapshotFile(SnapshotFileError::Damaged(_))
-        | OpenError::Snapshot { source: SnapshotError::Damaged { .. }, .. } => DAMAGED,
+        | OpenError::Snapshot {
+            source: SnapshotError::Magic | SnapshotError::Damaged { .. },
+            ..
+        } => DAMAGED,
         OpenError::Backup { .. } => "try an older backup",
         OpenError::SnapshotMissing(_) => INCOMPLETE,
-        OpenError::StateVersion(_) => {
-            "install the version of jeton that served it last, or a newer one"
-        }
         OpenError::Log { source, .. } => explain_log(source),
         OpenError::Permissions(_) => CLOSE_TO_OTHERS,
         OpenError::Copied(_) => COPIED,
@@ -254,7 +255,7 @@ fn explain_log(error: &LogError) -> &'static str {
              never copy files between ledgers. To join a cluster, run `jeton cluster join`, which \
              creates a new directory"
         }
-        LogError::Version { .. } => OTHER_VERSION,
+        LogError::Version { .. } => NEWER,
         LogError::Damaged(_) => DAMAGED,
         LogError::Io { .. } => ACCESS,
         LogError::Exists

@@ -1,5 +1,6 @@
 //! Forms of text: safe to print, percent-encoded, and as a QR code.
 
+pub mod format_version;
 #[cfg(feature = "server")]
 pub(crate) mod cell;
 #[cfg(feature = "server")]

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
-use super::VERSION;
 use super::frame::Mismatch;
 use super::record::OPAQUE_LEN_MAX;
+use crate::text::format_version::NewerFormat;
 
 /// Why the log did not open, or did not accept a record.
 ///
@@ -52,13 +52,13 @@ pub enum LogError {
     /// The segment belongs to another ledger. Nothing was changed.
     #[error("{0} belongs to another ledger")]
     OtherLedger(PathBuf),
-    /// The segment has an unknown format. Nothing was changed.
-    #[error("{} has format version {found}, expected version {VERSION}", .path.display())]
+    /// The segment has a newer format. Nothing was changed.
+    #[error("cannot read {path}")]
     Version {
         /// The segment.
         path: PathBuf,
         /// The version in its header.
-        found: u32,
+        source: NewerFormat,
     },
     /// A record breaks the rules. None of its batch was written.
     #[error("a record does not fit the log")]

@@ -109,12 +109,29 @@ impl Log {
         ledger: LedgerId,
         segment_len: SegmentLen,
     ) -> Result<(Self, LogState, Recovery), LogError> {
-        if replay::list(&*disk)?.is_empty() {
+        let replay = Self::lock_and_read(&mut *disk, ledger)?;
+        Self::continue_from(replay, disk, ledger, segment_len)
+    }
+
+    /// Does the first half of [`Log::open`], which changes nothing.
+    pub(in crate::ledger) fn lock_and_read(
+        disk: &mut dyn Disk,
+        ledger: LedgerId,
+    ) -> Result<Replay, LogError> {
+        if replay::list(disk)?.is_empty() {
             return Err(LogError::Missing);
         }
-        lock(&mut *disk)?;
-        let Replay { state, segments, frames, bytes_since_purge, last, next, cut } =
-            replay::replay(&*disk, ledger)?;
+        lock(disk)?;
+        replay::replay(disk, ledger)
+    }
+
+    /// Does the second half of [`Log::open`], on the disk that the first has locked.
+    pub(in crate::ledger) fn continue_from(
+        Replay { state, segments, frames, bytes_since_purge, last, next, cut }: Replay,
+        disk: Box<dyn Disk>,
+        ledger: LedgerId,
+        segment_len: SegmentLen,
+    ) -> Result<(Self, LogState, Recovery), LogError> {
         let recovery = Recovery { cut, segments: segments.len(), frames };
         // The disk is written from here on; `mod.rs` says why also without a torn tail.
         let (last_len, bytes) = last;

@@ -9,6 +9,7 @@ use super::error::{damage, lacks_space};
 use super::frame::{self, ALIGN, Found, Link, Mismatch, SECTOR};
 use super::record::{Input, put_u64};
 use super::{Disk, DiskFile, Head, LogError, Record, VERSION};
+use crate::text::format_version::NewerFormat;
 
 const MAGIC: [u8; 8] = *b"jetonlog";
 const HEADER_LEN: usize = 2 * ALIGN;
@@ -228,8 +229,8 @@ pub(super) fn read(
     let bytes = disk
         .read(&name, SegmentLen(SegmentLen::MAX).bytes() + 1)
         .map_err(LogError::io("read", path.clone()))?;
-    if let Some(found) = other_version(&bytes) {
-        return Err(LogError::Version { path, found });
+    if let Some(source) = newer_version(&bytes) {
+        return Err(LogError::Version { path, source });
     }
     if decode_header(&bytes).is_ok_and(|header| header.ledger != ledger) {
         return Err(LogError::OtherLedger(path));
@@ -295,13 +296,13 @@ fn encode_header(len: SegmentLen, ledger: LedgerId, link: Link) -> Vec<u8> {
     header
 }
 
-/// Returns the version in the header, if it is an unknown one. Nothing after it can then be
+/// Returns the version in the header, if it is a newer one. Nothing after it can then be
 /// interpreted.
-fn other_version(bytes: &[u8]) -> Option<u32> {
+fn newer_version(bytes: &[u8]) -> Option<NewerFormat> {
     let mut input = Input(bytes);
     let magic: [u8; MAGIC.len()] = input.array()?;
     let version = input.u32()?;
-    (magic == MAGIC && version != VERSION).then_some(version)
+    NewerFormat::compare(version, VERSION).err().filter(|_| magic == MAGIC)
 }
 
 fn decode_header(bytes: &[u8]) -> Result<Header, Mismatch> {
@@ -394,9 +395,9 @@ mod tests {
     #[test]
     fn another_version_is_not_damage() {
         let mut bytes = segment();
-        assert_eq!(other_version(&bytes), None);
+        assert_eq!(newer_version(&bytes), None);
         bytes[8] = 2;
-        assert_eq!(other_version(&bytes), Some(2));
+        assert_eq!(newer_version(&bytes), Some(NewerFormat::Version { found: 2, newest: 1 }));
     }
 
     #[test]

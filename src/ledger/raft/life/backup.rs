@@ -9,6 +9,7 @@
 
 use crate::ledger::State;
 use crate::ledger::snapshot::{self, SnapshotError};
+use crate::text::format_version::NewerFormat;
 
 const FIRST_LINE: &str = "jeton ledger backup 1\n";
 const MEMBER: &str = "member ";
@@ -26,6 +27,7 @@ pub fn encode_backup(state: &State, others: &[String]) -> Vec<u8> {
 
 /// Reads what [`encode_backup`] wrote.
 pub(super) fn decode_backup(bytes: &[u8]) -> Result<(State, Vec<String>), SnapshotError> {
+    NewerFormat::check(FIRST_LINE, bytes)?;
     let mut rest = bytes.strip_prefix(FIRST_LINE.as_bytes()).ok_or(SnapshotError::Magic)?;
     let mut others = Vec::new();
     while let Some(line) = rest.strip_prefix(MEMBER.as_bytes()) {

@@ -1,18 +1,18 @@
 //! Opens a ledger, and starts the parts of a node.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
-use std::{fmt, fs};
 
-use openraft::{Config, EntryPayload, SnapshotPolicy};
+use openraft::{Config, SnapshotPolicy};
 use tokio::sync::watch;
 
 use crate::ledger::log::{
-    Disk, FileDisk, Head, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer,
+    Disk, FileDisk, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer,
 };
 use crate::ledger::raft::members::Changes;
 use crate::ledger::raft::node::{
@@ -28,7 +28,7 @@ use crate::ledger::raft::store::{
     Acknowledged, Applied, ClockWatch, Compactor, Identity, Incarnations, LogStore, OpenError,
     Raft, SnapshotFiles, StateMachine, check_clone_guard, log_store, write_clone_guard,
 };
-use crate::ledger::raft::types::{LogId, Member, RaftEntry, SnapshotMeta};
+use crate::ledger::raft::types::{LogId, Member, SnapshotMeta};
 use crate::ledger::snapshot::SnapshotError;
 use crate::ledger::{Command, State, StateVersion, snapshot};
 use crate::os::clock::Clock;
@@ -172,9 +172,8 @@ impl RaftLedger {
             ledger.raft.trigger().elect(false).await.map_err(OpenError::engine)?;
             let recovered = ledger.raft.wait_for_recovery(Some(RECOVERY_MAX)).await;
             if let Err(error) = recovered {
-                let error = stopped(&error, &ledger.writer, ledger.applied.newest_version());
                 ledger.close().await;
-                return Err(error);
+                return Err(OpenError::engine(error));
             }
         }
         Ok(ledger)
@@ -184,14 +183,16 @@ impl RaftLedger {
     pub(crate) async fn start(opening: Opening) -> Result<Self, OpenError> {
         let Opening { dir, identity, log, snapshots, home, boot_id, clock, options, .. } = opening;
         let Options { transport, address, max_staleness, election_timeout: timeout } = options;
+        // Nothing is written until every file is known to have a format that this jeton reads.
+        Incarnations::check_format(&*home[0])?;
+        ClockWatch::check_format(&*home[1])?;
         let disks = (log, snapshots);
         let first = (opening.first, opening.newest_version);
         let Recovered { log, log_state, snapshots, applied } =
             Recovered::read(&dir, identity, first, disks, opening.segment_len)?;
         let writer = (opening.start_writer)(log, log_state).map_err(OpenError::log(&dir))?;
         let (writer, log_closed) = keep_open(writer);
-        let stopped = |error: &dyn fmt::Display| stopped(error, &writer, opening.newest_version);
-        let log = LogStore::new(Arc::clone(&writer)).map_err(|error| stopped(&error))?;
+        let log = LogStore::new(Arc::clone(&writer)).map_err(OpenError::engine)?;
         let incarnation = (opening.incarnation, log.acknowledged());
         let (incarnations, clock) = remembered(&dir, home, incarnation, (clock, boot_id))?;
         let (messages, state) = ((transport, opening.formats), applied.clone());
@@ -206,7 +207,7 @@ impl RaftLedger {
             StateMachine::new(applied.clone(), snapshots.clone()),
         );
         let panics = Panics::default();
-        let raft = panics.watch(raft).await.map_err(|error| stopped(&error))?;
+        let raft = panics.watch(raft).await.map_err(OpenError::engine)?;
         peers.metrics.get_or_init(|| raft.metrics());
         let view = View::new(raft.clone(), identity.node_id, panics.clone());
         let announcement = Announcement::begin(view.clone(), Arc::clone(&peers));
@@ -309,64 +310,55 @@ struct Recovered {
 }
 
 impl Recovered {
-    /// Reads the disks, and changes nothing but a torn tail of the log, which it cuts.
+    /// Reads the disks. Only if it accepts all that they hold does it cut a torn tail of the log.
     fn read(
         dir: &Path,
         identity: Identity,
         (first, newest_version): (State, StateVersion),
-        (log, snapshots): (Box<dyn Disk>, Box<dyn Disk>),
+        (mut log, snapshots): (Box<dyn Disk>, Box<dyn Disk>),
         segment_len: SegmentLen,
     ) -> Result<Self, OpenError> {
         let ledger_id = LedgerId(identity.ledger_id);
-        let (log, log_state, recovery) =
-            Log::open(log, ledger_id, segment_len).map_err(OpenError::log(dir))?;
-        report(&recovery);
+        let replay = Log::lock_and_read(&mut *log, ledger_id).map_err(OpenError::log(dir))?;
         let snapshots = SnapshotFiles::new(snapshots);
-        let (state, meta) = last_state(dir, first, &snapshots, log_state.head())?;
+        let (state, meta) = last_state(dir, first, &snapshots, &replay.state, newest_version)?;
         let applied = Applied::new(state, meta, newest_version)?;
+        let (log, log_state, recovery) =
+            Log::continue_from(replay, log, ledger_id, segment_len).map_err(OpenError::log(dir))?;
+        report(&recovery);
         Ok(Self { log, log_state, snapshots, applied })
     }
 }
 
-/// Returns the state and the position of the newest snapshot, or `first` if there is none. The log
-/// with this `head` must continue from it.
+/// Returns the state and the position of the newest snapshot, or `first` if there is none. The `log`
+/// must continue from it, and neither may need a state version above `newest`.
 pub(crate) fn last_state(
     dir: &Path,
     first: State,
     files: &SnapshotFiles,
-    head: &Head,
+    log: &LogState,
+    newest: StateVersion,
 ) -> Result<(State, SnapshotMeta), OpenError> {
     let (state, meta) = match files.newest(snapshot::read)? {
         None => (first, SnapshotMeta::default()),
         Some((meta, state)) => {
             let failed = |error| match error {
                 SnapshotError::Version(unknown) => unknown.into(),
-                source @ (SnapshotError::Magic | SnapshotError::Damaged { .. }) => {
+                source @ (SnapshotError::Magic
+                | SnapshotError::Newer(_)
+                | SnapshotError::Damaged { .. }) => {
                     OpenError::Snapshot { dir: dir.to_owned(), source }
                 }
             };
             (state.map_err(failed)?, meta)
         }
     };
-    if head.purged_index() > meta.last_log_id.map(|last| last.index()) {
+    state.version().check(newest)?;
+    log_store::check_content(dir, log, newest)?;
+    if log.head().purged_index() > meta.last_log_id.map(|last| last.index()) {
         return Err(OpenError::SnapshotMissing(dir.to_owned()));
     }
     Ok((state, meta))
-}
-
-/// Returns why the engine did not start: if the log raises the state version too far, that is why.
-fn stopped(error: &dyn fmt::Display, log: &Writer, newest: StateVersion) -> OpenError {
-    let state = log.state();
-    let entries =
-        state.entries().values().filter_map(|bytes| log_store::decode::<RaftEntry>(bytes).ok());
-    let commands = entries.flat_map(|entry| match entry.payload {
-        EntryPayload::Normal(entry) => entry.commands,
-        EntryPayload::Blank | EntryPayload::Membership(_) => Vec::new(),
-    });
-    let mut unknown = commands.filter_map(|command| {
-        if let Command::Upgrade(version) = command { version.check(newest).err() } else { None }
-    });
-    unknown.next().map_or_else(|| OpenError::engine(error), Into::into)
 }
 
 /// Returns the id that Linux gives each boot; empty if it is unknown.

@@ -58,7 +58,7 @@ impl LedgerCopy {
         let log = Log::read(&disk, LedgerId(identity.ledger_id)).map_err(OpenError::log(dir))?;
         let snapshots = SnapshotFiles::new(Box::new(FileDisk::new(dir.join("snapshot"))));
         let born = State::new(identity.born_at);
-        let (mut state, meta) = last_state(dir, born, &snapshots, log.head())?;
+        let (mut state, meta) = last_state(dir, born, &snapshots, &log, StateVersion::NEWEST)?;
         let first = meta.last_log_id.map_or(0, |last| last.index().saturating_add(1));
         let mut members = meta.last_membership.membership().clone();
         for bytes in log.entries().range(first..).map(|(_, bytes)| bytes) {
@@ -69,7 +69,6 @@ impl LedgerCopy {
                 EntryPayload::Blank => {}
             }
         }
-        state.version().check(StateVersion::NEWEST)?;
         let others = members.nodes().filter(|(id, _)| **id != identity.node_id);
         let others = others.map(|(_, other)| other.address.clone()).collect();
         Ok(Self { dir: dir.to_owned(), state, others, _locked: Some(disk) })

@@ -8,6 +8,21 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::error::OpenError;
+use crate::ledger::log::Disk;
+use crate::text::format_version::NewerFormat;
+
+/// Rejects the file `name` if its format is newer than that of `first_line`. Other faults are left to
+/// its reader.
+pub(super) fn check_format(
+    disk: &dyn Disk,
+    name: &str,
+    first_line: &[u8],
+) -> Result<(), OpenError> {
+    let start = disk.read(name, first_line.len()).unwrap_or_default();
+    NewerFormat::check(first_line, start).map_err(|newer| OpenError::Newer(disk.path(name), newer))
+}
+
 /// Encodes a file that begins with `first_line`.
 ///
 /// # Errors

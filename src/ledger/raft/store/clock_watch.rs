@@ -17,6 +17,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
+use super::error::OpenError;
 use crate::ledger::log::Disk;
 use crate::ledger::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 use crate::os::clock::Clock;
@@ -68,6 +69,11 @@ struct BootTime {
 }
 
 impl ClockWatch {
+    /// Rejects a file that a newer jeton wrote. Changes nothing.
+    pub(crate) fn check_format(disk: &dyn Disk) -> Result<(), OpenError> {
+        checksummed::check_format(disk, FILE, FIRST_LINE)
+    }
+
     /// Reads the file.
     ///
     /// # Errors

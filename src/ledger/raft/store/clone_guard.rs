@@ -92,9 +92,10 @@ fn creation_time(file: &File) -> Option<(u64, u32)> {
 ///
 /// # Errors
 ///
-/// [`OpenError::Copied`], [`OpenError::CloneGuard`] if the guard is damaged, and [`OpenError::Io`]
-/// if it cannot be read.
+/// [`OpenError::Copied`], [`OpenError::CloneGuard`] if the guard is damaged,
+/// [`OpenError::Newer`], and [`OpenError::Io`] if it cannot be read.
 pub fn check_clone_guard(dir: &Path) -> Result<(), OpenError> {
+    checksummed::check_format(&log_disk(dir), FILE, FIRST_LINE)?;
     let path = log_disk(dir).path(FILE);
     match check(dir, &path).map_err(OpenError::io("read", &path))? {
         GuardCheck::Original => Ok(()),
@@ -151,13 +152,14 @@ pub(crate) fn write_clone_guard(dir: &Path) -> Result<(), OpenError> {
 ///
 /// # Errors
 ///
-/// [`OpenError`] if there is no ledger, or if a node serves it.
+/// [`OpenError`] if there is no ledger, if a node serves it, or if a newer jeton wrote its guard.
 pub fn accept_clone(dir: &Path) -> Result<bool, OpenError> {
     Identity::read(dir)?;
     let mut disk = log_disk(dir);
     if !disk.try_lock().map_err(OpenError::io("lock", &dir.join("log")))? {
         return Err(OpenError::log(dir)(LogError::Locked));
     }
+    checksummed::check_format(&disk, FILE, FIRST_LINE)?;
     let is_needed = check_clone_guard(dir).is_err();
     if is_needed {
         // Programs that copy do not sync, and the operator may remove the original next.

@@ -12,6 +12,7 @@ use super::snapshot_files::SnapshotFileError;
 use crate::ledger::UnknownStateVersion;
 use crate::ledger::log::LogError;
 use crate::ledger::snapshot::SnapshotError;
+use crate::text::format_version::NewerFormat;
 
 /// Why a ledger could not be created or opened.
 #[derive(Debug, Error)]
@@ -56,6 +57,9 @@ pub enum OpenError {
     /// A newer version of jeton has served the ledger.
     #[error(transparent)]
     StateVersion(#[from] UnknownStateVersion),
+    /// A newer version of jeton has written this file or directory.
+    #[error("cannot read {0}")]
+    Newer(PathBuf, #[source] NewerFormat),
     /// The log continues from a snapshot that is missing.
     #[error("the snapshot from which the log of {0} continues is missing")]
     SnapshotMissing(PathBuf),

@@ -8,9 +8,11 @@ use serde::Deserialize;
 use thiserror::Error;
 
 use crate::ledger::NodeId;
+use crate::text::format_version::NewerFormat;
 use crate::token::UnixSeconds;
 
 const FILE: &str = "identity.toml";
+const FORMAT: u32 = 1;
 
 /// The identity of a ledger directory.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -41,13 +43,22 @@ pub enum IdentityError {
     /// The file is not what was written when the ledger was created.
     #[error("{0} is damaged")]
     Damaged(PathBuf),
+    /// The file has a newer format.
+    #[error("cannot read {0}")]
+    Newer(PathBuf, #[source] NewerFormat),
+}
+
+/// The field that the file has in every format.
+#[derive(Deserialize)]
+struct Versioned {
+    format: u32,
 }
 
 /// The fields of the file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct IdentityFile {
-    format: u8,
+    format: u32,
     ledger_id: String,
     node_id: String,
     born_at: u64,
@@ -59,7 +70,7 @@ impl Identity {
     ///
     /// # Errors
     ///
-    /// [`IdentityError`] if it is missing or damaged.
+    /// [`IdentityError`] if it is missing, damaged, or of a newer format.
     pub fn read(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(FILE);
         let text = std::fs::read_to_string(&path).map_err(|source| {
@@ -69,6 +80,9 @@ impl Identity {
                 IdentityError::Io { path: path.clone(), source }
             }
         })?;
+        let format = toml::from_str(&text).map_or(0, |Versioned { format }| format);
+        NewerFormat::compare(format, FORMAT)
+            .map_err(|newer| IdentityError::Newer(path.clone(), newer))?;
         toml::from_str::<IdentityFile>(&text)
             .ok()
             .and_then(|file| file.identity())
@@ -82,7 +96,7 @@ impl Identity {
         let text = format!(
             "# Who this ledger is. Made once; do not edit or copy to another node.\n\
              # born_at is {born_at}: tokens issued before are refused.\n\
-             format = 1\n\
+             format = {FORMAT}\n\
              ledger_id = \"{:032x}\"\n\
              node_id = \"{node_id}\"\n\
              born_at = {}\n\
@@ -111,8 +125,9 @@ impl IdentityFile {
             born_at: UnixSeconds::new(self.born_at),
         };
         let checksum = u32::from_str_radix(&self.checksum, 16).ok()?;
-        let is_whole =
-            self.format == 1 && identity.node_id != NodeId(0) && checksum == identity.checksum();
+        let is_whole = self.format == FORMAT
+            && identity.node_id != NodeId(0)
+            && checksum == identity.checksum();
         is_whole.then_some(identity)
     }
 }
@@ -138,7 +153,7 @@ mod tests {
             ("born_at = 179", "born_at = 178"),
             ("0707", "0706"),
             ("000009", "000008"),
-            ("format = 1", "format = 2"),
+            ("format = 1", "format = 0"),
             ("=", ""),
         ] {
             let damaged = text.replacen(from, to, 1);

@@ -27,6 +27,7 @@ use serde::{Deserialize, Serialize};
 
 use super::acknowledged::Acknowledged;
 use super::checksummed;
+use super::error::OpenError;
 use crate::ledger::NodeId;
 use crate::ledger::log::Disk;
 
@@ -105,6 +106,11 @@ pub(crate) enum Verdict {
 }
 
 impl Incarnations {
+    /// Rejects a file that a newer jeton wrote. Changes nothing.
+    pub(crate) fn check_format(disk: &dyn Disk) -> Result<(), OpenError> {
+        checksummed::check_format(disk, FILE, FIRST_LINE)
+    }
+
     /// Reads the file, and records `at_start` in it: what the log holds as the incarnation
     /// `current` starts.
     ///

@@ -4,21 +4,25 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
+use openraft::{EntryPayload, OptionalSend};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
 use super::acknowledged::Acknowledged;
+use super::error::OpenError;
 use super::steps::{EntrySummary, Step, report};
 use crate::ledger::log::{self, Record, Writer};
 use crate::ledger::raft::runtime::Instant;
 use crate::ledger::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
+use crate::ledger::{Command, StateVersion};
 use crate::os::disk_fault::DiskFault;
+use crate::text::format_version::NewerFormat;
 
 /// How long the log may take to make anything durable before its disk counts as hung. A sync takes
 /// milliseconds, and on a bad disk some tenths of a second.
@@ -206,6 +210,26 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 }
 
+/// Rejects the log of the ledger in `dir` if a newer jeton has written to it: it raises the state
+/// version above `newest`, or holds what does not decode, such as an unknown command.
+pub(crate) fn check_content(
+    dir: &Path,
+    state: &log::LogState,
+    newest: StateVersion,
+) -> Result<(), OpenError> {
+    let newer = |_| OpenError::Newer(dir.join("log"), NewerFormat::Content);
+    for bytes in state.entries().values() {
+        let entry: RaftEntry = decode(bytes).map_err(newer)?;
+        let EntryPayload::Normal(entry) = entry.payload else { continue };
+        for command in entry.commands {
+            if let Command::Upgrade(version) = command {
+                version.check(newest)?;
+            }
+        }
+    }
+    vote_of(state).and(purged_log_id(state)).map(drop).map_err(newer)
+}
+
 /// Summarizes entries as the log holds them.
 fn summarize<'log>(entries: impl Iterator<Item = &'log Arc<[u8]>>) -> Vec<EntrySummary> {
     entries.filter_map(|bytes| Some(EntrySummary::new(&decode(bytes).ok()?, bytes))).collect()
@@ -234,11 +258,9 @@ fn encode(value: &impl Serialize) -> io::Result<Arc<[u8]>> {
     postcard::to_stdvec(value).map(Arc::from).map_err(io::Error::other)
 }
 
-/// Decodes a value from the log. The checksums matched, so what does not decode was written by
-/// another version of the program.
+/// Decodes a value from the log.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
-    let unknown = |error| format!("another version of jeton wrote a part of the log: {error}");
-    postcard::from_bytes(bytes).map_err(|error| io::Error::other(unknown(error)))
+    postcard::from_bytes(bytes).map_err(io::Error::other)
 }
 
 #[cfg(test)]

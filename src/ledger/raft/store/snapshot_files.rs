@@ -25,6 +25,7 @@ use crate::ledger::raft::types::{SnapshotMeta, TypeConfig};
 use crate::ledger::snapshot::NextBytes;
 use crate::ledger::{State, snapshot};
 use crate::os::disk_fault::DiskFault;
+use crate::text::format_version::NewerFormat;
 use crate::text::plain_text::error_chain;
 
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
@@ -59,6 +60,9 @@ pub enum SnapshotFileError {
     /// The newest snapshot is not what was written.
     #[error("the snapshot {0} is damaged")]
     Damaged(PathBuf),
+    /// The newest snapshot has a newer format.
+    #[error("cannot read {0}")]
+    Newer(PathBuf, #[source] NewerFormat),
 }
 
 /// A snapshot, as openraft passes it on.
@@ -203,7 +207,12 @@ impl SnapshotFiles {
             })
         };
         let newest = disk.reader(name).and_then(|file| read(file, counting));
-        let newest = newest.map_err(io(path.clone()))?.ok_or(SnapshotFileError::Damaged(path))?;
+        let newest = newest.map_err(io(path.clone()))?.ok_or_else(|| {
+            match NewerFormat::check(MAGIC, disk.read(name, MAGIC.len()).unwrap_or_default()) {
+                Ok(()) => SnapshotFileError::Damaged(path),
+                Err(newer) => SnapshotFileError::Newer(path, newer),
+            }
+        })?;
         // Later, the newest file may be one whose name could not be synced.
         if self.newest_meta().is_none() {
             self.note_newest(&newest.0, len);

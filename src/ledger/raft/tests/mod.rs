@@ -6,6 +6,7 @@ mod disks;
 mod divergence;
 mod faults;
 mod forgetting;
+mod formats;
 mod history;
 mod link;
 mod liveness;

@@ -90,22 +90,37 @@ fn a_node_that_returns_to_an_older_version_is_refused_and_says_why() {
     simulate(2, |world| async move {
         let [old, new] = old_and_new();
         world.create_cluster(3).await;
-        for node in 1..=3 {
+        world.add_learner(4).await;
+        for node in 2..=4 {
             restart_with(&world, node, &new).await;
         }
-        world.leader().await;
-        sleep(Duration::from_secs(2)).await;
+        world.converged().await;
+        world.node(2).transfer_leader(Some(NodeId(2))).await.unwrap();
+        wait_secs(2).await;
+        // The leader has just heard what node 4 supports, so the log of that node lacks the upgrade.
+        world.stop(4).await;
+        restart_with(&world, 1, &new).await;
+        wait_secs(2).await;
         assert_eq!(world.converged().await.version(), new.0);
 
-        restart_with(&world, 3, &old).await;
-        sleep(Duration::from_secs(5)).await;
-        let why = world.node(3).status().ready.unwrap_err().to_string();
+        world.install(4, old.clone());
+        world.start(4).await;
+        wait_secs(5).await;
+        let why = world.node(4).status().ready.unwrap_err().to_string();
         let expected = format!("supports state versions up to {}: install", old.0);
         assert!(why.contains(&expected), "{why}");
-        assert!(world.node(3).spend(spend(1, 9, 1)).await.is_err());
+        assert!(world.node(4).spend(spend(1, 9, 1)).await.is_err());
         assert_eq!(world.node(1).spend(spend(1, 9, 2)).await.unwrap().unwrap().used(), 1);
 
-        restart_with(&world, 3, &new).await;
+        // A node whose log has it does not start.
+        world.stop(3).await;
+        world.install(3, old);
+        let refused = world.try_start(3).await.unwrap_err();
+        assert!(matches!(refused, OpenError::StateVersion(_)), "{refused:?}");
+
+        for node in [3, 4] {
+            restart_with(&world, node, &new).await;
+        }
         assert_eq!(world.converged().await.version(), new.0);
     });
 }
