@@ -120,6 +120,7 @@ impl Maintenance {
 async fn persist_records(view: View, peers: Arc<Peers>) {
     sleep(PERSIST_EVERY).await;
     while view.runs() {
+        peers.incarnations.follow(peers.applied.version());
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.incarnations.persist()).await {
             tracing::warn!(%error, "what the other nodes have acknowledged cannot be written");

@@ -17,7 +17,11 @@
 //!
 //! ```text
 //! DIR/runs = "jeton runs 4\n", then an IncarnationFile as in checksummed.rs
+//!          | "jeton runs 2\n", then its incarnations, Peers2 and, if any, an IncarnationFile
 //! ```
+//!
+//! A file of format 2 keeps that format until the state version is raised, so that the node can go
+//! back to the jeton that wrote it. That one ignores the last part.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -28,8 +32,8 @@ use serde::{Deserialize, Serialize};
 use super::acknowledged::Acknowledged;
 use super::checksummed;
 use super::error::OpenError;
-use crate::ledger::NodeId;
 use crate::ledger::log::Disk;
+use crate::ledger::{NodeId, StateVersion};
 
 const FILE: &str = "runs";
 const UNFINISHED: &str = "runs.tmp";
@@ -41,6 +45,9 @@ const FIRST_LINE_2: &[u8] = b"jeton runs 2\n";
 /// How many incarnations a directory stores. After this many starts that a peer has not heard of,
 /// the peer's record is of a forgotten one, and the directory counts as old.
 const STORED_MAX: usize = 10_000;
+
+/// The peers in a file of format 2: the last incarnation of each, and an index that it held.
+type Peers2 = BTreeMap<NodeId, (u64, u64)>;
 
 /// The incarnations of this node, and the last ones of its peers.
 #[derive(Debug)]
@@ -70,6 +77,9 @@ struct IncarnationFile {
     left: BTreeMap<u64, Acknowledged>,
     /// Whether a peer has shown that this directory lacks something.
     is_old: bool,
+    /// The peers as format 2 had them, while the file keeps that format.
+    #[serde(skip)]
+    format_2: Option<Peers2>,
 }
 
 /// What is known of a peer.
@@ -245,6 +255,13 @@ impl Incarnations {
         true
     }
 
+    /// Lets the file have the newest format, once no node can go back to a jeton of the first state
+    /// version.
+    pub(crate) fn follow(&self, version: StateVersion) {
+        let Inner { known, is_ahead } = &mut *self.inner();
+        *is_ahead |= known.format_2.take_if(|_| version > StateVersion::FIRST).is_some();
+    }
+
     /// Writes what is only in memory, such as what the peers have acknowledged.
     pub(crate) fn persist(&self) -> io::Result<()> {
         let disk = self.disk();
@@ -264,7 +281,7 @@ impl Incarnations {
     ) -> io::Result<T> {
         let mut known = self.inner().known.clone();
         change(&mut known);
-        let bytes = checksummed::encode(FIRST_LINE, &known).map_err(io::Error::other)?;
+        let bytes = known.encode().map_err(io::Error::other)?;
         disk.replace(FILE, UNFINISHED, &bytes)?;
         // Peers may have acknowledged more meanwhile.
         Ok(change(&mut self.inner().known))
@@ -306,19 +323,27 @@ impl IncarnationFile {
         verdict
     }
 
+    fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
+        match &self.format_2 {
+            Some(peers) => checksummed::encode(FIRST_LINE_2, &(&self.own, peers, self)),
+            None => checksummed::encode(FIRST_LINE, self),
+        }
+    }
+
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let format_2 = || {
-            let (own, peers): (_, BTreeMap<NodeId, (u64, u64)>) =
-                checksummed::decode(FIRST_LINE_2, bytes)?;
-            let record =
-                |incarnation| PeerRecord { incarnation, acknowledged: Acknowledged::default() };
-            let peers = peers.into_iter().map(|(id, (last, _))| (id, record(last))).collect();
-            Some((own, peers))
+        let Some((own, format_2)) = checksummed::decode::<(_, Peers2)>(FIRST_LINE_2, bytes) else {
+            return checksummed::decode(FIRST_LINE, bytes).or_else(|| {
+                let (own, peers) = checksummed::decode(FIRST_LINE, bytes)?;
+                Some(Self { own, peers, ..Self::default() })
+            });
         };
-        checksummed::decode(FIRST_LINE, bytes).or_else(|| {
-            let (own, peers) = checksummed::decode(FIRST_LINE, bytes).or_else(format_2)?;
-            Some(Self { own, peers, ..Self::default() })
-        })
+        let record =
+            |incarnation| PeerRecord { incarnation, acknowledged: Acknowledged::default() };
+        let peers = format_2.iter().map(|(id, (last, _))| (*id, record(*last))).collect();
+        let whole = checksummed::decode::<(Vec<u64>, Peers2, _)>(FIRST_LINE_2, bytes);
+        let known =
+            whole.map_or_else(|| Self { own, peers, ..Self::default() }, |(.., known)| known);
+        Some(Self { format_2: Some(format_2), ..known })
     }
 }
 
@@ -581,6 +606,18 @@ mod tests {
         let known = PeerRecord { incarnation: 5, acknowledged: Acknowledged::default() };
         assert_eq!(node.peer(NodeId(2)), Some(known));
         assert_eq!(node.history(None).unwrap().incarnations, [3, 7, 8]);
+
+        // It keeps its format until the state version is raised, and nothing is lost by that.
+        node.check(NodeId(3), record(6, 20), None).unwrap();
+        let older = (vec![3_u64, 7, 8], Peers2::from([(NodeId(2), (5, 900))]));
+        for (version, older) in [(StateVersion::FIRST, Some(older)), (StateVersion::NEWEST, None)] {
+            let node = open(dir.path(), 9);
+            node.follow(version);
+            node.persist().unwrap();
+            let written = std::fs::read(dir.path().join(FILE)).unwrap();
+            assert_eq!(checksummed::decode(FIRST_LINE_2, &written), older);
+            assert_eq!(open(dir.path(), 9).peer(NodeId(3)), Some(record(6, 20)));
+        }
     }
 
     #[test]
