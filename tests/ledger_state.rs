@@ -363,6 +363,37 @@ fn downloads_can_be_ended_from_their_state_version_on() {
 }
 
 #[test]
+fn one_command_revokes_links_and_ends_their_downloads_from_its_state_version_on() {
+    let download = issuance(1, UseLimit::Unlimited, 1);
+    let TokenId { key_id, nonce } = token(1);
+    for revocation in [
+        Revocation::Token { nonce, expires_at: None },
+        Revocation::Batch(nonce.batch()),
+        Revocation::User { user: user(1), issued_until: download.made_at },
+        Revocation::Key(key_id),
+    ] {
+        let mut state = State::new(at(BORN));
+        apply_one(&mut state, BORN + 11, Command::Upgrade(StateVersion::CERTIFICATES));
+        apply_one(&mut state, BORN + 11, Command::Issue(download.clone()));
+        apply_one(&mut state, BORN + 11, Command::Issue(issuance(2, UseLimit::Unlimited, 2)));
+        let (before, command) = (bytes(&state), Command::RevokeWithDownloads(revocation));
+        apply_one(&mut state, BORN + 11, command.clone());
+        assert_eq!(bytes(&state), before, "{command:?}");
+
+        apply_one(&mut state, BORN + 12, Command::Upgrade(StateVersion::REVOKE_WITH_DOWNLOADS));
+        apply_one(&mut state, BORN + 12, command.clone());
+        for (number, is_named) in [(1, true), (2, false)] {
+            let (token, claims) = (token(number), claims_of(&spend(number, 0)));
+            let record = state.downloads().get(DownloadId { token, number: 1 }).unwrap();
+            let is_covered = state.download_rules().cover(token, 1, &claims.user, record.made_at);
+            let effects =
+                [state.standing(token, &claims).revoked, record.ended_at.is_some(), is_covered];
+            assert_eq!(effects, [is_named; 3], "{command:?}");
+        }
+    }
+}
+
+#[test]
 fn a_download_with_a_certificate_is_in_the_index_with_the_use_that_it_cost() {
     let mut state = State::new(at(BORN));
     let two = UseLimit::Limited(NonZeroU32::new(2).unwrap());
@@ -824,4 +855,29 @@ fn snapshots_of_earlier_state_versions_keep_their_bytes() {
     apply_one(&mut state, BORN + 14, Command::EndDownloads(DownloadRule::Key(KeyId([9; 4]))));
     assert_eq!(hash(&snapshot::decode(&bytes(&state)).unwrap()), hash(&state));
     assert_eq!(hash(&state), 0x697d_400a_022c_f6bb);
+}
+
+/// The files are an entry of the log and the snapshot after it, as state version 4 first wrote them.
+#[test]
+fn an_entry_and_a_snapshot_of_state_version_4_keep_their_bytes() {
+    let commands = vec![
+        Command::Upgrade(StateVersion::REVOKE_WITH_DOWNLOADS),
+        Command::Issue(issuance(1, UseLimit::Unlimited, 1)),
+        Command::Spend(spend(2, 2)),
+        Command::RevokeWithDownloads(Revocation::User {
+            user: user(1),
+            issued_until: at(BORN + 11),
+        }),
+    ];
+    let entry = Entry { timestamp: at(BORN + 12), commands };
+    let mut state = State::new(at(BORN));
+    state.apply(&entry);
+    let [stored_entry, stored_state] = ["entry", "snapshot"]
+        .map(|name| std::fs::read(format!("tests/data/state-version-4.{name}")).unwrap());
+    assert_eq!(postcard::to_stdvec(&entry).unwrap(), stored_entry);
+    assert_eq!(postcard::from_bytes(&stored_entry), Ok(entry));
+    assert_eq!(bytes(&state), stored_state);
+    let read = snapshot::decode(&stored_state).unwrap();
+    assert_eq!((read.revocations(), read.download_rules().len()), (1, 1));
+    assert_eq!(bytes(&read), stored_state);
 }

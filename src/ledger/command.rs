@@ -63,6 +63,8 @@ pub enum Command {
     /// Spends one use of a token, and records the download, for which a certificate may then be
     /// issued.
     Issue(Issuance),
+    /// Revokes tokens and ends [their downloads](Revocation::downloads): both or neither.
+    RevokeWithDownloads(Revocation),
 }
 
 impl Command {
@@ -227,6 +229,21 @@ pub enum Revocation {
     },
     /// All tokens that this key has signed or will sign.
     Key(KeyId),
+}
+
+impl Revocation {
+    /// Returns the rule that ends the downloads of these tokens; of a user, those up to the same second.
+    #[must_use]
+    pub fn downloads(&self) -> DownloadRule {
+        match self {
+            Self::Token { nonce, .. } => DownloadRule::Token(*nonce),
+            Self::Batch(batch) => DownloadRule::Batch(*batch),
+            Self::User { user, issued_until } => {
+                DownloadRule::User { user: user.clone(), made_until: *issued_until }
+            }
+            Self::Key(key_id) => DownloadRule::Key(*key_id),
+        }
+    }
 }
 
 /// The outcome of one command.

@@ -87,6 +87,10 @@ pub trait Ledger: fmt::Debug + Send + Sync {
     /// Revokes tokens.
     fn revoke(&self, revocation: Revocation) -> LedgerFuture<'_, ()>;
 
+    /// Revokes tokens and ends [their downloads](Revocation::downloads), both or neither. While a
+    /// member lacks [`StateVersion::REVOKE_WITH_DOWNLOADS`], an error may leave only the tokens revoked.
+    fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()>;
+
     /// Ends downloads: the VPN server refuses their TLS keys.
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()>;
 

@@ -10,6 +10,7 @@
 //! | 1 | the commands `Spend`, `Revoke`, `Permit` and `Record` |
 //! | 2 | the commands `SetTimeBack`, with the settled time that it needs, `PermitOnce` and `EndDownloads` |
 //! | 3 | the command `Issue`, and the index of certificates |
+//! | 4 | the command `RevokeWithDownloads` |
 //!
 //! CONTRIBUTING.md says when a change needs a new version, and how to add one.
 
@@ -38,8 +39,10 @@ impl StateVersion {
     pub const DOWNLOAD_RULES: Self = Self(2);
     /// Downloads can get certificates of their own from this version on.
     pub const CERTIFICATES: Self = Self(3);
+    /// One command revokes tokens and ends their downloads from this version on.
+    pub const REVOKE_WITH_DOWNLOADS: Self = Self(4);
     /// The highest version that this jeton supports.
-    pub const NEWEST: Self = Self::CERTIFICATES;
+    pub const NEWEST: Self = Self::REVOKE_WITH_DOWNLOADS;
 
     /// Returns a version that a later jeton may have.
     #[cfg(all(test, feature = "raft"))]

@@ -94,6 +94,10 @@ impl Ledger for VolatileLedger {
         self.done(Command::Revoke(revocation))
     }
 
+    fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()> {
+        self.done(Command::RevokeWithDownloads(revocation))
+    }
+
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {
         self.done(Command::EndDownloads(rule))
     }

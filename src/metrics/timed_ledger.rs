@@ -59,6 +59,10 @@ impl Ledger for TimedLedger {
         self.timed(self.ledger.revoke(revocation))
     }
 
+    fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()> {
+        self.timed(self.ledger.revoke_with_downloads(revocation))
+    }
+
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {
         self.timed(self.ledger.end_downloads(rule))
     }

@@ -14,8 +14,10 @@ use crate::api::revocations::{
     EndedDownloads, NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey,
     RevokeToken, RevokeUser,
 };
-use crate::ledger::{DownloadRule, Revocation, StateFilter, TokenQuery};
-use crate::token::{AdminRole, CLOCK_ALLOWANCE, Lifetime, TokenId, TrustedKey, UnixSeconds};
+use crate::ledger::{DownloadRule, Ledger, LedgerError, Revocation, StateFilter, TokenQuery};
+use crate::token::{
+    AdminRole, CLOCK_ALLOWANCE, Lifetime, TokenId, TrustedKey, UnixSeconds, UserName,
+};
 
 /// Up to this many revocations, operators who are not admins can add further ones. Those of users
 /// and batches are kept forever, in memory on every node, at some 100 bytes each.
@@ -52,20 +54,9 @@ pub(super) async fn revoke(
         return Err(AdminError::SharedTlsKey);
     }
     let now = door.now();
-    let response = new.info(now);
-    let what = format!("revoked {}", response.revoked);
-    let revoke = |node: Changeable| async move {
-        // The links first: a download that is made in between is ended, too.
-        if let Some(revocation) = new.revocation(now) {
-            node.ledger.revoke(revocation).await?;
-        }
-        match new.download_rule(node.ledger.time().latest) {
-            Some(rule) => node.ledger.end_downloads(rule).await,
-            None => Ok(()),
-        }
-    };
-    door.change(operator, what, revoke).await?;
-    Ok(Json(response))
+    let what = format!("revoked {}", new.info(now).revoked);
+    let revoke = |node: Changeable| async move { new.carry_out(&*node.ledger, now).await };
+    door.change(operator, what, revoke).await.map(Json)
 }
 
 /// Show which downloads are ended
@@ -149,9 +140,13 @@ impl NewRevocation {
         Ok(if with_downloads { tokens.with_downloads() } else { tokens })
     }
 
-    /// Returns which tokens to revoke, if any.
-    fn revocation(&self, now: UnixSeconds) -> Option<Revocation> {
-        Some(match self {
+    /// Revokes what this names, as of `now`.
+    async fn carry_out(
+        &self,
+        ledger: &dyn Ledger,
+        now: UnixSeconds,
+    ) -> Result<RevocationInfo, LedgerError> {
+        let revocation = match self {
             Self::Token(RevokeToken { token, expires_at, .. }) => {
                 // A wrong expiry must not bring the token back, so the revocation is kept at least
                 // as long as any token lives.
@@ -159,27 +154,25 @@ impl NewRevocation {
                 Revocation::Token { nonce: *token, expires_at: expires_at.map(|at| at.max(kept)) }
             }
             Self::Batch(RevokeBatch { batch, .. }) => Revocation::Batch(*batch),
+            Self::User(RevokeUser { user, downloads: true }) => {
+                return Ok(self.info(revoke_user_with_downloads(ledger, user, now).await?));
+            }
             Self::User(RevokeUser { user, .. }) => {
                 Revocation::User { user: user.clone(), issued_until: now }
             }
             Self::Key(RevokeKey { key, .. }) => Revocation::Key(*key),
-            Self::Download(_) => return None,
-        })
-    }
-
-    /// Returns which downloads to end, if any.
-    fn download_rule(&self, now: UnixSeconds) -> Option<DownloadRule> {
-        self.ends_downloads().then(|| match self {
-            Self::Token(RevokeToken { token, .. }) => DownloadRule::Token(*token),
-            Self::Batch(RevokeBatch { batch, .. }) => DownloadRule::Batch(*batch),
-            Self::User(RevokeUser { user, .. }) => {
-                DownloadRule::User { user: user.clone(), made_until: now }
-            }
-            Self::Key(RevokeKey { key, .. }) => DownloadRule::Key(*key),
             Self::Download(RevokeDownload { download }) => {
-                DownloadRule::Download { token: download.token, number: download.number.get() }
+                let rule =
+                    DownloadRule::Download { token: download.token, number: download.number.get() };
+                return ledger.end_downloads(rule).await.map(|()| self.info(now));
             }
-        })
+        };
+        if self.ends_downloads() {
+            ledger.revoke_with_downloads(revocation).await?;
+        } else {
+            ledger.revoke(revocation).await?;
+        }
+        Ok(self.info(now))
     }
 
     fn info(&self, now: UnixSeconds) -> RevocationInfo {
@@ -200,18 +193,77 @@ impl NewRevocation {
     }
 }
 
+/// Revokes the links of `user` and ends the user's downloads, up to one second, which it returns.
+async fn revoke_user_with_downloads(
+    ledger: &dyn Ledger,
+    user: &UserName,
+    now: UnixSeconds,
+) -> Result<UnixSeconds, LedgerError> {
+    let until = |issued_until| Revocation::User { user: user.clone(), issued_until };
+    ledger.revoke_with_downloads(until(now)).await?;
+    // The links worked until the commit. If that was in a later second, so may a download be.
+    let committed = ledger.time().latest.max(now);
+    if committed > now {
+        ledger.revoke_with_downloads(until(committed)).await?;
+    }
+    Ok(committed)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::token::{Batch, Nonce};
+    use std::sync::Arc;
+
+    use crate::ledger::volatile::VolatileLedger;
+    use crate::ledger::{Command, Entry, snapshot};
+    use crate::os::clock::ManualClock;
+    use crate::token::{Batch, KeyId, Nonce};
+
+    const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
+    const NONCE: Nonce = Nonce([1; 16]);
+
+    /// Checks that a revocation that is begun at [`NOW`] and committed at `committed` has the effect of
+    /// this one command.
+    async fn check(new: NewRevocation, committed: UnixSeconds, command: Command) -> RevocationInfo {
+        let ledger = VolatileLedger::new(NOW, Arc::new(ManualClock::at(committed)));
+        let mut expected = ledger.copy().state;
+        expected.apply(&Entry { timestamp: committed, commands: vec![command] });
+        let info = new.carry_out(&ledger, NOW).await.unwrap();
+        assert_eq!(snapshot::encode(&ledger.copy().state), snapshot::encode(&expected), "{new:?}");
+        info
+    }
 
     /// A script may use the wrong time zone.
-    #[test]
-    fn a_revocation_is_kept_for_as_long_as_any_link_lives() {
-        let (now, nonce) = (UnixSeconds::new(1_790_000_000), Nonce::new(Batch([1; 4]), [2; 12]));
-        let revocation = NewRevocation::token(nonce, Some(now)).revocation(now);
-        let Some(Revocation::Token { expires_at: Some(kept), .. }) = revocation else { panic!() };
-        assert!(kept >= now.plus(u64::from(Lifetime::MAX.seconds())));
+    #[tokio::test]
+    async fn a_revocation_is_kept_for_as_long_as_any_link_lives() {
+        let kept = NOW.plus(u64::from(Lifetime::MAX.seconds() + CLOCK_ALLOWANCE));
+        let revocation = Revocation::Token { nonce: NONCE, expires_at: Some(kept) };
+        check(NewRevocation::token(NONCE, Some(NOW)), NOW, Command::Revoke(revocation)).await;
+    }
+
+    #[tokio::test]
+    async fn downloads_end_with_their_links_only_on_request() {
+        let (batch, key, user) = (Batch([2; 4]), KeyId([3; 4]), UserName::new("alice").unwrap());
+        for (new, revocation) in [
+            (
+                NewRevocation::token(NONCE, None),
+                Revocation::Token { nonce: NONCE, expires_at: None },
+            ),
+            (NewRevocation::batch(batch), Revocation::Batch(batch)),
+            (NewRevocation::key(key), Revocation::Key(key)),
+            (NewRevocation::user(user.clone()), Revocation::User { user, issued_until: NOW }),
+        ] {
+            check(new.clone(), NOW, Command::Revoke(revocation.clone())).await;
+            check(new.with_downloads(), NOW, Command::RevokeWithDownloads(revocation)).await;
+        }
+    }
+
+    #[tokio::test]
+    async fn the_links_and_downloads_of_a_user_end_at_the_second_of_the_commit() {
+        let (user, issued_until) = (UserName::new("alice").unwrap(), NOW.plus(2));
+        let new = NewRevocation::user(user.clone()).with_downloads();
+        let command = Command::RevokeWithDownloads(Revocation::User { user, issued_until });
+        assert_eq!(check(new, issued_until, command).await.issued_until, Some(issued_until));
     }
 
     #[test]

@@ -133,7 +133,7 @@ impl Reference {
                 let spend = links.into_iter().find(|one| one.token == token.token).unwrap();
                 return self.verdict(&Spend { request_id: *request_id, ..spend }, now);
             }
-            Command::Revoke(revocation) => {
+            Command::Revoke(revocation) | Command::RevokeWithDownloads(revocation) => {
                 for (revoked, link) in self.revoked.iter_mut().zip(links) {
                     *revoked |= match revocation {
                         Revocation::Token { nonce, .. } => *nonce == link.token.nonce,

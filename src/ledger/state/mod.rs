@@ -227,8 +227,14 @@ impl State {
                 Arc::make_mut(&mut self.parts.download_rules).add(rule.clone());
                 self.downloads.end(rule, self.parts.log_time);
             }
-            // Snapshots of this version could not hold it.
-            Command::EndDownloads(_) | Command::Issue(_) => {}
+            Command::RevokeWithDownloads(revocation)
+                if self.version() >= StateVersion::REVOKE_WITH_DOWNLOADS =>
+            {
+                self.apply_revocation(revocation);
+                self.apply_command(&Command::EndDownloads(revocation.downloads()));
+            }
+            // The version in force does not have it.
+            Command::EndDownloads(_) | Command::Issue(_) | Command::RevokeWithDownloads(_) => {}
         }
         Outcome::Done
     }

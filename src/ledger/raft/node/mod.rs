@@ -136,6 +136,7 @@ impl RaftLedger {
         let is_vital = matches!(
             command,
             Command::Revoke(_)
+                | Command::RevokeWithDownloads(_)
                 | Command::EndDownloads(_)
                 | Command::Permit { .. }
                 | Command::PermitOnce { .. }
@@ -244,6 +245,17 @@ impl Ledger for RaftLedger {
 
     fn revoke(&self, revocation: Revocation) -> LedgerFuture<'_, ()> {
         self.change(Command::Revoke(revocation))
+    }
+
+    fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()> {
+        if self.applied.version() >= StateVersion::REVOKE_WITH_DOWNLOADS {
+            return self.change(Command::RevokeWithDownloads(revocation));
+        }
+        Box::pin(async move {
+            let rule = revocation.downloads();
+            self.revoke(revocation).await?;
+            self.end_downloads(rule).await
+        })
     }
 
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {

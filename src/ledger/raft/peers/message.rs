@@ -25,7 +25,8 @@ use crate::ledger::{
 };
 use crate::token::UnixSeconds;
 
-/// The newest message format. Any change of the bytes raises it.
+/// The newest message format. Any change of the bytes raises it, except a new [`Command`]: no node
+/// sends one before the state version shows that all members know it.
 pub const MESSAGE_FORMAT: u16 = 4;
 
 /// The formats that nodes of this version speak. To change a message, raise [`MESSAGE_FORMAT`], keep
@@ -279,11 +280,13 @@ mod tests {
 
     use super::*;
 
-    /// A seed in an older format would be refused at its first bytes.
+    /// A seed in an older format would be refused at its first bytes. These are the bytes that
+    /// 0.1.0 sends.
     #[test]
     fn the_seeds_of_the_fuzzer_are_current() {
-        let head = Envelope::first([7; 16], NodeId(1), NodeId(2));
-        let upgrade = vec![Command::Upgrade(StateVersion::NEWEST)];
+        let newest_version = StateVersion::CERTIFICATES;
+        let head = Envelope { newest_version, ..Envelope::first([7; 16], NodeId(1), NodeId(2)) };
+        let upgrade = vec![Command::Upgrade(newest_version)];
         for (name, request) in [
             ("members", Request::Members),
             ("learner", Request::Change(MemberChange::AddLearner(NodeId(3), "host:9".to_owned()))),

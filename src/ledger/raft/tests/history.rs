@@ -161,10 +161,21 @@ impl ClientHistory {
         let expires_at = (world.roll(2) == 0).then_some(expires_at);
         self.inner().links.entry(link).or_default().is_revoked = true;
         let revocation = Revocation::Token { nonce: token.nonce, expires_at };
-        let revoking = world.call(node, async |ledger| ledger.revoke(revocation).await);
+        let is_one_command = expires_at.is_none();
+        let revoking = world.call(node, async |ledger| {
+            if is_one_command {
+                ledger.revoke_with_downloads(revocation).await
+            } else {
+                ledger.revoke(revocation).await
+            }
+        });
         if let Ok(Some(Ok(()))) = timeout(PATIENCE, revoking).await {
             self.inner().confirm_revocation(link, world.elapsed());
-            self.end_downloads(world, link).await;
+            if is_one_command {
+                self.inner().links.entry(link).or_default().is_ended = true;
+            } else {
+                self.end_downloads(world, link).await;
+            }
         }
     }
 

@@ -172,6 +172,37 @@ fn a_command_is_refused_until_all_members_know_it() {
     }
 }
 
+#[test]
+fn links_and_downloads_are_revoked_by_one_command_once_all_members_know_it() {
+    for version in [StateVersion::CERTIFICATES, StateVersion::REVOKE_WITH_DOWNLOADS] {
+        simulate(1, |world| async move {
+            world.add_machine(1);
+            world.install(1, (version, MESSAGE_FORMATS));
+            let ledger = world.start(1).await;
+            ledger.bootstrap().await.unwrap();
+            let Spend { user, issued_at, .. } = spend(1, 9, 1);
+            let revocation = Revocation::User { user, issued_until: issued_at };
+            let first = ledger.applied.index() + 1;
+            ledger.revoke_with_downloads(revocation.clone()).await.unwrap();
+
+            let commands = |bytes: &Arc<[u8]>| {
+                let payload = log_store::decode::<RaftEntry>(bytes).unwrap().payload;
+                let EntryPayload::Normal(entry) = payload else { panic!("{payload:?}") };
+                entry.commands
+            };
+            let log = ledger.writer.state();
+            let logged: Vec<_> =
+                log.entries().range(first..).flat_map(|(_, one)| commands(one)).collect();
+            let two = [
+                Command::Revoke(revocation.clone()),
+                Command::EndDownloads(revocation.downloads()),
+            ];
+            let one = [Command::RevokeWithDownloads(revocation)];
+            assert_eq!(logged, if version == StateVersion::CERTIFICATES { &two[..] } else { &one });
+        });
+    }
+}
+
 /// It would send a permission without an idempotency key, whose repetition can undo a later one.
 #[test]
 fn a_node_that_has_not_applied_its_log_does_not_take_the_cluster_for_an_older_one() {
