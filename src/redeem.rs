@@ -287,9 +287,16 @@ impl Redeemer {
             Intent::Look => Spent::next(standing.used, uses_left, certificate.is_some()),
             Intent::Spend(id) if let Some((issuer, until)) = certificate => {
                 let record = TokenRecord::of(token.id(), kind, claims);
+                let issuing =
+                    self.spend_and_issue(attempt, token, record, id, (issuer, now, until));
                 // Boxed, because every redemption would have the size of this future.
-                Box::pin(self.spend_and_issue(attempt, token, record, id, (issuer, now, until)))
-                    .await?
+                let mut spent = Box::pin(issuing).await?;
+                // Only a TLS key has the date, which a repetition must get again.
+                if attempt.is_repeatable() && profile.has_tls_keys() {
+                    let id = DownloadId { token: token.id(), number: spent.number.get() };
+                    spent.begun_at = self.issuing.applied(id).await.map(|record| record.made_at);
+                }
+                spent
             }
             Intent::Spend(id) => self.spend(token, id.for_content(profile.text())).await?,
         };
@@ -371,10 +378,7 @@ impl Redeemer {
             self.issuing.certify((attempt.token, token), request_id, grant.used(), key, authority);
         let issued = certifying.await.map_err(Refusal::NotIssued)?;
         let number = UseNumber::Counted(grant.used());
-        let id = DownloadId { token: token.id(), number: grant.used() };
-        let record = if attempt.is_repeatable() { self.issuing.applied(id).await } else { None };
-        let begun_at = record.map(|record| record.made_at);
-        Ok(Spent { uses_left: grant.left(), number, begun_at, issued: Some(issued) })
+        Ok(Spent { uses_left: grant.left(), number, begun_at: None, issued: Some(issued) })
     }
 }
 

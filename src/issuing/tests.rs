@@ -152,6 +152,14 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
     assert_eq!(issued(&world).len(), 3);
 }
 
+/// A node that does not lead applies a spend a round trip after the leader has confirmed it.
+#[actix_web::test]
+async fn without_tls_keys_only_the_issuer_waits_until_it_has_applied_a_download() {
+    let world = world();
+    assert!(redeem(&world.nodes[1], &token(1, 1), request(1)).await.is_ok());
+    assert_eq!(*world.ledger.lookups.lock().unwrap(), 1);
+}
+
 #[actix_web::test]
 async fn only_a_granted_request_keeps_its_key() {
     let world = world();

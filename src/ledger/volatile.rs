@@ -24,6 +24,8 @@ pub(crate) struct VolatileLedger {
     pub(crate) fault: Mutex<Option<LedgerError>>,
     /// How long this node has been cut off from a majority.
     pub(crate) cut_off: Mutex<Duration>,
+    /// How often a download was looked up.
+    pub(crate) lookups: Mutex<u32>,
 }
 
 impl VolatileLedger {
@@ -31,7 +33,13 @@ impl VolatileLedger {
         let mut state = State::new(born_at);
         let upgrade = Command::Upgrade(StateVersion::NEWEST);
         state.apply(&Entry { timestamp: UnixSeconds::default(), commands: vec![upgrade] });
-        Self { state: Mutex::new(state), clock, fault: Mutex::new(None), cut_off: Mutex::default() }
+        Self {
+            state: Mutex::new(state),
+            clock,
+            fault: Mutex::new(None),
+            cut_off: Mutex::default(),
+            lookups: Mutex::default(),
+        }
     }
 
     /// Returns the record and uses of one token.
@@ -83,6 +91,7 @@ impl Ledger for VolatileLedger {
     }
 
     fn download(&self, id: DownloadId) -> Option<DownloadRecord> {
+        *self.lookups.lock().unwrap() += 1;
         self.state().downloads().get(id).cloned()
     }
 

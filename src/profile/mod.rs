@@ -253,6 +253,12 @@ impl Profile {
         self.certificates.is_some() || self.server_key.is_some()
     }
 
+    /// Returns `true` if each download gets a TLS key of its own, which holds its date.
+    #[cfg(feature = "server")]
+    pub(crate) const fn has_tls_keys(&self) -> bool {
+        self.server_key.is_some()
+    }
+
     /// Returns the profile as one download gets it: with its name in the first line, with the
     /// certificate that was issued for it and, if the server uses tls-crypt-v2, with a TLS key of
     /// its own at the end.
