@@ -19,6 +19,7 @@ mod query;
 #[cfg(feature = "raft")]
 pub mod raft;
 mod readiness;
+mod size;
 pub mod snapshot;
 mod state;
 mod state_version;

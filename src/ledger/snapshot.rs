@@ -25,6 +25,7 @@ use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
+use super::size::Size;
 use super::state::Parts;
 use super::state::token_table::TokenTable;
 use super::{DownloadRecord, State, StateVersion, TokenUse, UnknownStateVersion};
@@ -42,7 +43,7 @@ const TAG_TABLE: u8 = 8;
 const HEAD_LEN: usize = 13;
 
 /// The bytes of a long section that are in memory at once. Tests have short sections.
-const PAGE_LEN: usize = if cfg!(test) { 256 } else { 64 * 1024 };
+const PAGE_LEN: Size = Size { shipped: 64 * 1024, in_tests: 256 };
 
 /// How many downloads a section has.
 const DOWNLOADS_MAX: usize = 1_000;
@@ -234,7 +235,7 @@ impl Flavor for Pages<'_> {
 
     /// Each entry of a long list has a varint, which postcard passes here.
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        if self.page.len() >= PAGE_LEN {
+        if self.page.len() >= PAGE_LEN.get() {
             (self.sink)(&self.page);
             self.page.clear();
         }

@@ -32,6 +32,7 @@ use crate::ledger::raft::peers::{MemberChange, Peers, Request, View};
 use crate::ledger::raft::runtime::{Instant, Panics, off_thread, sleep, spawn, timeout};
 use crate::ledger::raft::spend::Forwarder;
 use crate::ledger::raft::store::{Compactor, Raft};
+use crate::ledger::size::Size;
 
 /// How long the task waits between two runs.
 const PERIOD: Duration = Duration::from_millis(250);
@@ -52,7 +53,7 @@ const KEEP_WARM: Duration = Duration::from_secs(1);
 
 /// How many connections to each voter are kept open: a new leader sends entries and heartbeats at
 /// the same time, and both again if they are lost. Simulated connections need no time to open.
-const WARM_CONNECTIONS: usize = if cfg!(test) { 1 } else { 4 };
+const WARM_CONNECTIONS: Size = Size { shipped: 4, in_tests: 1 };
 
 /// How often to check that space is kept back for the log. The first time is after the start: on a
 /// full disk, the small files that each start writes need some of that space.
@@ -211,7 +212,7 @@ impl MaintenanceLoop {
                 let request = Request::Members;
                 let ask = || peers.ask(&voter, &request, KEEP_WARM);
                 // Only the exchange matters, not the response.
-                join_all((0..WARM_CONNECTIONS).map(|_| ask())).await;
+                join_all((0..WARM_CONNECTIONS.get()).map(|_| ask())).await;
             });
         }
     }

@@ -25,6 +25,7 @@ use crate::ledger::raft::types::{
     AppendEntriesRequest, AppendEntriesResponse, Member, RaftEntry, SnapshotResponse,
     TransferLeaderRequest, TransferLeaderResponse, TypeConfig, Vote, VoteRequest, VoteResponse,
 };
+use crate::ledger::size::Size;
 
 /// How long to wait for a response before the same request is sent again, on another connection.
 /// TCP waits longer before it retransmits a lost packet.
@@ -37,7 +38,7 @@ const RESEND_COMMANDS_MAX: usize = 256;
 /// How many commands one message carries at most, unless a single entry has more: with the longest
 /// names and notes this stays far below [`MESSAGE_LEN_MAX`](super::MESSAGE_LEN_MAX). Tests have few
 /// commands, and so a small limit.
-const APPEND_COMMANDS_MAX: usize = if cfg!(test) { 8 } else { 8_192 };
+const APPEND_COMMANDS_MAX: Size = Size { shipped: 8_192, in_tests: 8 };
 
 /// The lowest rate at which a snapshot is expected to be sent and installed: 800 kbit/s.
 const SNAPSHOT_BYTES_PER_MS: u64 = 100;
@@ -224,7 +225,7 @@ fn cut(rpc: &mut AppendEntriesRequest) -> bool {
     let mut sum = 0_usize;
     let fits = rpc.entries.iter().take_while(|entry| {
         sum = sum.saturating_add(commands(std::slice::from_ref(entry)));
-        sum <= APPEND_COMMANDS_MAX
+        sum <= APPEND_COMMANDS_MAX.get()
     });
     let fitting = fits.count().max(1);
     let is_cut = fitting < rpc.entries.len();
@@ -251,7 +252,7 @@ mod tests {
 
     #[test]
     fn a_request_is_cut_to_what_one_message_carries() {
-        const MAX: usize = APPEND_COMMANDS_MAX;
+        let max = APPEND_COMMANDS_MAX.get();
         let vote = Vote::new(1, NodeId(1));
         let entry = |commands: &usize| RaftEntry {
             log_id: LogId::new(vote.leader_id.to_committed(), 1),
@@ -261,7 +262,7 @@ mod tests {
             }),
         };
         for (entries, fitting) in
-            [(&[1, 1][..], 2), (&[1, MAX - 1, 1], 2), (&[MAX, 1], 1), (&[MAX + 1, 1], 1)]
+            [(&[1, 1][..], 2), (&[1, max - 1, 1], 2), (&[max, 1], 1), (&[max + 1, 1], 1)]
         {
             let entries: Vec<_> = entries.iter().map(entry).collect();
             let is_cut = fitting < entries.len();

@@ -9,13 +9,10 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::raft::types::{SnapshotMeta, Vote};
+use crate::ledger::size::Size;
 
 /// How many bytes of a snapshot one message carries.
-#[cfg(not(test))]
-pub(crate) const PIECE_LEN: usize = 4 * 1024 * 1024;
-/// Tests split small snapshots, too.
-#[cfg(test)]
-pub(crate) const PIECE_LEN: usize = 1_024;
+pub(crate) const PIECE_LEN: Size = Size { shipped: 4 * 1024 * 1024, in_tests: 1_024 };
 
 /// The metadata of a snapshot, and its bytes.
 type WholeSnapshot = (SnapshotMeta, Vec<u8>);
@@ -52,7 +49,7 @@ impl SnapshotPiece {
     pub(crate) fn of(vote: Vote, (meta, all): &WholeSnapshot, crc: u32, offset: u64) -> Self {
         let bytes = usize::try_from(offset).ok().and_then(|from| all.get(from..));
         let bytes = bytes.unwrap_or_default();
-        let bytes = bytes.get(..PIECE_LEN).unwrap_or(bytes).to_vec();
+        let bytes = bytes.get(..PIECE_LEN.get()).unwrap_or(bytes).to_vec();
         Self { vote, meta: meta.clone(), len: all.len() as u64, crc, offset, bytes }
     }
 
@@ -109,33 +106,37 @@ mod tests {
 
     #[test]
     fn pieces_in_any_order_and_number_make_the_snapshot_once() {
-        let sent = snapshot(2 * PIECE_LEN + 5);
+        let sent = snapshot(2 * PIECE_LEN.get() + 5);
         let incoming = IncomingSnapshot::default();
-        let step = PIECE_LEN as u64;
-        assert_eq!(incoming.take(&piece(&sent, PIECE_LEN)).unwrap_err(), 0);
+        let step = PIECE_LEN.get() as u64;
+        assert_eq!(incoming.take(&piece(&sent, PIECE_LEN.get())).unwrap_err(), 0);
         assert_eq!(incoming.take(&piece(&sent, 0)).unwrap_err(), step);
         assert_eq!(incoming.take(&piece(&sent, 0)).unwrap_err(), step, "twice");
-        assert_eq!(incoming.take(&piece(&sent, 2 * PIECE_LEN)).unwrap_err(), step, "too early");
-        assert_eq!(incoming.take(&piece(&sent, PIECE_LEN)).unwrap_err(), 2 * step);
-        let got = incoming.take(&piece(&sent, 2 * PIECE_LEN)).unwrap();
+        assert_eq!(
+            incoming.take(&piece(&sent, 2 * PIECE_LEN.get())).unwrap_err(),
+            step,
+            "too early"
+        );
+        assert_eq!(incoming.take(&piece(&sent, PIECE_LEN.get())).unwrap_err(), 2 * step);
+        let got = incoming.take(&piece(&sent, 2 * PIECE_LEN.get())).unwrap();
         assert!(got == sent.0);
     }
 
     #[test]
     fn another_snapshot_replaces_it_and_a_damaged_one_starts_again() {
-        let (old, new) = (snapshot(PIECE_LEN + 1), snapshot(PIECE_LEN + 2));
+        let (old, new) = (snapshot(PIECE_LEN.get() + 1), snapshot(PIECE_LEN.get() + 2));
         let incoming = IncomingSnapshot::default();
-        assert_eq!(incoming.take(&piece(&old, 0)).unwrap_err(), PIECE_LEN as u64);
-        assert_eq!(incoming.take(&piece(&new, PIECE_LEN)).unwrap_err(), 0);
-        assert_eq!(incoming.take(&piece(&new, 0)).unwrap_err(), PIECE_LEN as u64);
-        let mut damaged = piece(&new, PIECE_LEN);
+        assert_eq!(incoming.take(&piece(&old, 0)).unwrap_err(), PIECE_LEN.get() as u64);
+        assert_eq!(incoming.take(&piece(&new, PIECE_LEN.get())).unwrap_err(), 0);
+        assert_eq!(incoming.take(&piece(&new, 0)).unwrap_err(), PIECE_LEN.get() as u64);
+        let mut damaged = piece(&new, PIECE_LEN.get());
         damaged.bytes[0] ^= 1;
         assert_eq!(incoming.take(&damaged).unwrap_err(), 0);
-        assert_eq!(incoming.take(&piece(&new, 0)).unwrap_err(), PIECE_LEN as u64);
-        assert!(incoming.take(&piece(&new, PIECE_LEN)).is_ok());
+        assert_eq!(incoming.take(&piece(&new, 0)).unwrap_err(), PIECE_LEN.get() as u64);
+        assert!(incoming.take(&piece(&new, PIECE_LEN.get())).is_ok());
         // Of the same bytes, at another place of the log.
-        assert_eq!(incoming.take(&piece(&new, 0)).unwrap_err(), PIECE_LEN as u64);
-        let mut other = piece(&new, PIECE_LEN);
+        assert_eq!(incoming.take(&piece(&new, 0)).unwrap_err(), PIECE_LEN.get() as u64);
+        let mut other = piece(&new, PIECE_LEN.get());
         let leader = Vote::new(1, NodeId(1)).leader_id.to_committed();
         other.meta.last_log_id = Some(LogId::new(leader, 9));
         assert_eq!(incoming.take(&other).unwrap_err(), 0);

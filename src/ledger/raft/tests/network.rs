@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::super::peers::{PIECE_LEN, Request, decode_body, decode_head};
+use super::super::peers::{MESSAGE_LEN_MAX, PIECE_LEN, Request, decode_body, decode_head};
 use super::super::{PeerAddress, Reply, Transport, TransportError};
 use super::story::note;
 use super::world::World;
@@ -214,6 +214,7 @@ impl World {
     }
 
     async fn receive(&self, from: u64, target: u64, message: &[u8]) -> Option<Vec<u8>> {
+        assert!(message.len() <= MESSAGE_LEN_MAX, "a listener refuses a message of this length");
         // It may have been sent before the port was closed.
         if self.inner().network.closed.contains(&target) {
             return None;
@@ -263,8 +264,8 @@ async fn lose(within: Duration) -> TransportError {
 }
 
 fn is_further_piece(message: &[u8]) -> bool {
-    // Messages with a full piece are longer. A shorter last piece is not counted.
-    message.len() > PIECE_LEN
+    // Messages with a full piece are longer. A very short last piece is not counted.
+    message.len() > PIECE_LEN.in_tests
         && matches!(request_in(message), Some(Request::Snapshot(piece)) if piece.offset > 0)
 }
 

@@ -11,8 +11,10 @@ use super::link::CLIENTS;
 use super::random_faults::{FaultInjector, FaultKind, Role};
 use super::seeds::{self, Faults, print_line};
 use super::world::{LogRetention, World, simulate};
-use super::{liveness, sole_voter};
-use crate::ledger::{Ledger as _, StateVersion};
+use super::{liveness, sole_voter, spend};
+use crate::ledger::size::IS_SHIPPED;
+use crate::ledger::{Ledger as _, Note, Spend, StateVersion};
+use crate::token::Nonce;
 
 /// Small enough that a run takes several snapshots and that a lagging node needs one.
 const LOG_RETENTION: LogRetention = LogRetention { snapshot_every: 8_000, entries: 5 };
@@ -58,7 +60,9 @@ fn random_kinds(world: &World) -> Vec<FaultKind> {
 /// Runs clients and random faults on three voters and a learner. Of the faults, only those with
 /// these numbers are injected.
 async fn run(world: World, faults: &Faults) -> Coverage {
-    world.set_log_retention(LOG_RETENTION);
+    if !IS_SHIPPED.get() {
+        world.set_log_retention(LOG_RETENTION);
+    }
     world.create_cluster(3).await;
     world.add_learner(4).await;
     let history = ClientHistory::default();
@@ -156,6 +160,53 @@ fn check_hits(runs: &[Coverage]) {
         print_line(&line);
     }
     assert!(missing.is_empty(), "no run had {missing:?}");
+}
+
+#[test]
+fn with_the_shipped_sizes_random_faults_add_no_use_and_lose_no_grant() {
+    IS_SHIPPED.set(true);
+    let coverage = simulate(1, async |world| run(world, &(0..FAULTS).collect()).await);
+    assert!(coverage.responses.granted > 0);
+}
+
+/// Random runs are too small to reach these sizes. This one exceeds the commands of a message, a page
+/// and a piece of a snapshot, and a segment of the log.
+#[test]
+fn with_the_shipped_sizes_nodes_catch_up_by_a_long_log_and_by_a_large_snapshot() {
+    const BATCHES: u32 = 9;
+    const BATCH_LEN: u32 = 1_000;
+    let link = |number: u32| {
+        let mut spend = spend(0, 1, number);
+        spend.token.nonce = Nonce(u128::from(number).to_le_bytes());
+        spend
+    };
+    IS_SHIPPED.set(true);
+    simulate(1, async |world| {
+        world.create_cluster(3).await;
+        let leader = world.leader().await;
+        let (ledger, lagging) = (world.node(leader), 1 + leader % 3);
+        world.crash(lagging).await;
+        let note = Note::new("\u{1f511}".repeat(Note::LEN_MAX * 2 / 3)).unwrap();
+        for batch in 0..BATCHES {
+            let links = || (batch * BATCH_LEN..(batch + 1) * BATCH_LEN).map(link);
+            let records = links().map(|link| ledger.record(link.record(), note.clone()));
+            join_all(records).await.into_iter().for_each(Result::unwrap);
+            let grants = join_all(links().step_by(3).map(|link| ledger.spend(link))).await;
+            assert!(grants.iter().all(|grant| matches!(grant, Ok(Ok(_)))));
+        }
+        world.start(lagging).await;
+        world.converged().await;
+        assert_eq!(world.pieces(), 0, "the log was too short");
+
+        ledger.compact().await.unwrap();
+        let learner = world.add_learner(4).await;
+        world.converged().await;
+        assert!(world.pieces() > 0, "the snapshot had one piece");
+        for (number, is_granted) in [(0, false), (1, true)] {
+            let again = Spend { request_id: link(u32::MAX).request_id, ..link(number) };
+            assert_eq!(learner.spend(again).await.unwrap().is_ok(), is_granted);
+        }
+    });
 }
 
 #[test]

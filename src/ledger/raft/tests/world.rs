@@ -27,6 +27,7 @@ use super::story::{Story, is_quiet, note};
 use super::trace::{self, Tracing};
 use super::*;
 use crate::ledger::log::{LedgerId, Log, SegmentLen, Turn, Writer};
+use crate::ledger::size::IS_SHIPPED;
 use crate::ledger::snapshot;
 use crate::ledger::{Membership as _, NodeId, StateVersion};
 use crate::os::clock::Clock;
@@ -575,7 +576,7 @@ async fn close(ledger: Arc<RaftLedger>) {
 }
 
 fn segment_len() -> SegmentLen {
-    SegmentLen::new(16 * 1024).unwrap()
+    if IS_SHIPPED.get() { SegmentLen::default() } else { SegmentLen::new(16 * 1024).unwrap() }
 }
 
 #[test]
