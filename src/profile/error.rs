@@ -184,6 +184,22 @@ pub enum ProfileError {
         /// The system's error.
         source: io::Error,
     },
+    /// The certificate belongs to another user. Only sources of other programs return it.
+    #[deprecated(since = "0.2.0", note = "jeton returns `WrongCertificate`")]
+    #[error("{path} is not a client certificate of {user}")]
+    CertificateOfAnother {
+        /// The requested user.
+        user: UserName,
+        /// The file.
+        path: PathBuf,
+    },
+    /// A directory is missing. Only sources of other programs return it.
+    #[deprecated(since = "0.2.0", note = "jeton returns `NotADirectory`")]
+    #[error("{path} is not a directory")]
+    NoFolder {
+        /// The path.
+        path: PathBuf,
+    },
 }
 
 fn name_instead(name: Option<&str>) -> String {
@@ -210,6 +226,7 @@ impl ProfileError {
 
     /// Returns `true` if profiles of other users are still delivered.
     #[must_use]
+    #[expect(deprecated, reason = "sources of other programs return `CertificateOfAnother`")]
     pub const fn is_warning(&self) -> bool {
         matches!(
             self,
@@ -219,6 +236,7 @@ impl ProfileError {
                 | Self::CertificateNotYetValid { .. }
                 | Self::CertificateUnlisted { .. }
                 | Self::WrongCertificate { .. }
+                | Self::CertificateOfAnother { .. }
                 | Self::WrongKey { .. }
                 | Self::Certificate { .. }
                 | Self::CrlExpired { .. }

@@ -23,6 +23,13 @@ impl Finding {
     pub(super) fn new(line: Option<usize>, name: &str, rule: Rule, refused_by: Clients) -> Self {
         Self { line, name: name.to_owned(), rule, refused_by }
     }
+
+    /// Returns `true` if some client rejects or misreads a profile because of it.
+    #[deprecated(since = "0.2.0", note = "use `refused_by`, or `Findings::is_fatal`")]
+    #[must_use]
+    pub const fn is_fatal(&self) -> bool {
+        !Clients::NONE.contain(self.refused_by)
+    }
 }
 
 impl fmt::Display for Finding {
@@ -56,6 +63,13 @@ impl Findings {
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         self.accepted_by() == Clients::NONE
+    }
+
+    /// Returns those because of which some client rejects or misreads a profile.
+    #[deprecated(since = "0.2.0", note = "filter by `Finding::refused_by`")]
+    #[must_use]
+    pub fn fatal(&self) -> Self {
+        Self(self.0.iter().filter(|finding| finding.refused_by != Clients::NONE).cloned().collect())
     }
 
     /// Returns the findings of a profile that a client accepts, and otherwise, as an error, those
@@ -186,6 +200,13 @@ impl Rule {
         } else {
             Clients::ALL
         }
+    }
+
+    /// Returns `true` if some client rejects or misreads a profile that breaks it.
+    #[deprecated(since = "0.2.0", note = "use `Finding::refused_by`")]
+    #[must_use]
+    pub const fn is_fatal(self) -> bool {
+        !Clients::NONE.contain(self.refused_by())
     }
 
     /// Returns what is wrong and how to fix it.

@@ -116,8 +116,11 @@ pub trait ProfileSource: fmt::Debug + Send + Sync {
         false
     }
 
-    /// Returns the files that [`load`](Self::load) reads.
-    fn files(&self, user: &UserName, kind: ProfileKind) -> Vec<PathBuf>;
+    /// Returns the files that [`load`](Self::load) reads. A source whose profiles can change
+    /// implements this or [`fingerprint`](Self::fingerprint); otherwise a cache keeps the old ones.
+    fn files(&self, _user: &UserName, _kind: ProfileKind) -> Vec<PathBuf> {
+        Vec::new()
+    }
 
     /// Returns a value that changes when [`load`](Self::load) could return another profile. Reads no
     /// file's content.

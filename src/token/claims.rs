@@ -232,6 +232,12 @@ impl TryFrom<u32> for Lifetime {
     }
 }
 
+impl From<Lifetime> for u32 {
+    fn from(lifetime: Lifetime) -> Self {
+        lifetime.0
+    }
+}
+
 /// How many profiles a token gives in total.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum UseLimit {

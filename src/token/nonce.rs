@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::KeyId;
+use super::KeyIdError;
 use super::key::hex4;
 use super::text_form::text_form;
 
@@ -96,6 +97,17 @@ pub enum NonceError {
     /// A token id has exactly 22 characters of base64url.
     #[error("a token id is written as 22 characters of base64url")]
     Nonce,
+    /// What a [`KeyIdError`] converts to.
+    #[deprecated(since = "0.2.0", note = "parsing a key id fails with `KeyIdError`")]
+    #[error("{}", KeyIdError)]
+    KeyId,
+}
+
+impl From<KeyIdError> for NonceError {
+    #[expect(deprecated, reason = "for programs that pass on both errors as this one")]
+    fn from(_: KeyIdError) -> Self {
+        Self::KeyId
+    }
 }
 
 #[cfg(test)]

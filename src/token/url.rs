@@ -4,6 +4,7 @@
 //! a second spelling and is refused.
 
 use std::fmt;
+use std::net::SocketAddr;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
@@ -99,8 +100,26 @@ impl PublicUrl {
 /// Returns the link with which an operator signs in at `origin`, such as `http://127.0.0.1:8444`.
 /// The token is in the fragment, which browsers do not send.
 #[must_use]
-pub fn sign_in(origin: &str, token: &Token) -> String {
-    format!("{origin}{SIGN_IN_PATH}#{}", token.as_str())
+pub fn sign_in(origin: impl SignInOrigin, token: &Token) -> String {
+    format!("{}{SIGN_IN_PATH}#{}", origin.into_origin(), token.as_str())
+}
+
+/// Where an operator signs in: an origin as text, or an address that speaks plain HTTP.
+pub trait SignInOrigin {
+    /// Returns the origin, such as `http://127.0.0.1:8444`.
+    fn into_origin(self) -> String;
+}
+
+impl<T: AsRef<str> + ?Sized> SignInOrigin for &T {
+    fn into_origin(self) -> String {
+        self.as_ref().to_owned()
+    }
+}
+
+impl SignInOrigin for SocketAddr {
+    fn into_origin(self) -> String {
+        format!("http://{self}")
+    }
 }
 
 impl fmt::Display for PublicUrl {
@@ -128,6 +147,12 @@ impl TryFrom<String> for PublicUrl {
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
         text.parse()
+    }
+}
+
+impl From<PublicUrl> for String {
+    fn from(url: PublicUrl) -> Self {
+        url.0
     }
 }
 

@@ -108,6 +108,12 @@ impl TryFrom<String> for UserName {
     }
 }
 
+impl From<UserName> for String {
+    fn from(name: UserName) -> Self {
+        name.0.into()
+    }
+}
+
 /// Why a text is not a user name.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 #[non_exhaustive]
