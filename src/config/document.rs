@@ -8,6 +8,7 @@ use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use strsim::damerau_levenshtein;
 use toml::Spanned;
 use toml::de::DeTable;
 
@@ -16,6 +17,9 @@ use super::setting::{FromSetting, Raw};
 
 /// The variables that are not settings.
 const OTHER_VARIABLES: [&str; 2] = ["JETON_CONFIG", "JETON_PASSPHRASE"];
+
+/// An unknown variable that is at most this many edits from a real one is taken for a typing error.
+const TYPO_EDITS_MAX: usize = 2;
 
 /// A copy of the environment variables whose names begin with `JETON_`.
 #[derive(Clone, Debug, Default)]
@@ -126,7 +130,31 @@ impl<'a> Settings<'a> {
         self.known.iter().copied()
     }
 
-    /// Returns all faults, sorted by origin, with one for each key or variable that was not taken.
+    /// Returns a warning for each unknown variable that is unlike any real one, such as one of a
+    /// script. Call this after all keys are taken.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let ignored = self.unknown_variables().into_iter().filter(|(_, meant)| meant.is_none());
+        let warning = |(name, _): (String, _)| {
+            format!("{}: no setting has this name, so it is ignored", name.escape_debug())
+        };
+        ignored.map(warning).collect()
+    }
+
+    /// Returns the variables that were not taken, each with the real name that it is close to.
+    fn unknown_variables(&self) -> Vec<(String, Option<String>)> {
+        let known = self.known.iter().map(|key| variable(key));
+        let known: BTreeSet<_> = known.chain(OTHER_VARIABLES.map(String::from)).collect();
+        let meant = |name: &str| {
+            let name = name.to_ascii_uppercase();
+            let closest = known.iter().map(|real| (damerau_levenshtein(&name, real), real)).min();
+            closest.filter(|(edits, _)| *edits <= TYPO_EDITS_MAX).map(|(_, real)| real.clone())
+        };
+        let unknown = self.environment.0.keys().filter(|name| !known.contains(*name));
+        unknown.map(|name| (name.clone(), meant(name))).collect()
+    }
+
+    /// Returns all faults, sorted by origin, with one for each key that was not taken and for each
+    /// misspelled variable.
     pub(super) fn finish(mut self) -> Vec<ConfigFault> {
         for (key, (raw, line)) in std::mem::take(&mut self.in_file) {
             let is_section = self.known.iter().any(|known| is_below(known, &key));
@@ -137,13 +165,10 @@ impl<'a> Settings<'a> {
             };
             self.fault(key, Origin::Line(line), what);
         }
-        let known: BTreeSet<String> = self.known.iter().map(|key| variable(key)).collect();
-        for name in self.environment.0.keys() {
-            if !known.contains(name) && !OTHER_VARIABLES.contains(&name.as_str()) {
-                let what = "no setting has this name; `jeton config example` lists them".to_owned();
-                let origin = Origin::Environment(name.clone());
-                self.faults.push(ConfigFault { key: None, origin, what });
-            }
+        for (name, meant) in self.unknown_variables() {
+            let Some(meant) = meant else { continue };
+            let what = format!("no setting has this name; did you mean {meant}?");
+            self.faults.push(ConfigFault { key: None, origin: Origin::Environment(name), what });
         }
         self.faults.sort_by(|a, b| a.origin.cmp(&b.origin));
         self.faults
@@ -237,7 +262,7 @@ mod tests {
                 "line 3: `a.b` must be a whole number without quotes",
                 "line 4: unknown key `a.bb`; known keys of [a]: b, x",
                 "line 5: unknown key `c`",
-                "JETON_AX: no setting has this name; `jeton config example` lists them",
+                "JETON_AX: no setting has this name; did you mean JETON_A_X?",
                 "JETON_A_X: `a.x` must be a whole number from 1 to 4294967295",
             ]
         );
