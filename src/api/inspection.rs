@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 
 use super::plain::plain;
 use super::schemas;
+use crate::activity::Reason;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// A download to judge.
@@ -26,7 +27,10 @@ pub(crate) struct Question {
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub(crate) struct Prospect {
     pub(crate) would: Would,
-    /// Why it would be refused; `null` if it would not.
+    /// Why it would be refused, as the audit log's word for programs; `null` if it would not.
+    #[schema(required = true, example = "used-up")]
+    pub(crate) code: Option<String>,
+    /// Why it would be refused, for people; `null` if it would not.
     #[serde(default, deserialize_with = "plain")]
     #[schema(required = true)]
     pub(crate) reason: Option<String>,
@@ -48,6 +52,17 @@ pub(crate) struct Prospect {
     pub(crate) expires_at: Option<UnixSeconds>,
 }
 
+impl Prospect {
+    /// Returns `true` if it would be refused because the user may have no autologin profile.
+    pub(crate) fn lacks_autologin(&self) -> bool {
+        match &self.code {
+            Some(code) => code == Reason::AutologinDenied.as_str(),
+            // A node of 0.1.0 sends no code, and exactly this text.
+            None => self.reason.as_deref() == Some("the user lacks the autologin privilege"),
+        }
+    }
+}
+
 /// The outcome of a download.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -56,4 +71,26 @@ pub(crate) enum Would {
     Deliver,
     /// It would be refused.
     Refuse,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_code_decides_and_the_text_only_without_one() {
+        let text = "the user lacks the autologin privilege";
+        for (answer, expected) in [
+            (json!({ "would": "refuse", "code": "autologin-denied", "reason": "other" }), true),
+            (json!({ "would": "refuse", "code": "revoked", "reason": text }), false),
+            (json!({ "would": "refuse", "reason": text }), true),
+            (json!({ "would": "refuse", "reason": "revoked" }), false),
+            (json!({ "would": "deliver", "code": null, "reason": null }), false),
+        ] {
+            let prospect = Prospect::deserialize(&answer).unwrap();
+            assert_eq!(prospect.lacks_autologin(), expected, "{answer}");
+        }
+    }
 }

@@ -21,6 +21,17 @@ pub(crate) struct TokenList {
     pub(crate) next: Option<Cursor>,
 }
 
+/// One page of a list, and the length of the list.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct CountedTokenList {
+    #[serde(flatten)]
+    pub(crate) page: TokenList,
+    /// How many tokens all pages have; `null` if the request has `Prefer: return=minimal`. A ledger
+    /// of more than about 10,000 tokens counts for the first page, and the next pages repeat that.
+    #[schema(required = true)]
+    pub(crate) total: Option<usize>,
+}
+
 /// What the ledger knows of a token.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Token)]
@@ -58,6 +69,32 @@ pub(crate) struct NewRecords {
     /// What lists show beside each. It replaces an earlier note.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) note: Option<Note>,
+}
+
+/// One token to record, which was minted elsewhere.
+#[derive(ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewRecord {
+    /// The token. It is verified, and only its claims are kept.
+    pub(crate) token: String,
+    /// What lists show beside it. It replaces an earlier note.
+    pub(crate) note: Option<Note>,
+}
+
+/// Several tokens or one.
+#[derive(ToSchema)]
+#[serde(untagged)]
+pub(crate) enum RecordRequest {
+    Several(NewRecords),
+    One(NewRecord),
+}
+
+/// A list for `tokens`, one record for `token`.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+pub(crate) enum Recorded {
+    Several(Vec<RecordedToken>),
+    One(RecordedToken),
 }
 
 /// The claims of a token, and its note.

@@ -175,73 +175,60 @@ impl Denial {
 
 /// Returns the row of a refused redemption, in the order of the checks.
 fn of(refusal: &Refusal) -> RefusalRow {
+    let reason = refusal.reason();
     match refusal {
         Refusal::Unverified(_) => {
-            row(StatusCode::NOT_FOUND, TOKEN_NOT_FOUND, Severity::Info, Reason::Unverified)
+            row(StatusCode::NOT_FOUND, TOKEN_NOT_FOUND, Severity::Info, reason)
         }
         Refusal::NotAProfileToken => {
-            row(StatusCode::NOT_FOUND, TOKEN_NOT_FOUND, Severity::Warn, Reason::AdminToken)
+            row(StatusCode::NOT_FOUND, TOKEN_NOT_FOUND, Severity::Warn, reason)
         }
         Refusal::NotYet(at) => {
             let text = format!("this link is not valid before {at}");
-            row(StatusCode::FORBIDDEN, text, Severity::Warn, Reason::NotYet)
+            row(StatusCode::FORBIDDEN, text, Severity::Warn, reason)
         }
-        Refusal::Expired(at) => row(
-            StatusCode::GONE,
-            format!("this link expired at {at}"),
-            Severity::Info,
-            Reason::Expired,
-        ),
+        Refusal::Expired(at) => {
+            row(StatusCode::GONE, format!("this link expired at {at}"), Severity::Info, reason)
+        }
         Refusal::ClockUncertain => {
             let text =
                 "the clock of this server may be wrong; try again later, nothing was used up";
-            row(StatusCode::SERVICE_UNAVAILABLE, text, Severity::Error, Reason::ClockUncertain)
+            row(StatusCode::SERVICE_UNAVAILABLE, text, Severity::Error, reason)
                 .retry_after(CLOCK_RETRY_S)
         }
         Refusal::OutsideNetwork(_) => {
             let text = "this link is not valid from your network";
-            row(StatusCode::FORBIDDEN, text, Severity::Warn, Reason::OutsideNetwork)
+            row(StatusCode::FORBIDDEN, text, Severity::Warn, reason)
         }
-        Refusal::Revoked => {
-            row(StatusCode::GONE, "this link was revoked", Severity::Warn, Reason::Revoked)
-        }
+        Refusal::Revoked => row(StatusCode::GONE, "this link was revoked", Severity::Warn, reason),
         Refusal::BeforeLedger => {
             let text = "this link was issued before this server began to count uses; \
                         ask your administrator for a new one";
-            row(StatusCode::GONE, text, Severity::Warn, Reason::BeforeLedger)
+            row(StatusCode::GONE, text, Severity::Warn, reason)
         }
         Refusal::AutologinDenied => {
             let text = "NEED_AUTOLOGIN: user lacks autologin privilege";
-            row(StatusCode::FORBIDDEN, text, Severity::Warn, Reason::AutologinDenied)
+            row(StatusCode::FORBIDDEN, text, Severity::Warn, reason)
         }
         Refusal::NoProfile(_) => {
             let text = "profile not available, ask your administrator";
-            row(StatusCode::NOT_FOUND, text, Severity::Warn, Reason::NoProfile)
+            row(StatusCode::NOT_FOUND, text, Severity::Warn, reason)
         }
-        Refusal::ProfileUnreadable(_) => {
-            try_again(Severity::Error, Reason::ProfileUnreadable, LEDGER_RETRY_S)
+        Refusal::ProfileUnreadable(_) | Refusal::NoIssuer(_) | Refusal::LedgerUnavailable(_) => {
+            try_again(Severity::Error, reason, LEDGER_RETRY_S)
         }
         Refusal::NotSigned => {
             let text = "this server signs no certificate requests; nothing was used up";
-            row(StatusCode::BAD_REQUEST, text, Severity::Info, Reason::NotSigned)
+            row(StatusCode::BAD_REQUEST, text, Severity::Info, reason)
         }
-        Refusal::NoIssuer(_) => try_again(Severity::Error, Reason::NoIssuer, LEDGER_RETRY_S),
         // If another person took the profile, the intended user will ask.
-        Refusal::UsedUp => {
-            row(StatusCode::GONE, "this link is used up", Severity::Warn, Reason::UsedUp)
-        }
+        Refusal::UsedUp => row(StatusCode::GONE, "this link is used up", Severity::Warn, reason),
         Refusal::ClaimsMismatch => {
             let text = "this link is no longer valid; ask your administrator for a new one";
-            row(StatusCode::GONE, text, Severity::Error, Reason::ClaimsMismatch)
+            row(StatusCode::GONE, text, Severity::Error, reason)
         }
-        Refusal::LedgerUnavailable(_) => {
-            try_again(Severity::Error, Reason::LedgerUnavailable, LEDGER_RETRY_S)
-        }
-        Refusal::LedgerOverloaded => {
-            try_again(Severity::Warn, Reason::LedgerOverloaded, OVERLOAD_RETRY_S)
-        }
-        Refusal::OutcomeUnknown(_) => unfinished(Reason::OutcomeUnknown),
-        Refusal::NotIssued(_) => unfinished(Reason::NotIssued),
+        Refusal::LedgerOverloaded => try_again(Severity::Warn, reason, OVERLOAD_RETRY_S),
+        Refusal::OutcomeUnknown(_) | Refusal::NotIssued(_) => unfinished(reason),
     }
 }
 

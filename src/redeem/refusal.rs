@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 
+use crate::activity::Reason;
 use crate::issuing::IssuingError;
 use crate::ledger::{LedgerError, SpendRefusal};
 use crate::profile::ProfileError;
@@ -72,6 +73,31 @@ pub enum Refusal {
 }
 
 impl Refusal {
+    /// Returns its word in the logs, the metrics and the API.
+    pub(crate) const fn reason(&self) -> Reason {
+        match self {
+            Self::Unverified(_) => Reason::Unverified,
+            Self::NotAProfileToken => Reason::AdminToken,
+            Self::NotYet(_) => Reason::NotYet,
+            Self::Expired(_) => Reason::Expired,
+            Self::ClockUncertain => Reason::ClockUncertain,
+            Self::OutsideNetwork(_) => Reason::OutsideNetwork,
+            Self::Revoked => Reason::Revoked,
+            Self::BeforeLedger => Reason::BeforeLedger,
+            Self::AutologinDenied => Reason::AutologinDenied,
+            Self::NoProfile(_) => Reason::NoProfile,
+            Self::ProfileUnreadable(_) => Reason::ProfileUnreadable,
+            Self::NotSigned => Reason::NotSigned,
+            Self::NoIssuer(_) => Reason::NoIssuer,
+            Self::UsedUp => Reason::UsedUp,
+            Self::ClaimsMismatch => Reason::ClaimsMismatch,
+            Self::LedgerUnavailable(_) => Reason::LedgerUnavailable,
+            Self::LedgerOverloaded => Reason::LedgerOverloaded,
+            Self::OutcomeUnknown(_) => Reason::OutcomeUnknown,
+            Self::NotIssued(_) => Reason::NotIssued,
+        }
+    }
+
     /// Returns the refusal for one of the ledger.
     pub(super) const fn of_spend(refusal: SpendRefusal, claims: &Claims) -> Self {
         match refusal {

@@ -33,7 +33,7 @@ impl Fields {
         if !request.content_type().eq_ignore_ascii_case("application/json") {
             return Err(AdminError::ContentType);
         }
-        Self::of_json(body.bytes())
+        Self::of_json(&body.0)
     }
 
     /// Reads one JSON object.

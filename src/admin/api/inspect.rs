@@ -40,6 +40,7 @@ pub(super) async fn inspect(
             ..Prospect::of(Some(&delivery.token))
         },
         Err(refused) => Prospect {
+            code: Some(refused.refusal.reason().to_string()),
             reason: Some(refused.refusal.to_string()),
             ..Prospect::of(refused.token.as_deref())
         },
@@ -53,6 +54,7 @@ impl Prospect {
         let claims = token.map(VerifiedToken::claims);
         Self {
             would: Would::Refuse,
+            code: None,
             reason: None,
             user: claims.map(|claims| claims.user.clone()),
             profile_type: claims.and_then(|claims| match claims.purpose {

@@ -25,6 +25,7 @@ mod session_info;
 mod state;
 mod status;
 mod tokens;
+mod totals;
 mod users;
 
 #[cfg(test)]

@@ -12,7 +12,9 @@ use super::error_responses::RecordErrors;
 use super::fields::Fields;
 use crate::admin::door::{AdminDoor, Changeable};
 use crate::admin::error::AdminError;
-use crate::api::tokens::{NewRecords, RECORDS_MAX, RecordedToken};
+use crate::api::tokens::{
+    NewRecord, NewRecords, RECORDS_MAX, RecordRequest, Recorded, RecordedToken,
+};
 use crate::ledger::{Note, TokenRecord};
 use crate::redeem::Refusal;
 use crate::token::{
@@ -26,9 +28,9 @@ use crate::token::{
     post,
     path = "/api/v1/records",
     operation_id = "record_tokens",
-    request_body = NewRecords,
+    request_body = RecordRequest,
     responses(
-        (status = 200, description = "The claims of the tokens", body = [RecordedToken]),
+        (status = 200, description = "The claims of the tokens", body = Recorded),
         RecordErrors,
     ),
 )]
@@ -36,12 +38,12 @@ pub(super) async fn record(
     request: HttpRequest,
     door: Data<AdminDoor>,
     body: RequestBody,
-) -> Result<Json<Vec<RecordedToken>>, AdminError> {
+) -> Result<Json<Recorded>, AdminError> {
     let operator = door.enter(&request, AdminRole::Operator)?;
-    let (tokens, note): (Vec<String>, Option<Note>) =
-        Fields::of_body(&request, &body)?.read(|fields| {
-            Ok((fields.list("tokens", RECORDS_MAX, "tokens")?, fields.optional("note")?))
-        })?;
+    let (tokens, note, is_one) = match Fields::of_body(&request, &body)?.read(read)? {
+        RecordRequest::Several(NewRecords { tokens, note }) => (tokens, note, false),
+        RecordRequest::One(NewRecord { token, note }) => (vec![token], note, true),
+    };
     let note = note.unwrap_or_default();
     // The door has one thread, and signatures take most of this request's time.
     let redeemer = Arc::clone(&door.redeemer);
@@ -59,7 +61,21 @@ pub(super) async fn record(
     let recorded = |(token, kind): &(Arc<VerifiedToken>, ProfileKind)| {
         RecordedToken::of(token.id(), *kind, token.claims(), note.clone())
     };
-    Ok(Json(checked.iter().map(recorded).collect()))
+    Ok(Json(match checked.first().filter(|_| is_one) {
+        Some(one) => Recorded::One(recorded(one)),
+        None => Recorded::Several(checked.iter().map(recorded).collect()),
+    }))
+}
+
+/// Takes `tokens`, or else `token`.
+pub(super) fn read(fields: &mut Fields) -> Result<RecordRequest, AdminError> {
+    Ok(if fields.has("token") && !fields.has("tokens") {
+        let token = fields.required("token")?;
+        RecordRequest::One(NewRecord { token, note: fields.optional("note")? })
+    } else {
+        let tokens = fields.list("tokens", RECORDS_MAX, "tokens")?;
+        RecordRequest::Several(NewRecords { tokens, note: fields.optional("note")? })
+    })
 }
 
 /// Returns a token that still gives profiles, and their kind.

@@ -5,18 +5,16 @@ use std::future::ready;
 use std::sync::LazyLock;
 
 use actix_web::http::{Method, header};
-use actix_web::web::{self, PayloadConfig, ServiceConfig};
+use actix_web::web::{self, Data, ServiceConfig};
 use actix_web::{HttpResponse, Resource, ResponseError as _, Route, guard};
 use utoipa::OpenApi;
 
+use super::totals::Totals;
 use super::{
     activity, clock, downloads, health, inspect, invites, members, metrics, mint, openapi, records,
     revocations, session_info, state, status, tokens, users,
 };
 use crate::admin::error::AdminError;
-
-/// The most bytes a request body may have.
-const BODY_MAX: usize = 16 * 1024;
 
 /// One entry of the table.
 pub(in crate::admin) struct ApiRoute {
@@ -74,7 +72,7 @@ pub(in crate::admin) static DOCUMENT: LazyLock<String> =
 
 /// Adds the routes to an application. Requests without a route are answered in JSON.
 pub(in crate::admin) fn configure(app: &mut ServiceConfig) {
-    app.app_data(PayloadConfig::new(BODY_MAX));
+    app.app_data(Data::new(Totals::default()));
     let mut paths: Vec<_> = ROUTES.iter().map(|route| route.path).collect();
     paths.sort_unstable();
     paths.dedup();

@@ -5,8 +5,9 @@ use actix_web::web::{Data, Json};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
+use super::totals::Totals;
 use crate::admin::{AdminDoor, AdminError};
-use crate::api::tokens::{TokenInfo, TokenList};
+use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
 use crate::ledger::{Cursor, ListedToken, StateFilter, TokenQuery};
 use crate::token::{AdminRole, Batch, ProfileKind, UserName};
 
@@ -40,23 +41,30 @@ struct TokenListQuery {
 /// List tokens
 ///
 /// Lists the tokens that were minted on a node, recorded, or used at least once, and that are not
-/// expired. Role: viewer.
+/// expired. Role: viewer. The header `Prefer: return=minimal` saves the time of counting them.
 #[utoipa::path(
     get,
     path = "/api/v1/tokens",
     operation_id = "list_tokens",
     params(TokenListQuery),
-    responses((status = 200, description = "A page of the list", body = TokenList), ReadErrors),
+    responses(
+        (status = 200, description = "A page of the list", body = CountedTokenList),
+        ReadErrors,
+    ),
 )]
 pub(super) async fn list(
     request: HttpRequest,
     door: Data<AdminDoor>,
-) -> Result<Json<TokenList>, AdminError> {
+    totals: Data<Totals>,
+) -> Result<Json<CountedTokenList>, AdminError> {
     door.enter(&request, AdminRole::Viewer)?;
     let query = Fields::of_query(&request)?.read(TokenListQuery::read)?.query();
-    let page = door.tokens(query).await;
+    let page = door.tokens(query.clone()).await;
+    // A header, because a node of 0.1.0 rejects an unknown query key.
+    let is_minimal = request.headers().get("prefer").is_some_and(|p| p == "return=minimal");
+    let total = if is_minimal { None } else { Some(totals.of(&door, query, &page).await) };
     let tokens = page.tokens.into_iter().map(TokenInfo::of).collect();
-    Ok(Json(TokenList { tokens, next: page.next }))
+    Ok(Json(CountedTokenList { page: TokenList { tokens, next: page.next }, total }))
 }
 
 impl TokenListQuery {

@@ -1,6 +1,9 @@
 //! Lists of tokens: filters, pages and field names.
 
+use std::ops::Range;
+
 use super::*;
+use crate::ledger::Note;
 
 /// Returns a world with five tokens of alice and a revoked one of bob.
 async fn world_with_six_tokens() -> World {
@@ -31,16 +34,62 @@ async fn a_list_is_filtered_and_comes_in_pages() {
         let (status, list) = world.get(&format!("/api/v1/tokens{query}"), &viewer).await;
         let found = list["tokens"].as_array().map(Vec::len);
         assert_eq!((status, found), (StatusCode::OK, Some(expected)), "{query}");
+        assert_eq!(list["total"], expected, "{query}");
     }
     let (mut uri, mut uses) = ("/api/v1/tokens?limit=2".to_owned(), Vec::new());
     loop {
         let (_, list) = world.get(&uri, &viewer).await;
+        assert_eq!(list["total"], 5, "{uri}");
         let tokens = list["tokens"].as_array().unwrap();
         uses.extend(tokens.iter().map(|token| token["uses"].as_u64().unwrap()));
         let Some(next) = list["next"].as_str() else { break };
         uri = format!("/api/v1/tokens?limit=2&after={next}");
     }
     assert_eq!(uses, [1, 2, 3, 4, 5]);
+}
+
+/// Records a token for each number: for alice if it is even, for bob if it is odd.
+async fn record(world: &World, numbers: Range<u32>) {
+    let kind = ProfileKind::UserLocked;
+    for number in numbers {
+        let nonce = Nonce(u128::from(number).to_be_bytes());
+        let user = UserName::new(if number % 2 == 0 { "alice" } else { "bob" }).unwrap();
+        let claims = Claims { user, ..claims(Purpose::Profile(kind)) };
+        let record = TokenRecord::of(TokenId { key_id: KeyId([1; 4]), nonce }, kind, &claims);
+        world.ledger.record(record, Note::default()).await.unwrap();
+    }
+}
+
+#[actix_web::test]
+async fn a_small_ledger_counts_for_each_page_and_a_large_one_for_each_list() {
+    let world = world();
+    let app = test::init_service(App::new().configure(|app| configure(app, &world.door))).await;
+    let get = async |query: String, prefer| -> Value {
+        let request = test::TestRequest::with_uri(&format!("/api/v1/tokens?limit=2{query}"))
+            .peer_addr("127.0.0.1:9".parse().unwrap())
+            .insert_header(("Authorization", format!("Bearer {}", admin(AdminRole::Viewer))))
+            .insert_header(("Prefer", prefer));
+        test::call_and_read_body_json(&app, request.to_request()).await
+    };
+    let after = |page: &Value| format!("&after={}", page["next"].as_str().unwrap());
+
+    record(&world, 0..10).await;
+    let first = get(String::new(), "").await;
+    assert_eq!(first["total"], 10);
+    record(&world, 10..11_000).await;
+    let second = get(after(&first), "").await;
+    assert_eq!(second["total"], 11_000);
+
+    record(&world, 11_000..11_002).await;
+    assert_eq!(get(after(&second) + "&user=bob", "").await["total"], 5_501, "another list");
+    let third = get(after(&second), "").await;
+    assert_eq!(third["total"], 11_000);
+    assert_eq!(get(after(&third), "").await["total"], 11_000);
+    assert_eq!(get(after(&third), "").await["total"], 11_002, "a page that is polled");
+    assert_eq!(get(String::new(), "").await["total"], 11_002);
+
+    let uncounted = get(String::new(), "return=minimal").await;
+    assert_eq!((&uncounted["total"], &uncounted["tokens"]), (&Value::Null, &first["tokens"]));
 }
 
 #[actix_web::test]

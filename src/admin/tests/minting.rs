@@ -191,3 +191,24 @@ async fn a_record_is_listed_before_its_first_use() {
     let request = json!({ "tokens": [token(&short)] });
     assert_eq!(world.post("/api/v1/records", &operator, request).await.0, StatusCode::CONFLICT);
 }
+
+#[actix_web::test]
+async fn one_token_gives_one_record_and_a_list_gives_a_list() {
+    let (world, operator) = (world(), admin(AdminRole::Operator));
+    let link = token(&claims(Purpose::Profile(ProfileKind::UserLocked)));
+    let record = async |request| world.post("/api/v1/records", &operator, request).await;
+    let (status, one) = record(json!({ "token": link, "note": "on paper" })).await;
+    assert_eq!((status, &one["note"]), (StatusCode::OK, &json!("on paper")), "{one}");
+    let (_, list) = world.get("/api/v1/tokens", &operator).await;
+    assert_eq!((&list["tokens"][0]["id"], &list["tokens"][0]["note"]), (&one["id"], &one["note"]));
+    assert_eq!(record(json!({ "tokens": [link], "note": "on paper" })).await.1, json!([one]));
+    assert_eq!(record(json!({ "token": "x" })).await.0, StatusCode::NOT_FOUND);
+    for request in [
+        json!({}),
+        json!({ "token": null }),
+        json!({ "token": [link] }),
+        json!({ "token": link, "tokens": [link] }),
+    ] {
+        assert_eq!(record(request.clone()).await.0, StatusCode::BAD_REQUEST, "{request}");
+    }
+}
