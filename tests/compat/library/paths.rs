@@ -1,0 +1,12 @@
+//! The modules that a release has at the top level besides `token`, `keyring` and `profile`. Their
+//! items are internal and may change.
+#![expect(unused_imports, reason = "only the paths are checked")]
+
+#[cfg(feature = "server")]
+use jeton::{
+    activity, admin, ca, cache, cli, cluster, config, failure, issuing, metrics, mint, public, qr,
+    redeem, tls,
+};
+use jeton::{clock, disk_fault, ledger, plain_text};
+#[cfg(feature = "raft")]
+use jeton::{file_access, random};

@@ -1,0 +1,257 @@
+#!/usr/bin/env python3
+"""Checks that a program still offers everything that other programs could use in a release.
+
+Compares commands, flags with their values and variables, configuration keys, fields of JSON and CSV
+output, some exit codes, public routes, API routes with their fields, and metrics with their labels.
+Additions are fine, except a field that an existing request now requires.
+"""
+
+import argparse
+import json
+import os
+import re
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from node import RELEASES, Node
+
+REST = "/rest/GetProfileViaToken"
+
+PUBLIC_CALLS = (
+    f"GET {REST}?token=TOKEN",
+    f"HEAD {REST}?token=TOKEN",
+    f"GET {REST}/TOKEN",
+    f"GET {REST}?token=junk",
+    "GET /t/TOKEN",
+    "POST /t/TOKEN",
+    "GET /openvpn-api/profile",
+    "GET /crl.pem",
+    "GET /healthz",
+    "GET /readyz",
+)
+
+# Their output is compared, in this order.
+OUTPUT_CALLS = (
+    "mint --user alice",
+    "list",
+    "downloads",
+    "user allow-autologin alice",
+    "user list",
+    "key list",
+    "inspect TOKEN",
+    "inspect --node TOKEN",
+    "cluster status",
+    "ledger hash",
+    "config check",
+    "healthcheck",
+    "admin-link",
+    "ca show",
+    "ledger backup saved",
+    "revoke TOKEN",
+    "revoke --user bob",
+)
+
+# Their exit codes are compared.
+EXIT_CALLS = (
+    "inspect junk",
+    "mint",
+    "sacli --user alice AddProfileToken",
+    "sacli ListProfileTokens",
+    "cluster status --check",
+)
+
+# An option in a help text: its letter, its name, the start of its value, and its description.
+OPTION = re.compile(r"(?m)^  (?:(-\w), |    )(--[\w-]+)( <)?(.*(?:\n(?: {8,}.*|$))*)")
+
+
+def commands(node: Node, *path: str) -> Iterator[str]:
+    """Yields a command, its options, and the same for the commands below it."""
+    text, name = node.attempt(*path, "--help").stdout, " ".join(("jeton", *path))
+    yield f"command {name}"
+    for letter, flag, value, about in OPTION.findall(text):
+        yield f"flag {name} {flag}" + (" VALUE" if value else "")
+        if letter:
+            yield f"flag {name} {letter}"
+        yield from (f"variable {name} {flag} {v}" for v in re.findall(r"\[env: (\w+)", about))
+        yield from (f"value {name} {flag} {v}" for v in re.findall(r"(?m)^ +- ([\w-]+):", about))
+    below = re.search(r"(?m)^Commands:\n((?:  .*\n)+)", text)
+    for command in re.findall(r"(?m)^  ([a-z][\w-]*)", below[1] if below else ""):
+        if command != "help":
+            yield from commands(node, *path, command)
+
+
+def settings(node: Node) -> Iterator[str]:
+    """Yields the keys of the configuration."""
+    section, example = "", node.run("config", "example")
+    for header, key in re.findall(r"(?m)^#?(?:\[([\w.]+)\]|(\w+) = )", example):
+        if header:
+            section = f"{header}."
+        else:
+            yield f"config {section}{key}"
+
+
+class Api:
+    """An OpenAPI document."""
+
+    def __init__(self, document: Any) -> None:
+        self.document = document
+
+    def resolved(self, value: Any) -> Any:
+        """Follows references."""
+        while "$ref" in value:
+            path, value = value["$ref"].split("/")[1:], self.document
+            for part in path:
+                value = value[part]
+        return value
+
+    def required(self, value: Any) -> set[str]:
+        """Returns the fields that every form of a request has."""
+        value = self.resolved(value)
+        names = set(value.get("required", [])).union(*map(self.required, value.get("allOf", [])))
+        forms = [self.required(form) for form in value.get("oneOf", []) + value.get("anyOf", [])]
+        return names | set.intersection(*forms) if forms else names
+
+    def schema(self, value: Any, at: str, depth: int = 0) -> Iterator[str]:
+        """Yields the types and the words of a value and of its parts."""
+        value = self.resolved(value)
+        if depth > 12:
+            return
+        types = value.get("type", [])
+        types = [types] if isinstance(types, str) else types
+        yield from (f"schema {at} : {name}" for name in types if name != "null")
+        yield from (f"schema {at} = {word}" for word in value.get("enum", []))
+        for key, field in value.get("properties", {}).items():
+            yield from self.schema(field, f"{at}.{key}", depth + 1)
+        if isinstance(value.get("items"), dict):
+            yield from self.schema(value["items"], f"{at}[]", depth + 1)
+        for kind in "allOf", "oneOf", "anyOf":
+            for part in value.get(kind, []):
+                yield from self.schema(part, at, depth + 1)
+
+    def operation(self, operation: Any, at: str) -> Iterator[str]:
+        """Yields the parameters, the request and the responses of an operation."""
+        yield f"route {at}"
+        for parameter in map(self.resolved, operation.get("parameters", [])):
+            yield from self.schema(parameter["schema"], f"{at} ?{parameter['name']}")
+            if parameter.get("required"):
+                yield f"requires {at} ?{parameter['name']}"
+        bodies = {"request": operation.get("requestBody", {}), **operation["responses"]}
+        for status, body in bodies.items():
+            where = "ANY error" if status[0] in "45" else f"{at} {status}"
+            for content in self.resolved(body).get("content", {}).values():
+                schema = content.get("schema", {})
+                yield from self.schema(schema, where)
+                if status == "request":
+                    yield from (f"requires {where}.{key}" for key in self.required(schema))
+
+    def items(self) -> Iterator[str]:
+        """Yields all operations."""
+        for path, methods in self.document["paths"].items():
+            for method, operation in methods.items():
+                yield from self.operation(operation, f"{method.upper()} {path}")
+
+
+def fields(value: Any, at: str = "") -> Iterator[str]:
+    """Yields the paths of all fields of a JSON value."""
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield f"{at}.{key}"
+            yield from fields(inner, f"{at}.{key}")
+    elif isinstance(value, list):
+        for inner in value:
+            yield from fields(inner, f"{at}[]")
+
+
+def outputs(node: Node, token: str) -> Iterator[str]:
+    """Yields the JSON fields, the CSV columns and the exit codes of commands."""
+    for call in OUTPUT_CALLS:
+        words = call.replace("TOKEN", token).split()
+        done = node.attempt(*words, "--format", "json")
+        if done.returncode == 0 and done.stdout:
+            yield from (f"json {call}: {field}" for field in fields(json.loads(done.stdout)))
+        done = node.attempt(*words, "--format", "csv")
+        if done.returncode == 0 and done.stdout:
+            columns = enumerate(done.stdout.splitlines()[0].split(","))
+            yield from (f"csv {call}: {number} {name}" for number, name in columns)
+    for call in EXIT_CALLS:
+        yield f"exit {call}: {node.attempt(*call.split()).returncode}"
+
+
+def metrics(text: str) -> Iterator[str]:
+    """Yields the metrics, their labels, and the values of labels that are words."""
+    yield from (f"metric {metric}" for metric in re.findall(r"(?m)^# TYPE (.*)", text))
+    for name, labels in re.findall(r"(?m)^(\w+)\{(.*)\}", text):
+        for key, value in re.findall(r'(\w+)="(.*?)"', labels):
+            yield f"label {name} {key}" + (f"={value}" if re.fullmatch("[a-z_-]+", value) else "")
+
+
+def served(node: Node) -> Iterator[str]:
+    """Yields what needs a running node."""
+    token = node.json("mint", "--user", "alice", "--uses", "9", "--record", "--note", "n")["token"]
+    for call in PUBLIC_CALLS:
+        method, path = call.split()
+        status = node.request(path.replace("TOKEN", token), method)[0]
+        if status != 404 or "junk" in call:
+            yield f"public {call} {status}"
+    yield from outputs(node, token)
+    yield from Api(json.loads(node.request("/openapi.json", admin=True)[1])).items()
+    yield from metrics(node.request("/metrics", admin=True)[1])
+
+
+def surface(program: str) -> set[str]:
+    """Returns everything that `program` offers, one line for each item."""
+    with tempfile.TemporaryDirectory() as home:
+        node = Node(program, Path(home))
+        node.run("init", "--demo", "--dir", ".", "--public-url", f"https://localhost:{node.public}")
+        node.environment["JETON_CLUSTER_LISTEN"] = f"127.0.0.1:{node.cluster}"
+        node.issue_certificates()
+        with node.serving():
+            return {*commands(node), *settings(node), *served(node)}
+
+
+def breaks(before: set[str], now: set[str]) -> set[str]:
+    """Returns the items that are gone, and what an existing request newly requires."""
+    gone = {f"gone: {item}" for item in before - now if not item.startswith("requires ")}
+    required = (item for item in now - before if item.startswith("requires "))
+    return gone | {f"now {r}" for r in required if "route " + " ".join(r.split()[1:3]) in before}
+
+
+def lines(file: Path) -> set[str]:
+    """Returns the lines of a file without its comments."""
+    return {line for line in file.read_text().splitlines() if line and not line.startswith("#")}
+
+
+def check(release: Path, now: set[str]) -> bool:
+    """Prints how `now` breaks a release. Returns True if those are exactly its accepted breaks."""
+    before, file = lines(release / "surface.txt"), release / "accepted.txt"
+    found, accepted = breaks(before, now), lines(file) if file.exists() else set()
+    for item in sorted(found - accepted):
+        print(f"{release.name}: {item}")
+    for item in sorted(accepted - found):
+        print(f"{release.name}: accepted, but not a break: {item}")
+    print(f"{release.name}: {len(before)} items, {len(found)} broken, {len(accepted)} accepted")
+    return found == accepted
+
+
+def main() -> int:
+    """Returns the exit code."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program")
+    parser.add_argument("releases", nargs="*", type=Path, help="default: all in releases/")
+    parser.add_argument("--write", type=Path, metavar="DIR", help="store the program's list")
+    arguments = parser.parse_args()
+    os.umask(0o077)
+    now = surface(arguments.program)
+    if arguments.write:
+        arguments.write.mkdir(exist_ok=True)
+        (arguments.write / "surface.txt").write_text("".join(f"{item}\n" for item in sorted(now)))
+        return 0
+    results = [check(release, now) for release in arguments.releases or sorted(RELEASES.iterdir())]
+    return 0 if results and all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

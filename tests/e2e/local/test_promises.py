@@ -1,0 +1,21 @@
+"""Programs and data of every release keep working. The checks are in tests/compat."""
+
+import sys
+import unittest
+from subprocess import run
+
+from processes import JETON, ROOT, require_dynamic
+
+
+class Promises(unittest.TestCase):
+    def check(self, script):
+        command = [sys.executable, "-B", ROOT / "tests" / "compat" / script, JETON]
+        done = run(command, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_everything_that_programs_could_use_is_still_there(self):
+        self.check("surface.py")
+
+    def test_the_homes_of_all_releases_open_whole(self):
+        require_dynamic()
+        self.check("stored_data.py")
