@@ -1,53 +1,22 @@
-//! `jeton serve` and `jeton demo` as processes: how they start, reload and stop, and how they fail.
-//!
-//! `curl` must be installed.
+//! `jeton serve` as a process: how it starts, reloads and stops, and how it fails.
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs::{self, Permissions};
-use std::io::{BufRead as _, BufReader, Read as _};
+use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
+use rustix::process::Signal;
 use tempfile::TempDir;
 
 #[path = "support/footprint.rs"]
 mod footprint;
+#[path = "support/process.rs"]
+mod process;
 use footprint::footprints;
-
-/// How long a process may take for any step, on a slow and busy machine.
-const TIMEOUT: Duration = Duration::from_secs(60);
-
-fn jeton(dir: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(snapbox::cmd::cargo_bin!("jeton"));
-    command.env_clear().current_dir(dir).args(arguments);
-    command.env("PATH", std::env::var_os("PATH").unwrap_or_default());
-    command
-}
-
-fn run(dir: &Path, arguments: &[&str]) -> Output {
-    jeton(dir, arguments).output().unwrap()
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).unwrap()
-}
-
-/// Returns a port without a listener. No other test in this file gets it, and it is below the range
-/// that Linux uses for outgoing connections.
-fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(20_000);
-    loop {
-        // The demo also uses the port above it.
-        let port = NEXT.fetch_add(2, Ordering::Relaxed);
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() {
-            return port;
-        }
-    }
-}
+use process::{Running, TIMEOUT, fetch, free_port, jeton, mint, run, text};
 
 /// Initializes a node with the demo's PKI in a new directory; returns it and the public port.
 fn init() -> (TempDir, u16) {
@@ -62,75 +31,6 @@ fn init() -> (TempDir, u16) {
     let admin = format!("127.0.0.1:{}", free_port());
     fs::write(&file, config.replace("127.0.0.1:8444", &admin)).unwrap();
     (dir, port)
-}
-
-/// A process that is killed if its test ends early.
-struct Running(Child);
-
-impl Running {
-    fn start(mut command: Command) -> Self {
-        Self(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
-    }
-
-    /// Starts a node and waits until it is ready.
-    fn serve(dir: &Path) -> Self {
-        let running = Self::start(jeton(dir, &["serve"]));
-        let started = Instant::now();
-        while !run(dir, &["healthcheck"]).status.success() {
-            assert!(started.elapsed() < TIMEOUT, "the node is not ready");
-            std::thread::sleep(Duration::from_millis(20));
-        }
-        running
-    }
-
-    fn signal(&self, name: &str) {
-        let id = self.0.id().to_string();
-        assert!(Command::new("kill").args(["-s", name, &id]).status().unwrap().success());
-    }
-
-    /// Waits until the process exits; returns its exit code and its stderr.
-    fn wait(mut self) -> (Option<i32>, String) {
-        let started = Instant::now();
-        let status = loop {
-            if let Some(status) = self.0.try_wait().unwrap() {
-                break status;
-            }
-            assert!(started.elapsed() < TIMEOUT, "the process does not exit");
-            std::thread::sleep(Duration::from_millis(10));
-        };
-        let mut written = String::new();
-        self.0.stderr.take().unwrap().read_to_string(&mut written).unwrap();
-        (status.code(), written)
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // It may have exited already.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-/// Fetches `url`; returns the status and the body.
-fn fetch(dir: &Path, url: &str) -> (u16, String) {
-    let fetched = Command::new("curl")
-        .args(["-s", "--cacert", "tls/cert.pem", "-w", "\n%{http_code}", url])
-        .current_dir(dir)
-        .output()
-        .unwrap();
-    let fetched = text(&fetched.stdout);
-    let (body, status) = fetched.rsplit_once('\n').unwrap();
-    (status.parse().unwrap(), body.to_owned())
-}
-
-/// Mints a link for one use; returns its https form.
-fn mint(dir: &Path) -> String {
-    let minted = run(dir, &["mint", "--user", "alice"]);
-    assert!(minted.status.success(), "{}", text(&minted.stderr));
-    let output = text(&minted.stdout) + &text(&minted.stderr);
-    let link = output.split_whitespace().find(|word| word.contains("GetProfileViaToken"));
-    link.unwrap().trim_start_matches("openvpn://import-profile/").to_owned()
 }
 
 /// What is broken, how to break it, and the words expected in the error and the hint.
@@ -247,7 +147,7 @@ fn a_second_node_cannot_open_the_ledger_of_the_first() {
     let refused = jeton(dir.path(), &["serve"]).envs(other).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
     assert!(text(&refused.stderr).contains("another"), "{}", text(&refused.stderr));
-    first.signal("TERM");
+    first.signal(Signal::TERM);
     assert_eq!(first.wait().0, Some(0));
 }
 
@@ -260,14 +160,14 @@ fn a_use_stays_spent_after_a_restart() {
     assert_eq!(status, 200, "{profile}");
     assert!(profile.contains("<cert>"), "{profile}");
     assert_eq!(fetch(dir.path(), &link).0, 410);
-    node.signal("TERM");
+    node.signal(Signal::TERM);
     let (code, log) = node.wait();
     assert_eq!(code, Some(0), "{log}");
     let token = link.rsplit('=').next().unwrap();
     assert!(!log.contains(token), "the log contains the token");
     let node = Running::serve(dir.path());
     assert_eq!(fetch(dir.path(), &link).0, 410);
-    node.signal("INT");
+    node.signal(Signal::INT);
     assert_eq!(node.wait().0, Some(0));
 }
 
@@ -297,14 +197,14 @@ fn the_audit_log_records_every_outcome_and_survives_rotation() {
         std::thread::sleep(Duration::from_millis(20));
     }
     fs::rename(dir.join("audit.jsonl"), dir.join("audit.jsonl.1")).unwrap();
-    node.signal("HUP");
+    node.signal(Signal::HUP);
     while !dir.join("audit.jsonl").exists() {
         assert!(started.elapsed() < TIMEOUT, "the audit log was not reopened");
         std::thread::sleep(Duration::from_millis(20));
     }
     assert!(run(dir, &["revoke", "--user", "alice"]).status.success());
     assert_eq!(fetch(dir, &format!("{link}x")).0, 404);
-    node.signal("TERM");
+    node.signal(Signal::TERM);
     assert_eq!(node.wait().0, Some(0));
     assert_eq!(audited_outcomes(dir, "audit.jsonl.1"), ["delivered", "used-up"]);
     assert_eq!(audited_outcomes(dir, "audit.jsonl"), ["operation", "unverified"]);
@@ -334,13 +234,13 @@ fn a_hangup_reloads_the_keys_and_a_bad_set_changes_nothing() {
     let link = mint(dir.path());
     assert!(is_refused(&link));
     fs::write(trusted.join("bad.pem"), "no key").unwrap();
-    node.signal("HUP");
+    node.signal(Signal::HUP);
     std::thread::sleep(Duration::from_millis(300));
     assert!(is_refused(&link), "a bad set was accepted");
     fs::remove_file(trusted.join("bad.pem")).unwrap();
-    node.signal("HUP");
+    node.signal(Signal::HUP);
     wait_until_accepted();
-    node.signal("TERM");
+    node.signal(Signal::TERM);
     let (code, log) = node.wait();
     assert_eq!(code, Some(0));
     assert!(log.contains("new keys rejected, the old ones stay in use"), "{log}");
@@ -360,17 +260,17 @@ fn a_hangup_loads_a_new_signing_key_and_keeps_the_old_one_if_the_new_one_is_bad(
     let first = wait_for_log(&mut node, "this node mints");
     let id = |line: &str| line.rsplit_once("key_id=").unwrap().1.to_owned();
     fs::write(&signing, "no key").unwrap();
-    node.signal("HUP");
+    node.signal(Signal::HUP);
     wait_for_log(&mut node, "new signing key rejected, the old one stays in use");
     // A second, trusted key replaces the first.
     fs::remove_file(&signing).unwrap();
     assert!(run(dir.path(), &["key", "new"]).status.success());
     let new = dir.path().join(private_key(dir.path(), "profile-"));
     fs::rename(new, &signing).unwrap();
-    node.signal("HUP");
+    node.signal(Signal::HUP);
     let second = wait_for_log(&mut node, "signing key reloaded");
     assert_ne!(id(&first), id(&second));
-    node.signal("TERM");
+    node.signal(Signal::TERM);
     assert_eq!(node.wait().0, Some(0));
 }
 
@@ -390,7 +290,7 @@ fn a_stopping_node_accepts_no_connection_and_a_second_signal_ends_the_wait() {
     let node = Running::serve(dir.path());
     // A client that has connected and sends nothing.
     let slow = std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
-    node.signal("TERM");
+    node.signal(Signal::TERM);
     let started = Instant::now();
     while std::net::TcpStream::connect(("127.0.0.1", port)).is_ok() {
         // The node waits up to 30 seconds for open requests.
@@ -398,63 +298,7 @@ fn a_stopping_node_accepts_no_connection_and_a_second_signal_ends_the_wait() {
         std::thread::sleep(Duration::from_millis(10));
     }
     // After a second signal it does not wait for them.
-    node.signal("TERM");
+    node.signal(Signal::TERM);
     assert_eq!(node.wait().0, Some(0));
     drop(slow);
-}
-
-/// Runs the demo until its last line of output; returns the process, its output and its directory.
-fn demo(arguments: &[&str]) -> (Running, String, PathBuf) {
-    let current_dir = std::env::temp_dir();
-    let port = free_port().to_string();
-    let arguments = [&["demo", "--port", &port], arguments].concat();
-    let mut running = Running::start(jeton(&current_dir, &arguments));
-    let mut output = String::new();
-    let mut lines = BufReader::new(running.0.stdout.take().unwrap());
-    while !output.contains("Ctrl-C") {
-        assert_ne!(lines.read_line(&mut output).unwrap(), 0, "the demo exited: {output}");
-    }
-    let dir = output.split_whitespace().find_map(|word| word.strip_suffix("/tls/cert.pem"));
-    let dir = PathBuf::from(dir.unwrap());
-    (running, output, dir)
-}
-
-#[test]
-fn the_demo_prints_a_command_that_works_and_removes_its_directory() {
-    let (demo, output, dir) = demo(&[]);
-    assert_eq!(fs::metadata(&dir).unwrap().permissions().mode() & 0o777, 0o700);
-    let line = output.lines().find(|line| line.contains("| curl ")).unwrap();
-    let work = tempfile::tempdir().unwrap();
-    let run_line = || {
-        let output = Command::new("sh").args(["-c", line]).current_dir(work.path()).output();
-        let output = output.unwrap();
-        text(&output.stdout) + &text(&output.stderr)
-    };
-    let profile = run_line();
-    assert!(profile.contains("# OVPN_ACCESS_SERVER_AUTOLOGIN=1"), "{profile}");
-    let refusal = run_line();
-    assert!(refusal.contains("used up"), "{refusal}");
-    demo.signal("INT");
-    let (code, log) = demo.wait();
-    assert_eq!(code, Some(0), "{log}");
-    assert!(!dir.exists());
-}
-
-#[test]
-fn the_demo_exits_when_its_terminal_closes() {
-    let (demo, _, dir) = demo(&[]);
-    demo.signal("HUP");
-    assert_eq!(demo.wait().0, Some(0));
-    assert!(!dir.exists());
-}
-
-#[test]
-fn the_demo_keeps_its_directory_with_keep() {
-    let (demo, _, dir) = demo(&["--keep"]);
-    demo.signal("TERM");
-    let (code, stderr) = demo.wait();
-    assert_eq!(code, Some(0));
-    assert!(stderr.contains(dir.to_str().unwrap()), "{stderr}");
-    assert!(dir.join("jeton.toml").exists());
-    fs::remove_dir_all(dir).unwrap();
 }

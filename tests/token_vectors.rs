@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use jeton::keyring::Keyring;
 use jeton::token::{
@@ -173,14 +172,20 @@ fn refuses_each_refuse_vector_with_its_error() {
     assert!(seen.keys().eq(all), "{seen:?}");
 }
 
-/// The second reader needs `python3` (3.11 or later) and `openssl`.
-#[test]
-fn the_second_reader_agrees() {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/check.py");
-    let output = Command::new("python3").arg(script).output().expect("python3 is installed");
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{errors}");
-    let count = |verdict| fs::read_dir(directory(verdict)).unwrap().count();
-    let expected = format!("{} accepted, {} refused\n", count("accept"), count("refuse"));
-    assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{errors}");
+mod with_tools {
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    #[ignore = "needs Python 3.11: make test-e2e"]
+    fn the_second_reader_agrees() {
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/check.py");
+        let output = Command::new("python3").arg(script).output().expect("python3 is installed");
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{errors}");
+        let count = |verdict| fs::read_dir(directory(verdict)).unwrap().count();
+        let expected = format!("{} accepted, {} refused\n", count("accept"), count("refuse"));
+        assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{errors}");
+    }
 }
