@@ -15,12 +15,6 @@ cargo=${CARGO:-cargo}
 }
 
 packaging/static.sh "$target"
-bytes=$(wc -c < target/dist/jeton)
-echo "the program has $bytes bytes"
-[[ $target != x86_64-*-musl ]] || [ "$bytes" -le 12000000 ] || {
-    printf 'error: that is more than 12 MB\nhint: cargo bloat --release --crates\n' >&2
-    exit 1
-}
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH

@@ -16,16 +16,7 @@ cargo_home=$(realpath "${CARGO_HOME:-$HOME/.cargo}")
 # Panics name their source files, and so do the errors of C code.
 export RUSTFLAGS="--remap-path-prefix=$PWD=/jeton --remap-path-prefix=$cargo_home=/cargo"
 export CFLAGS="-ffile-prefix-map=$PWD=/jeton -ffile-prefix-map=$cargo_home=/cargo"
-# What takes time in aws-lc is written in assembly.
-CFLAGS+=" -Os"
-# Packed relocations save 0.5 MB, and Rust's own linker also merges equal functions.
-RUSTFLAGS+=" -C target-feature=+crt-static -C link-arg=-zpack-relative-relocs"
-[[ $target != *-musl ]] || RUSTFLAGS+=" -C linker=rust-lld -C link-arg=--icf=all"
-# Even for size, LLVM inlines functions with `#[inline]` up to a cost of 325.
-RUSTFLAGS+=" -C llvm-args=-inlinehint-threshold=200"
-# Only functions that can panic need tables for it.
-RUSTFLAGS+=" -C force-unwind-tables=no"
-"${CARGO:-cargo}" build --release --locked --target "$target" --target-dir target --features small
-install -D -m 755 "target/$target/release/jeton" target/dist/jeton
-# With a musl before 1.2.4, which lacks packed relocations, the program would crash at its start.
+RUSTFLAGS+=" -C target-feature=+crt-static"
+"${CARGO:-cargo}" build --profile packaged --locked --target "$target" --target-dir target
+install -D -m 755 "target/$target/packaged/jeton" target/dist/jeton
 [[ $target != "$(uname -m)"-* ]] || target/dist/jeton --version
