@@ -1,18 +1,14 @@
-"""`make bench`: measures jeton next to its peers and its limits, in turns, and writes the tables and
-plots of docs/performance.md.
-
-    bench.py [--smoke]
-
-With --smoke, debug builds do each measurement for a moment, and nothing is written.
+"""`make bench`: measures jeton next to its peers and its floors, in turns, and writes the tables and
+plots of docs/performance.md. Each part is written as soon as it is measured.
 """
 
+import argparse
 import collections
 import io
 import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from contextlib import ExitStack
@@ -24,11 +20,24 @@ import matplotlib.pyplot as plot
 
 from pages import DOCS, filled, here_and_now, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
-from processes import JETON, wait_until
+from processes import JETON, must, wait_until
 
 ROOT = DOCS.parent
 PEERS = ROOT / "benches/peers"
-IS_SMOKE = sys.argv[1:] == ["--smoke"]
+PAGE = DOCS / "performance.md"
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("parts", nargs="*", metavar="PART", help="by default, all")
+parser.add_argument(
+    "--beside",
+    action="append",
+    default=[],
+    metavar="NAME=PROGRAM",
+    help="another build of jeton for the part downloads; its figures are only printed",
+)
+parser.add_argument("--smoke", action="store_true", help="debug builds, for a moment; writes nothing")
+OPTIONS = parser.parse_intermixed_args()
+IS_SMOKE = OPTIONS.smoke
 ROUNDS = 1 if IS_SMOKE else 5
 # The links of one round, the links of a large ledger, and the numbers of clients in the plot.
 LINKS, MILLION, STEPS = (100, 1_000, [4]) if IS_SMOKE else (12_000, 1_000_000, [1, 4, 16, 64, 256])
@@ -39,8 +48,6 @@ REDIS, POSTGRES = "actix-web and Redis", "actix-web and PostgreSQL"
 SIGNATURE, NOTHING = "actix-web, only the signature", "actix-web, no check"
 SYNC, GUARDED = "actix-web, signature and a sync", "nginx, with limits and headers"
 CACHES = "actix-web, caches and headers"
-FAST_COUNTED, FAST_UNLIMITED = "`make fast`, counted", "`make fast`, unlimited link"
-FAST = JETON if IS_SMOKE else ROOT / "target/fast/jeton"
 # Whether clients keep their connections.
 CONNECTIONS = {False: "new connection", True: "kept connection"}
 
@@ -75,21 +82,15 @@ def in_turns(contenders, rounds=ROUNDS):
 
 
 class Report:
-    """The parts of the page."""
+    """The tables of one part of the page."""
 
-    def __init__(self):
-        self.parts, self.goals = {"machine": f"Measured on {here_and_now()}."}, []
+    def __init__(self, part):
+        version = must([JETON, "--version"]).strip()
+        self.parts = {f"run of {part}": f"`make bench PARTS={part}`: {version}, {here_and_now()}."}
 
     def table(self, name, head, rows):
         self.parts[name] = table(head, rows)
         print(f"measured: {name}" if IS_SMOKE else f"\n{self.parts[name]}", flush=True)
-
-    def goal(self, what, values, goal, limit=""):
-        """`goal` is written like `<= 50 ms`; `limit` is what was measured without jeton's part."""
-        relation, bound, unit = re.fullmatch(r"([<>])= ([\d.]+)(.*)", goal).groups()
-        above = round(median(values), 2) - float(bound)
-        is_met = above <= 0 if relation == "<" else above >= 0
-        self.goals.append([what, spread(values, unit), goal, "yes" if is_met else "**no**", limit])
 
 
 def draw(file, across, steps, panels, scale):
@@ -119,23 +120,35 @@ def figures_of(bench, crate=ROOT):
 
 
 def operations(report):
-    """Returns the seconds that all processors take to sign, and to verify."""
     figures = figures_of("limits") | figures_of("tokens", PEERS)
-    seconds = [median(figures.pop(name)) for name in ("sign", "verify")]
+    # The seconds of one signature, if all processors share the work.
+    sign, verify = (median(figures.pop(name)) for name in ("sign", "verify"))
     rows = [[*name.split(" | "), spread(values)] for name, values in figures.items()]
-    report.table("limits", ["jeton", "its limit, or a peer", "ratio of the rates"], rows)
-    verify = [1 / ratio for ratio in figures["verify a token | dalek's verify_strict"]]
-    report.goal("time to verify a token / `verify_strict`", verify, "<= 1.03")
-    mint = figures["mint a token, in the program | aws-lc's sign"]
-    report.goal("rate of minting / of signing", mint, ">= 0.95")
-    return seconds
+    report.table("limits", ["jeton", "its floor, or a peer", "ratio of the rates"], rows)
+    rows = [
+        ["sign 100,000 links", f"{number(100_000 * sign)} s"],
+        ["sign and verify 10,000 links", f"{number(10_000 * (sign + verify))} s"],
+    ]
+    report.table("signatures", ["only the signatures, on all processors", "time"], rows)
+
+
+def print_builds(builds, new, kept):
+    """Prints what a download costs with each build, which has a counted and an unlimited link."""
+    rows = []
+    for kind, ours in enumerate([COUNTED, UNLIMITED]):
+        for name in [ours, *(names[kind] for names in builds)]:
+            rows.append([name])
+            for runs in new, kept:
+                rows[-1].append(f"{number(median(run.cost for run in runs[name]))} us")
+                rows[-1] += [spread(ratios(runs[name], runs[other])) for other in (ours, NGINX)]
+    head = [cell for name in CONNECTIONS.values() for cell in (name, "it / jeton", "it / nginx")]
+    print(f"\n{table(['', *head], rows)}", flush=True)
 
 
 def downloads(report, contenders):
     servers = {
         COUNTED: contenders.jeton(),
         UNLIMITED: contenders.hot(contenders.jeton()),
-        **dict(zip([FAST_COUNTED, FAST_UNLIMITED], contenders.other_build(FAST))),
         NGINX: contenders.nginx(),
         GUARDED: contenders.nginx(NGINX_GUARDS),
         REDIS: contenders.redis(),
@@ -145,6 +158,10 @@ def downloads(report, contenders):
         CACHES: contenders.hot(contenders.peer("cache")),
         NOTHING: contenders.hot(contenders.peer("none")),
     }
+    published, builds = list(servers), []
+    for name, _, program in (one.partition("=") for one in OPTIONS.beside):
+        builds.append([f"{name}, counted", f"{name}, unlimited link"])
+        servers |= zip(builds[-1], contenders.other_build(os.path.abspath(program)))
 
     def measure(names, clients, keeps, rounds):
         load = lambda name: contenders.download(servers[name], clients, keeps, LINKS, seconds=1)
@@ -158,27 +175,22 @@ def downloads(report, contenders):
         cost = f"{number(median(run.cost for run in runs[name]))} us"
         return [cost, "" if name == COUNTED else spread(ratios(runs[COUNTED], runs[name]))]
 
-    rows = [[name, *cells(name, new), *cells(name, kept)] for name in servers]
+    rows = [[name, *cells(name, new), *cells(name, kept)] for name in published]
     rows.append(["rustls, only the handshake", f"{number(contenders.handshake())} us", "", "", ""])
     head = [cell for name in CONNECTIONS.values() for cell in (name, "jeton, counted / it")]
     report.table("downloads", ["", *head], rows)
 
-    def compare(what, runs, ours, other, goal, floor):
-        limit = f"{floor}: {spread(ratios(runs[floor], runs[other]))}"
-        report.goal(what, ratios(runs[ours], runs[other]), goal, limit)
-
-    compare("unlimited link, kept connection / nginx", kept, UNLIMITED, NGINX, "<= 1.0", CACHES)
-    compare("the same / nginx with limits and headers", kept, UNLIMITED, GUARDED, "<= 1.0", CACHES)
-    sizes = [number(os.path.getsize(program) / 1e6) for program in (FAST, JETON)]
-    what = "the same with `make fast` ({} MB in place of {}) / nginx".format(*sizes)
-    compare(what, kept, FAST_UNLIMITED, NGINX, "<= 1.0", CACHES)
-    for name, other, goal in (
-        ("nginx", NGINX, "<= 0.75"),
-        ("only the signature", SIGNATURE, "<= 1.15"),
-        ("Redis", REDIS, "<= 0.67"),
-        ("PostgreSQL", POSTGRES, "<= 0.4"),
-    ):
-        compare(f"counted link, new connection / {name}", new, COUNTED, other, goal, SYNC)
+    rows = [
+        [link, other, spread(ratios(runs[ours], runs[other])), spread(ratios(runs[floor], runs[other]))]
+        for link, runs, ours, floor, others in (
+            ("counted, new connection", new, COUNTED, SYNC, [NGINX, SIGNATURE, REDIS, POSTGRES]),
+            ("unlimited, kept connection", kept, UNLIMITED, CACHES, [NGINX, GUARDED]),
+        )
+        for other in others
+    ]
+    report.table("floors", ["link", "peer", "jeton / peer", "floor / peer"], rows)
+    if builds:
+        print_builds(builds, new, kept)
 
     names = [COUNTED, NGINX, REDIS, POSTGRES]
     steps = [measure(names, clients, True, min(ROUNDS, 3)) for clients in STEPS]
@@ -220,46 +232,46 @@ def anatomy(report, contenders):
 def three_nodes(report, contenders):
     servers = {"three": contenders.three_nodes(), "one": contenders.jeton()}
     servers[SYNC] = contenders.peer("sync")
-    etcd, rows = contenders.etcd(), []
-    for clients, goal in (CLIENTS, ">= 0.5"), (1_024, ">= 0.6"):
+    etcd, rows, compared = contenders.etcd(), [], []
+    for clients in CLIENTS, 1_024:
         running = CLIENTS if IS_SMOKE else clients
         load = lambda server: contenders.download(server, running, True, 2 * LINKS, seconds=2)
         turns = {name: partial(load, server) for name, server in servers.items()}
         runs = in_turns(turns | {"etcd": partial(contenders.count_in_etcd, etcd, running)})
-        rates = lambda ours, other: ratios(runs[ours], runs[other], "rate")
-        what = f"downloads per second, {clients:,} clients: three nodes"
-        report.goal(f"{what} / one", rates("three", "one"), goal)
-        limit = f"{SYNC}: {spread(rates(SYNC, 'etcd'))}"
-        report.goal(f"{what} / counts of etcd", rates("three", "etcd"), ">= 5", limit)
+        pairs = ("three", "one"), ("three", "etcd"), (SYNC, "etcd")
+        rates = [spread(ratios(runs[ours], runs[other], "rate")) for ours, other in pairs]
+        compared.append([f"{clients:,}", *rates])
         rows.append([f"{clients:,}", *(spread([run.rate for run in one]) for one in runs.values())])
     head = ["clients", "three nodes", "one node", SYNC, "three nodes of etcd"]
     report.table("three nodes", head, rows)
+    head = ["clients", "three nodes / one", "three nodes / etcd", "signature and a sync / etcd"]
+    report.table("three nodes compared", head, compared)
 
 
 def ledger_alone(report):
     figures = figures_of("cluster")
     rows = [[name, spread(values)] for name, values in figures.items()]
-    report.table("ledger alone", ["the ledger alone", "rate of three voters / of one"], rows)
-    places = "all three", "each of 3 lone nodes"
-    for clients, goal in (64, ">= 0.5"), (1_024, ">= 0.6"):
-        what = f"uses per second in the ledger alone, {clients:,} clients: three nodes / one"
-        three, limit = (figures[f"spend, {clients} at once, at {at}"] for at in places)
-        report.goal(what, three, goal, f"each of three lone nodes: {spread(limit)}")
-        shared = [cluster / lone for cluster, lone in zip(three, limit)]
-        report.goal("the same / one that also has a third of the machine", shared, goal)
+    for clients in 64, 1_024:
+        places = "all three", "each of 3 lone nodes"
+        three, lone = (figures[f"spend, {clients} at once, at {at}"] for at in places)
+        shared = [cluster / one for cluster, one in zip(three, lone)]
+        rows.append([f"spend, {clients} at once, at all three / at each of 3 lone nodes", spread(shared)])
+    report.table("ledger alone", ["the ledger alone", "rate / that of one node"], rows)
 
 
 def growth(report):
     figures = figures_of("growth")
-    links = figures["links"]
+    links, rows = figures["links"], []
     for when in "at rest", "after a burst":
         each = [memory / links[-1] for memory in figures[f"memory {when}"]]
-        report.goal(f"memory of a link, at 10 million, {when}", each, "<= 64 B")
-        report.goal(f"start with 10 million links, {when}", figures[f"start {when}"], "<= 3 s")
-    limit = f"slowest sync beside a file that grows: {spread(figures['slowest sync'], ' ms')}"
-    report.goal("slowest of 10 million uses", [max(figures["slowest spend"])], "<= 50 ms", limit)
+        rows.append([f"memory of a link, {when}", spread(each, " B")])
+        rows.append([f"start, {when}", spread(figures[f"start {when}"], " s")])
+    rows.append(["slowest use", spread([max(figures["slowest spend"])], " ms")])
+    floor = "its floor: the slowest sync beside a file that grows"
+    rows.append([floor, spread(figures["slowest sync"], " ms")])
     for place in "the log", "a snapshot":
-        report.goal(f"a use in {place}", figures[f"bytes in {place}"], "<= 60 B")
+        rows.append([f"a use in {place}", spread(figures[f"bytes in {place}"], " B")])
+    report.table("growth", ["ten million links", "measured"], rows)
     panels = {
         "time of a use, us": {"jeton": [1e6 / rate for rate in figures["spends per second"]]},
         "slowest use, ms": {"jeton": figures["slowest spend"]},
@@ -281,7 +293,7 @@ def timed(world, *arguments, **options):
     return [float(run[-2]) for run in runs], [int(run[-1]) * 1024 / 1e6 for run in runs]
 
 
-def one_node(sign, verify, report, contenders):
+def one_node(report, contenders):
     """Measures a node from its start to a million downloads, and the commands with it."""
     world, starts, idle = contenders.world, [], []
     for link in minted(world, ROUNDS):
@@ -290,54 +302,70 @@ def one_node(sign, verify, report, contenders):
         wait_until("a profile", lambda: world.get(link).is_profile)
         starts.append((time.monotonic() - started) * 1e3)
         idle.append(megabytes(world, "VmRSS"))
-    report.goal("memory of an idle node", idle, "<= 20 MB")
-    report.goal("start of a node, to the first profile", starts, "<= 100 ms")
 
     assert contenders.download(contenders.jeton(), CLIENTS, True, MILLION, 3_600).count == MILLION
-    what = "most memory of a node during a million downloads"
     most = megabytes(world, "VmHWM")
     world.node.terminate()
     world.node.wait_for_exit()
     world.serve(*QUIET)
-    limit = f"the same state after a restart, idle: {number(megabytes(world, 'VmRSS'))} MB"
-    report.goal(what, [most], "<= 100 MB", limit)
+    rows = [
+        ["start, to the first profile", spread(starts, " ms"), ""],
+        ["an idle node", "", spread(idle, " MB")],
+        ["a million downloads", "", spread([most], " MB")],
+        ["idle after them and a restart", "", spread([megabytes(world, "VmRSS")], " MB")],
+    ]
     seconds, memory = timed(world, "list", "--state", "all")
-    report.goal("`jeton list` of a million links", seconds, "<= 5 s")
-    report.goal("its memory", memory, "<= 50 MB")
-    for option, count, goal, each in (
-        ("--unchecked", MILLION // 10, "<= 2 s", sign),
-        ("--record", MILLION // 100, "<= 1 s", sign + verify),
-    ):
+    rows.append(["`jeton list` of a million links", spread(seconds, " s"), spread(memory, " MB")])
+    for option, count in ("--unchecked", MILLION // 10), ("--record", MILLION // 100):
         users = "user\n" + "alice\n" * count
         seconds, memory = timed(world, "mint", "--csv", "-", option, input=users)
-        what = f"`jeton mint --csv {option}` of {count:,} links, in {number(max(memory))} MB"
-        report.goal(what, seconds, goal, f"only the signatures: {number(count * each)} s")
+        what = f"`jeton mint --csv {option}` of {count:,} links"
+        rows.append([what, spread(seconds, " s"), spread([max(memory)], " MB")])
 
     def memory_for(count):
         users = "user\n" + "".join(f"user{number}\n" for number in range(count))
         return timed(world, "mint", "--csv", "-", "--unchecked", input=users)[1]
 
     more, fewer = memory_for(MILLION), memory_for(MILLION // 10)
-    what = f"memory of `mint --csv`: a million users, in {number(max(more))} MB / 100,000"
-    report.goal(what, [one / other for one, other in zip(more, fewer)], "<= 1.1")
+    times = spread([one / other for one, other in zip(more, fewer)])
+    memory = f"{number(max(more))} MB, {times} times that for 100,000"
+    rows.append(["`jeton mint --csv` for a million different users", "", memory])
+    report.table("one node", ["", "time", "most memory"], rows)
+
+
+def with_contenders(part):
+    """Returns a part that has servers and their load."""
+
+    def run(report):
+        build = ["cargo", "build", "--locked", "--bins", "--bench=tokens"]
+        subprocess.run(build if IS_SMOKE else [*build, "--release"], cwd=PEERS, check=True)
+        program = PEERS / "target" / ("debug" if IS_SMOKE else "release") / "jeton-peers"
+        with ExitStack() as stack:
+            part(report, Contenders(stack, program))
+
+    return run
+
+
+PARTS = {
+    "operations": operations,
+    **{one.__name__: with_contenders(one) for one in (downloads, anatomy, three_nodes, one_node)},
+    "ledger_alone": ledger_alone,
+    "growth": growth,
+}
 
 
 def main():
-    profile = "debug" if IS_SMOKE else "release"
-    build = ["cargo", "build", "--locked", "--bins", "--bench=tokens", *([] if IS_SMOKE else ["--release"])]
-    subprocess.run(build, cwd=PEERS, check=True)
-    report = Report()
-    sign, verify = operations(report)
-    for part in downloads, anatomy, three_nodes, partial(one_node, sign, verify):
-        with ExitStack() as stack:
-            part(report, Contenders(stack, PEERS / "target" / profile / "jeton-peers"))
-    ledger_alone(report)
-    growth(report)
-    report.table("goals", ["", "measured", "goal", "met", "limit"], report.goals)
-    page = DOCS / "performance.md"
-    text = filled(page, report.parts)
-    if not IS_SMOKE:
-        page.write_text(text)
+    if not set(OPTIONS.parts) <= set(PARTS):
+        parser.error(f"the parts are {', '.join(PARTS)}")
+    for name, _, program in (one.partition("=") for one in OPTIONS.beside):
+        if name == "jeton" or not os.access(program, os.X_OK):
+            parser.error(f"--beside {name}: needs a name of its own, `=` and the path of a program")
+    for part in OPTIONS.parts or PARTS:
+        report = Report(part)
+        PARTS[part](report)
+        text = filled(PAGE, report.parts)
+        if not IS_SMOKE:
+            PAGE.write_text(text)
 
 
 if __name__ == "__main__":

@@ -173,8 +173,7 @@ class Contenders:
     def other_build(self, program):
         """Starts a node of another build of jeton. Returns it with counted links, and with an
         unlimited one."""
-        world = self.stack.enter_context(World())
-        world.program = program
+        world = self.stack.enter_context(World(program=program))
         world.serve(*QUIET)
         server, unlimited = counting([world]), minted(world, 1, "unlimited")
         return server, server._replace(links=lambda _: unlimited)

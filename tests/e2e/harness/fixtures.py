@@ -40,7 +40,8 @@ class World:
     # The program that a machine has. With JETON_FIRST, it starts with an older one, for upgrades.
     program = os.environ.get("JETON_FIRST") or JETON
 
-    def __init__(self, profiles=None, host=LOOPBACK, init=()):
+    def __init__(self, profiles=None, host=LOOPBACK, init=(), program=None):
+        self.program = program or self.program
         self.host = host
         self.dir = Path(tempfile.mkdtemp(prefix="jeton-e2e-"))
         self.has_tls = True
