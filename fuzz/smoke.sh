@@ -2,33 +2,62 @@
 # Fuzzes every target, or the named ones, for 20 seconds each by default. Runs on the
 # stable toolchain, without sanitizers, because jeton has no `unsafe` code.
 #
-#     fuzz/smoke.sh [SECONDS [TARGET...]]
+#     fuzz/smoke.sh [SECONDS [TARGET...]]            optimized; needs cargo-fuzz
+#     fuzz/smoke.sh --quick [SECONDS [TARGET...]]    one unoptimized build for all; needs only g++
+#     fuzz/smoke.sh --build                          only builds that one
 #
 # A crash is kept in fuzz/artifacts/TARGET. Copy it to fuzz/seeds/TARGET and name it
 # for what it found; tests/fuzz_seeds.rs then replays it in every test run.
 set -eu
+mode=optimized
+case ${1:-} in --quick | --build) mode=${1#--} && shift ;; esac
 seconds=${1:-20}
 [ $# -eq 0 ] || shift
 cd "$(dirname "$0")/.."
 
-if ! cargo fuzz --version >/dev/null 2>&1; then
-    cargo install cargo-fuzz --version 0.13.2 --locked
+# Each mode defines: fuzz TARGET CORPUS SEEDS OPTION...
+if [ "$mode" = optimized ]; then
+    cargo fuzz --version >/dev/null 2>&1 || {
+        printf 'error: cargo-fuzz is missing\nhint: cargo install --locked cargo-fuzz\n' >&2
+        exit 1
+    }
+    fuzz() {
+        features=$(sed -n "/^name = \"$1\"/,/^$/s/^required-features = \[\"\(.*\)\"\]/\1/p" fuzz/Cargo.toml)
+        name=$1 corpus=$2 seeds=$3
+        shift 3
+        cargo fuzz run -s none --features="$features" "$name" "$corpus" "$seeds" -- "$@"
+    }
+else
+    RUSTC_WRAPPER=$PWD/fuzz/instrument.sh CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
+        cargo build --locked --manifest-path fuzz/Cargo.toml --target-dir fuzz/target --all-features \
+        --config profile.dev.package.sha2.opt-level=2 \
+        --config profile.dev.package.curve25519-dalek.opt-level=2
+    [ "$mode" = quick ] || exit 0
+    fuzz() {
+        name=$1
+        shift
+        mkdir -p "fuzz/artifacts/$name"
+        "fuzz/target/debug/$name" -artifact_prefix="fuzz/artifacts/$name/" "$@"
+    }
 fi
-for target in ${*:-$(cargo fuzz list)}; do
+
+[ $# -gt 0 ] || set -- fuzz/fuzz_targets/*.rs
+for target; do
+    target=$(basename "$target" .rs)
     mkdir -p "fuzz/corpus/$target"
     log="fuzz/corpus/$target.log"
-    features=$(sed -n "/^name = \"$target\"/,/^$/s/^required-features = \[\"\(.*\)\"\]/\1/p" fuzz/Cargo.toml)
     # A run of the ledger takes time in proportion to the length of its input.
     case $target in
         ledger_links) len_max=128 ;;
         ledger_replay) len_max=1024 ;;
         *) len_max=4096 ;;
     esac
-    if cargo fuzz run -s none --features="$features" "$target" \
-        "fuzz/corpus/$target" "fuzz/seeds/$target" -- \
-        -max_total_time="$seconds" -max_len="$len_max" >"$log" 2>&1
+    # Only a fuzzer that sees the branches of the code reports their number.
+    if fuzz "$target" "fuzz/corpus/$target" "fuzz/seeds/$target" \
+        -max_total_time="$seconds" -max_len="$len_max" >"$log" 2>&1 &&
+        branches=$(grep -E '^#[0-9]+\s+DONE' "$log" | grep -oE 'cov: [1-9][0-9]*')
     then
-        echo "$target: $(grep '^Done ' "$log")"
+        echo "$target: $(grep '^Done ' "$log"), $branches"
     else
         tail -n 60 "$log" >&2
         echo "$target: failed; the whole log is in $log" >&2
