@@ -1,18 +1,29 @@
 # `make help` lists the targets.
 CARGO ?= cargo
+MAKEFLAGS += --no-print-directory
+# The last release, which the tests of upgrades run beside the present program.
+RELEASE = 48b4f97
+TEST = $(CARGO) test --locked --no-fail-fast
 # Tests of the ledger, optimized.
-TEST_OPTIMIZED = $(CARGO) test --locked --profile simulation --no-default-features --features raft
+TEST_OPTIMIZED = $(TEST) --profile simulation --no-default-features --features raft
 # With a test beside it, the program has the dependencies that `cargo test` has built.
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --test cli
 PYTHON = PYTHONPATH=tests/e2e/harness:xtask tests/e2e/.venv/bin/python -B
+# Installs nothing: fails if a tool of a group is missing, and names it.
+NEEDS = @tests/e2e/install.sh --check
+E2E = JETON_OLD=$${JETON_OLD:-$$PWD/target/old/jeton} tests/e2e/run.sh
+# Rust tests that need more than `make test` has are ignored, and in modules of this name.
+TEST_WITH_TOOLS = JETON_OLD=$${JETON_OLD:-$$PWD/target/old/jeton} $(TEST) --tests -- --ignored with_tools::
 
 .DEFAULT_GOAL := help
-.PHONY: help run build fast dist reproduce test-dist deb rpm test test-core simulate model planted planted-sample proof crashes \
-        mutants coverage e2e chaos floods lint house floor fmt fmt-check doc package book vectors fuzz fuzz-smoke snapshots client-options \
-        ordeal races scaling instructions bench bench-smoke deny check clean
+.PHONY: $(shell sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' Makefile)
+# The targets share cargo's directories and the processors.
+.NOTPARALLEL:
 
-help: ## list the targets
-	@sed -n 's/^\([a-z][a-z0-9-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
+help:
+	@sed -n -e 's/^## \(.*\)/\n\1/p' -e 's/^\([a-z][a-z0-9-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 24
+
+## Build
 
 run: ## build jeton and run its demo: working links on this machine
 	$(CARGO) run --locked -- demo
@@ -20,8 +31,14 @@ run: ## build jeton and run its demo: working links on this machine
 build: ## build target/release/jeton
 	$(CARGO) build --release --locked
 
-fast: ## build target/fast/jeton, which is compiled for speed and a third larger
-	AWS_LC_SYS_CFLAGS= $(CARGO) build --profile fast --locked
+packaged:
+	$(CARGO) build --profile packaged --locked
+
+deb: packaged ## build the Debian package: target/dist/jeton_*.deb
+	packaging/deb.sh target/packaged/jeton target/dist
+
+rpm: packaged ## build the RPM package: target/dist/jeton-*.rpm
+	packaging/rpm.sh target/packaged/jeton target/dist
 
 dist: ## build the static program, its bill of materials and checksums (needs cargo-cyclonedx)
 	packaging/dist.sh $(TARGET)
@@ -29,28 +46,75 @@ dist: ## build the static program, its bill of materials and checksums (needs ca
 reproduce: ## build a release in two directories, and check that the files are the same
 	packaging/reproduce.sh $(TARGET)
 
-test-dist: dist ## run the end-to-end tests with the static program
+book: ## build the manual: target/book/index.html
+	$(NEEDS) python
+	tests/e2e/.venv/bin/mdbook build docs
+
+clean: ## remove build output
+	$(CARGO) clean
+
+## Test tiers
+
+test: ## the Rust tests; needs Rust, gcc and openssl. Some: T=part_of_a_name. One file of tests/: F=cli
+ifeq ($(T)$(F),)
+	$(TEST) -- --skip ledger::raft::tests
+	@# Unoptimized, openraft checks itself at each step. test-long has the rest of the ledger's tests.
+	JETON_SEEDS=10 $(TEST) --lib -- simulated_faults_never with_the_shipped_sizes \
+	    ledger::raft::tests::formats ledger::raft::tests::upgrade
+else
+	$(TEST) $(if $(F),--test $(F),--tests) -- $(T)
+endif
+
+test-e2e: ## the program with curl, easy-rsa and Chromium; no root. One: T=test_uses, T=test_uses.Races, T=a_test
+	$(NEEDS) e2e
+	$(MAKE) old
+	$(if $(T),,$(TEST_WITH_TOOLS))
+	$(E2E) $(or $(T),local cluster browser)
+
+test-system: ## tunnels, namespaces, disks, packages and guides; needs root. One: T=test_disks, as above
+	$(NEEDS) system
+	$(MAKE) old
+	$(E2E) $(or $(T),system)
+
+test-long: ## 1,000 simulated runs, models, planted faults, fuzzing, instructions. Tests of the ledger: T=part_of_a_name
+ifeq ($(T),)
+	$(NEEDS) long
+	$(MAKE) test-ledger planted-sample fuzz-smoke instructions
+else
+	$(TEST_OPTIMIZED) --lib -- --include-ignored $(T)
+endif
+
+test-deps: ## install the tools of these tiers and of the checks; uses apt-get
 	tests/e2e/install.sh
-	JETON=target/dist/jeton tests/e2e/run.sh
 
-deb: build ## build the Debian package: target/dist/jeton_*.deb
-	packaging/deb.sh target/release/jeton target/dist
+check: fmt-check test lint lint-scripts deny check-core package doc test-ledger e2e \
+       planted-sample fuzz-smoke instructions check-portable bench-smoke
+check: ## all that CI runs; needs root, test-deps and bench-deps
 
-rpm: build ## build the RPM package: target/dist/jeton-*.rpm
-	packaging/rpm.sh target/release/jeton target/dist
-
-test: ## run unit, property, vector and crash tests, simulation, e2e
-	tests/e2e/install.sh
-	$(CARGO) test --locked -- --skip ledger::raft::tests
-	$(MAKE) --no-print-directory bench-smoke
-	@# Unoptimized, openraft checks itself at each step. Optimized, the tests take a tenth.
-	JETON_SEEDS=10 $(CARGO) test --locked --lib simulated_faults_never
-	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib ledger::raft::tests
-	$(MAKE) --no-print-directory model PART=finds_each_fault
-	$(MAKE) --no-print-directory e2e
+## Parts of the tiers, and longer runs
 
 test-core: ## run the tests of the pure core: the fast loop
-	$(CARGO) test --locked --no-default-features
+	$(TEST) --no-default-features
+
+e2e: ## test-e2e and test-system in one run
+	$(NEEDS) e2e
+	$(MAKE) old
+	$(TEST_WITH_TOOLS)
+	$(E2E)
+
+old: ## build the program for the tests, and the last release as target/old/jeton unless JETON_OLD names one
+	$(BUILD_TESTED)
+	$(if $(JETON_OLD),,xtask/old.sh $(RELEASE))
+
+test-dist: dist ## run the end-to-end tests with the static program
+	$(NEEDS) e2e
+	$(MAKE) old
+	JETON=target/dist/jeton $(E2E)
+
+test-ledger: ## all tests of the ledger's engine, optimized, and the faults that its models must find
+	@# With fewer seeds, the simulation does not check that each kind of fault has happened.
+	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib ledger::raft::tests
+	$(MAKE) model PART=finds_each_fault
 
 simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks: make simulate FIRST=10000 SEEDS=50000
 	JETON_FIRST_SEED=$(or $(FIRST),0) JETON_SEEDS=$(or $(SEEDS),3000) \
@@ -58,13 +122,6 @@ simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks
 
 model: ## explore all states of small clusters, and plant faults into their rules (some minutes)
 	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 $(or $(PART),model:: protocol::)
-
-proof: ## run the long checks, and write their figures into docs/proof.md (root, hours): make proof PARTS=model
-	python3 -B xtask/proof.py $(PARTS)
-ifndef PARTS
-	$(MAKE) --no-print-directory model PART="finds_each_fault each_rule"
-	$(MAKE) --no-print-directory crashes SEEDS=50000
-endif
 
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B xtask/planted/run.py $(or $(SEEDS),1000)
@@ -84,49 +141,75 @@ coverage: ## measure what the Rust tests reach of token, ledger and redeem (need
 	    --json --skip-functions --output-path target/coverage.json
 	python3 -B xtask/planted/regions.py target/coverage.json
 
-e2e: ## test the running program with real openvpn, easy-rsa, curl, openssl, Chromium
-	tests/e2e/install.sh
-	$(BUILD_TESTED)
-	tests/e2e/run.sh
+fuzz: ## run the fuzz targets, or one, optimized: make fuzz T=token_text S=60 (needs cargo-fuzz)
+	fuzz/smoke.sh $(or $(S),60) $(T)
+
+fuzz-smoke: ## run each fuzz target for 3 seconds, unoptimized; takes T and S, too
+	fuzz/smoke.sh --quick $(or $(S),3) $(T)
 
 chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make chaos OLD=older/jeton (root)
-	tests/e2e/install.sh
+	$(NEEDS) system
 	$(BUILD_TESTED)
 	JETON_FIRST=$(OLD) CHAOS_FAULTS=$(or $(FAULTS),200) CHAOS_TOKENS=$(or $(TOKENS),10000) tests/e2e/run.sh test_chaos
 
-ordeal: build ## run five machines with real file systems under 2,000 faults (root, half an hour)
-	tests/e2e/install.sh
+test-faults: build ## run five machines with real file systems under 2,000 faults (root, half an hour)
+	$(NEEDS) system
 	JETON_FIRST=$(OLD) ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
 	    JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_ordeal
 
 races: build ## have 64 requests for one link end at the same moment, 100,000 times
-	tests/e2e/install.sh
+	$(NEEDS) e2e
 	RACES=$(or $(ROUNDS),100000) JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_uses.Races
 
-floods: build ## measure good clients while 1,000 and 4,000 connections flood each door
-	tests/e2e/install.sh
+floods: build ## measure good clients while 1,000 and 4,000 connections flood each listener
+	$(NEEDS) e2e
 	FLOODS="$(or $(COUNTS),1000 4000)" JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_silence
 
-lint: ## run clippy on the program and on the pure core, and `make house`; warnings are errors
-	$(CARGO) clippy --locked --all-targets -- -D warnings --cfg internals
-	$(CARGO) clippy --locked --lib --no-default-features -- -D warnings --cfg internals
-	$(MAKE) --no-print-directory house
+proof: ## run the long checks, and write their figures into docs/reference/checks.md (root, hours): make proof PARTS=model
+	python3 -B xtask/proof.py $(PARTS)
+ifndef PARTS
+	$(MAKE) model PART="finds_each_fault each_rule"
+	$(MAKE) crashes SEEDS=50000
+endif
 
-house: ## check the source tree: no import circles, no long functions, few shared type names
-	$(CARGO) run --locked --quiet --example house
-	python3 -B xtask/planted/run.py --check
-
-floor: ## check that the pure core builds without tokio, actix, rustls, moka or clap
-	$(CARGO) check --locked --lib --no-default-features
-	@! $(CARGO) tree --locked --no-default-features -e normal --prefix none | \
-	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
-	    { echo 'the pure core depends on the above'; exit 1; }
+## Checks of the sources
 
 fmt: ## format the sources
 	$(CARGO) fmt --all
 
 fmt-check: ## check the format of the sources
 	$(CARGO) fmt --all --check
+
+lint: ## run clippy on the program and on the pure core, then lint-layout and lint-docs
+	$(CARGO) clippy --locked --all-targets -- -D warnings --cfg internals
+	$(CARGO) clippy --locked --lib --no-default-features -- -D warnings --cfg internals
+	$(MAKE) lint-layout lint-docs
+
+lint-layout: ## check the source tree: layers, import circles, sizes, and the places of planted faults
+	$(TEST) --test architecture
+	python3 -B xtask/planted/run.py --check
+
+lint-docs: ## check that docs/reference is current and that no link is dead
+	python3 -B xtask/reference.py --check
+	python3 -B xtask/links.py
+
+lint-scripts: ## run ruff, mypy and shellcheck on all files but those of xtask/exempt.txt
+	$(NEEDS) python
+	xtask/lint-scripts.sh
+
+deny: ## check licenses, bans and sources of the dependencies
+	@PATH=$$PATH:$$PWD/tests/e2e/.tools/deny/bin; \
+	    command -v cargo-deny >/dev/null || tests/e2e/install.sh --check lint && \
+	    $(CARGO) deny --locked check bans licenses sources
+
+check-core: ## check that the pure core builds without tokio, actix, rustls, moka or clap
+	$(CARGO) check --locked --lib --no-default-features
+	@! $(CARGO) tree --locked --no-default-features -e normal --prefix none | \
+	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
+	    { echo 'the pure core depends on the above'; exit 1; }
+
+check-portable: ## check that the pure core compiles for Windows and macOS
+	xtask/portable.sh
 
 doc: ## build the documentation; warnings are errors
 	RUSTDOCFLAGS='-D warnings --cfg internals' $(CARGO) doc --locked --no-deps --document-private-items
@@ -135,49 +218,60 @@ package: ## pack the crate, and build the part for other programs from it, as do
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps --lib --no-default-features
 	$(CARGO) package --locked --no-default-features
 
-book: ## build the guides for administrators: target/book/index.html
-	@[ -x tests/e2e/.venv/bin/mdbook ] || tests/e2e/install.sh
-	tests/e2e/.venv/bin/mdbook build docs
+## Generated files
+
+snapshots: ## accept the current output of the commands and the current OpenAPI document
+	SNAPSHOTS=overwrite $(CARGO) test --locked --test cli
+	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
+	$(MAKE) reference
+
+reference: ## write the generated pages of docs/reference
+	python3 -B xtask/reference.py
+
+screenshots: ## take the pictures in docs/images from the running program
+	$(NEEDS) e2e
+	$(BUILD_TESTED)
+	$(PYTHON) xtask/screenshots.py target/debug/jeton
 
 vectors: ## regenerate the token vectors and check that they did not change
 	$(CARGO) run --locked --quiet --no-default-features --example generate-vectors
 	git diff --exit-code tests/vectors
 
-fuzz: ## run the fuzz targets, or one, for S seconds: make fuzz T=token_text S=60
-	fuzz/smoke.sh $(or $(S),60) $(T)
-
-fuzz-smoke: ## run each fuzz target for 20 seconds
-	fuzz/smoke.sh 20
-
-snapshots: ## accept the current output of the commands and the current OpenAPI document
-	SNAPSHOTS=overwrite $(CARGO) test --locked --test cli
-	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
-
 client-options: ## read what clients do with each option: make client-options OPENVPN=DIR OPENVPN3=DIR
 	python3 -B xtask/client_options.py $(OPENVPN) $(OPENVPN3)
 
-scaling: ## simulate the capacity of a group of nodes from measured costs
-	$(CARGO) run --release --locked --quiet --no-default-features --example scaling
+## Measurements
+
+bench: bench-deps build ## write docs/performance.md (root). Some parts: PARTS="downloads one_node". Other builds: BESIDE="old=PATH"
+	@# `cargo bench` replaces the program by one with the features of the tests.
+	cp target/release/jeton target/release/jeton-measured
+	JETON=$$PWD/target/release/jeton-measured $(PYTHON) benches/bench.py $(PARTS) $(BESIDE:%=--beside %)
+
+bench-deps: ## install nginx, Redis, PostgreSQL and etcd, which the benchmarks compare jeton with
+	tests/e2e/install.sh bench
+
+bench-smoke: ## run each benchmark for a moment, to see that it works (root)
+	$(NEEDS) bench
+	$(BUILD_TESTED)
+	$(TEST) --bench million --bench operations
+	$(PYTHON) benches/bench.py --smoke $(PARTS) $(BESIDE:%=--beside %)
 
 instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
 	python3 -B benches/instructions.py $(if $(ACCEPT),--accept)
 
-bench: build fast ## measure jeton next to its limits, nginx, Redis, PostgreSQL and etcd; writes docs/performance.md
-	tests/e2e/install.sh
-	@# `cargo bench` replaces the program by one with the features of the tests.
-	cp target/release/jeton target/release/jeton-measured
-	JETON=$$PWD/target/release/jeton-measured $(PYTHON) benches/bench.py
+scaling: ## simulate the capacity of a group of nodes from measured costs
+	$(CARGO) run --release --locked --quiet --no-default-features --example scaling
 
-bench-smoke: ## run each benchmark for a moment, to see that it works
-	tests/e2e/install.sh
-	$(BUILD_TESTED)
-	$(CARGO) test --locked --bench million --bench operations
-	$(PYTHON) benches/bench.py --smoke
+# The builds of the last checks. Each has a directory of its own, so CI runs them beside the first.
+prebuild:
+	python3 -B xtask/planted/run.py --build
+	fuzz/smoke.sh --build
+	$(CARGO) build --release --locked --no-default-features --example instructions
+	cd benches/peers && $(CARGO) build --locked --bins --bench=tokens
 
-deny: ## check licenses, bans and sources of the dependencies (needs cargo-deny)
-	$(CARGO) deny --locked check bans licenses sources
-
-check: fmt-check lint floor package doc test planted-sample instructions ## run everything that CI runs
-
-clean: ## remove build output
-	$(CARGO) clean
+# Other names.
+fast: build
+	install -D target/release/jeton target/fast/jeton
+ordeal: test-faults
+house: lint-layout
+floor: check-core

@@ -1,95 +1,136 @@
 #!/usr/bin/env bash
-# Installs what the end-to-end tests need: programs with apt-get, and, into directories beside
-# this file, the packages pinned in browser/package-lock.json and requirements.txt with npm and
-# pip, newer OpenVPN clients (clients.sh), and a machine with systemd (machine.sh).
+# Installs the tools of the tests, or only says which are missing.
 #
-# Exits with 0 if everything is installed. Otherwise exits with 1 on CI (where CI is
-# set), so that no test is skipped there unnoticed, and elsewhere with 77, which means
-# "skip".
+#   install.sh [--check] [GROUP...]      by default, all groups but bench
+#
+#   python   the packages of requirements.txt: linters, mdbook, schemathesis
+#   lint     those, cargo-deny, and the standard libraries for Windows and macOS
+#   e2e      for make test-e2e, with the packages of browser/package-lock.json
+#   system   for make test-system, with two Debian systems that only root can make
+#   long     for make test-long
+#   bench    the servers that the benchmarks compare jeton with
+#
+# Debian's packages are installed with apt-get, and all else into directories beside this file.
 set -euo pipefail
 cd "$(dirname "$0")"
+PATH=$PATH:/usr/sbin:/sbin:$PWD/.tools/deny/bin
 
-easyrsa=/usr/share/easy-rsa/easyrsa
+is_check=false
+[ "${1:-}" != --check ] || { is_check=true && shift; }
+groups=" ${*:-lint e2e system long} "
+for group in $groups; do
+    [[ $group =~ ^(python|lint|e2e|system|long|bench)$ ]] || { echo "error: no group $group" >&2; exit 2; }
+done
 
-missing() {
-    command -v openvpn >/dev/null || echo openvpn
-    command -v curl >/dev/null || echo curl
-    command -v python3 >/dev/null || echo python3
-    command -v openssl >/dev/null || echo openssl
-    command -v strace >/dev/null || echo strace
-    command -v wget >/dev/null || echo wget
-    [ -x /usr/bin/time ] || echo time
-    command -v aria2c >/dev/null || echo aria2
-    command -v axel >/dev/null || echo axel
-    command -v lftp >/dev/null || echo lftp
-    command -v haproxy >/dev/null || echo haproxy
-    command -v faketime >/dev/null || echo faketime
-    command -v ip >/dev/null || echo iproute2
-    command -v iptables >/dev/null || echo iptables
-    command -v mmdebstrap >/dev/null || echo mmdebstrap
-    command -v rpmbuild >/dev/null || echo rpm
-    command -v valgrind >/dev/null || echo valgrind
-    command -v nbdkit >/dev/null || echo nbdkit
-    command -v nbdfuse >/dev/null || echo libnbd-bin
-    command -v mkfs.ext4 >/dev/null || echo e2fsprogs
-    command -v mkfs.xfs >/dev/null || echo xfsprogs
-    command -v nginx >/dev/null || echo nginx-core
-    command -v redis-server >/dev/null || echo redis-server
-    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || echo postgresql
-    command -v etcd >/dev/null || echo etcd-server
-    command -v protoc >/dev/null || echo protobuf-compiler
-    [ -d /usr/include/google/protobuf ] || echo libprotobuf-dev
-    command -v prometheus >/dev/null || echo prometheus
-    [ -x "$easyrsa" ] || echo easy-rsa
-    command -v chromium >/dev/null || echo chromium
-    command -v zbarimg >/dev/null || echo zbar-tools
-    command -v node >/dev/null || echo nodejs
-    command -v npm >/dev/null || echo npm
-    # Debian's python3 package lacks these two modules.
-    python3 -c 'import ensurepip, venv' 2>/dev/null || echo python3-venv
+# wants GROUP...: returns 0 if one of them was asked for.
+wants() {
+    local group
+    for group; do [[ $groups != *" $group "* ]] || return 0; done
+    return 1
+}
+
+# lacking PROGRAM[:PACKAGE]...: prints the package of each program that is not installed.
+lacking() {
+    local one
+    for one; do command -v "${one%:*}" >/dev/null || echo "${one#*:}"; done
+}
+
+missing_packages() {
+    lacking python3 git
+    if wants python lint e2e system bench; then
+        # Debian's python3 package lacks these two modules.
+        python3 -c 'import ensurepip, venv' 2>/dev/null || echo python3-venv
+    fi
+    if wants e2e system bench; then
+        lacking curl openssl openvpn strace /usr/bin/time:time /usr/share/easy-rsa/easyrsa:easy-rsa
+    fi
+    if wants e2e system; then
+        lacking wget aria2c:aria2 axel lftp haproxy faketime ip:iproute2 prometheus xz:xz-utils
+        lacking chromium zbarimg:zbar-tools node:nodejs npm
+    fi
+    if wants system; then
+        lacking iptables mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin
+        lacking mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs
+    fi
+    if wants long; then lacking valgrind g++; fi
+    if wants bench; then
+        lacking nginx:nginx-core redis-server etcd:etcd-server protoc:protobuf-compiler
+        compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || echo postgresql
+        [ -d /usr/include/google/protobuf ] || echo libprotobuf-dev
+    fi
+}
+
+# Each tool has two functions. A list is copied into its directory last, so an interrupted
+# installation does not count.
+has_packages() { [ -z "$(missing_packages)" ]; }
+install_packages() {
+    local packages as_root=()
+    mapfile -t packages < <(missing_packages)
+    [ "$(id -u)" = 0 ] || as_root=(sudo)
+    # Old lists may still do.
+    "${as_root[@]}" apt-get update -qq || true
+    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
+        apt-get install -qq -y --no-install-recommends "${packages[@]}"
+}
+
+has_venv() { cmp -s requirements.txt .venv/installed-from; }
+install_venv() {
+    rm -rf .venv
+    python3 -m venv .venv
+    .venv/bin/pip install -q --no-deps -r requirements.txt
+    cp requirements.txt .venv/installed-from
+}
+
+has_playwright() { cmp -s browser/package-lock.json browser/node_modules/installed-from; }
+install_playwright() {
+    [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || give_up 'node 20' 'install a newer nodejs'
+    (cd browser && npm ci --loglevel=error)
+    cp browser/package-lock.json browser/node_modules/installed-from
+}
+
+has_deny() { command -v cargo-deny >/dev/null; }
+install_deny() {
+    if command -v micromamba >/dev/null; then
+        micromamba create -q -y -p "$PWD/.tools/deny" -c conda-forge cargo-deny=0.19.0
+    else
+        cargo install --locked --root .tools/deny cargo-deny@0.19.0
+    fi
+}
+
+has_targets() { ../../xtask/portable.sh --ready; }
+install_targets() { ../../xtask/portable.sh --install; }
+
+has_systems() { [ -e .clients/made ] && [ -e .machine/made ]; }
+install_systems() {
+    harness/clients.sh make
+    harness/machine.sh make
 }
 
 # give_up MISSING HINT
 give_up() {
     printf 'error: missing: %s\nhint: %s\n' "$1" "$2" >&2
-    [ -n "${CI:-}" ] && exit 1
-    exit 77
+    exit 1
 }
 
-# is_installed DIR LIST: returns 0 if DIR has the packages of LIST. The list is copied
-# into the directory last, so an interrupted installation does not count.
-is_installed() { cmp -s "$2" "$1/installed-from"; }
-
-install_browser_driver() {
-    (cd browser && npm ci --loglevel=error >&2) || return
-    cp browser/package-lock.json browser/node_modules/installed-from
+# provide TOOL DESCRIPTION
+provide() {
+    ! "has_$1" || return 0
+    ! "$is_check" || give_up "$2" "make $(wants bench && echo bench || echo test)-deps"
+    echo "installing: $2" >&2
+    "install_$1"
+    "has_$1" || give_up "$2" 'see the output above'
 }
 
-install_python_packages() {
-    rm -rf .venv
-    python3 -m venv .venv && .venv/bin/pip install -q --no-deps -r requirements.txt || return
-    cp requirements.txt .venv/installed-from
-}
-
-mapfile -t packages < <(missing)
-if [ ${#packages[@]} -gt 0 ]; then
-    echo "installing: ${packages[*]}" >&2
-    as_root=()
-    [ "$(id -u)" = 0 ] || as_root=(sudo -n)
-    # A failure is detected below, by what is still missing.
-    "${as_root[@]}" apt-get update -qq || true
-    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-        apt-get install -qq -y --no-install-recommends "${packages[@]}" || true
+provide packages "$(missing_packages | paste -sd ' ')"
+if wants python lint e2e system bench; then provide venv 'the packages of tests/e2e/requirements.txt'; fi
+if wants e2e system; then provide playwright 'the packages of tests/e2e/browser/package-lock.json'; fi
+if wants lint; then
+    provide deny cargo-deny
+    provide targets 'the standard libraries for Windows and macOS'
 fi
-
-mapfile -t packages < <(missing)
-[ ${#packages[@]} = 0 ] || give_up "${packages[*]}" "apt-get install ${packages[*]}"
-[ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || give_up 'node 20' 'install a newer nodejs'
-
-is_installed browser/node_modules browser/package-lock.json || install_browser_driver ||
-    give_up 'packages of browser/package-lock.json' 'see the output of npm above'
-is_installed .venv requirements.txt || install_python_packages ||
-    give_up 'packages of requirements.txt' 'see the output of pip above'
-# Only root can start these.
-[ "$(id -u)" != 0 ] || { harness/clients.sh make && harness/machine.sh make; } >&2 ||
-    give_up 'Debian in directories of its own' 'see the output of mmdebstrap above'
+if wants system && [ "$(id -u)" = 0 ]; then
+    provide systems 'two Debian systems for the tests of clients and packages'
+elif wants system; then
+    ! "$is_check" || give_up 'the rights of root' 'run this as root'
+    echo 'note: for make test-system, run make test-deps as root, too' >&2
+fi

@@ -6,7 +6,7 @@ import subprocess
 
 from cluster import wait_for_same_index
 from linearizability import fits, violation
-from processes import ROOT, require_dynamic
+from processes import ROOT
 
 # The search of all orders takes too long for more requests, as those of the probed links.
 SEARCHED_MAX = 16
@@ -39,7 +39,6 @@ def check_same_state(worlds):
 def check_steps(logs):
     """Checks what each node did by the rules that the simulation has, too. The directory has a
     `NODE_ID.log` for each node. Returns how many steps of how many nodes these were."""
-    require_dynamic()
     optimized = "--locked --offline --profile simulation --no-default-features --features raft"
     test = "the_steps_of_real_nodes_keep_the_rules"
     done = subprocess.run(

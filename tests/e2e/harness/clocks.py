@@ -16,7 +16,7 @@ class Clock:
         self.file = world.dir / "clock"
         self.set("+0")
         # The loader would ignore a missing library, and the program would see the right time.
-        assert Path(LIBRARY).exists(), f"{LIBRARY} is missing: run tests/e2e/install.sh"
+        assert Path(LIBRARY).exists(), f"{LIBRARY} is missing: make test-deps"
         self.environment = {
             "LD_PRELOAD": LIBRARY,
             "FAKETIME_TIMESTAMP_FILE": str(self.file),

@@ -63,7 +63,7 @@ def old_program():
 
 
 def require_dynamic():
-    """The static program loads no library, such as libfaketime, and does not log its steps."""
+    """The static program loads no library, such as libfaketime."""
     require("libc.so" in run(["ldd", JETON]).stdout, "needs a program that is not static")
 
 

@@ -1,8 +1,9 @@
 """Runs the end-to-end tests: all of them, or those named.
 
     suite.py [test_file[.Class[.test]] | test]...
+    suite.py [directory]...
 
-All of them run on all processors, one file on each, if this user may create network namespaces.
+Directories run on all processors, one file on each, if this user may create network namespaces.
 The last line is `N passed, N failed`. Skipped tests are listed before it.
 """
 
@@ -19,6 +20,7 @@ from processes import E2E, JETON
 
 # Each file of tests, by its name, which is that of its module.
 FILES = {path.stem: path for path in sorted(E2E.glob("*/test_*.py"))}
+assert len(FILES) == len([*E2E.glob("*/test_*.py")]), "two files of tests have the same name"
 sys.path += sorted({str(path.parent) for path in FILES.values()})
 
 
@@ -51,12 +53,12 @@ NETWORK = 'ip link set lo up && ip address add 192.0.2.1/32 dev lo && exec "$@"'
 IN_ITS_OWN_NETWORK = ["unshare", "--net", "--mount", "sh", "-c", NETWORK, "sh"]
 
 
-def run_all():
+def run_all(files):
     """Runs each file in a process of its own, and returns the exit code. Those that take longest
     are first: these three, and then the longest files."""
     started = time.monotonic()
     slowest = "test_chaos", "test_openapi", "test_browser"
-    files = sorted(FILES.values(), key=lambda path: (path.stem not in slowest, -path.stat().st_size))
+    files = sorted(files, key=lambda path: (path.stem not in slowest, -path.stat().st_size))
 
     def run(path):
         command = [*IN_ITS_OWN_NETWORK, sys.executable, "-B", __file__, path.stem]
@@ -84,12 +86,14 @@ def named(name):
 
 def main(names):
     loader = unittest.TestLoader()
-    if names:
+    directories = {path.parent.name for path in FILES.values()}
+    files = [path for path in FILES.values() if path.parent.name in (names or directories)]
+    if not directories.issuperset(names):
         tests = loader.suiteClass(map(named, names))
     elif subprocess.run([*IN_ITS_OWN_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0:
-        return run_all()
+        return run_all(files)
     else:
-        tests = loader.loadTestsFromNames(FILES)
+        tests = loader.loadTestsFromNames([path.stem for path in files])
     started = time.monotonic()
     result = unittest.TextTestRunner(resultclass=Result, verbosity=2).run(tests)
     for test, reason in result.skipped:
