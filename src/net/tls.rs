@@ -13,9 +13,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use memchr::memmem;
 use rustls::client::verify_server_name;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
-use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::{ClientHello, NoServerSessionStorage, ParsedCertificate, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
@@ -122,6 +123,14 @@ pub enum TlsError {
     NoKey {
         /// The file.
         path: PathBuf,
+    },
+    /// The file is not PEM.
+    #[error("{path} is damaged: {cause}")]
+    Pem {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        cause: &'static str,
     },
     /// The first certificate of the chain cannot be parsed.
     #[error("the first certificate in {path} cannot be parsed")]
@@ -400,10 +409,16 @@ fn read_leaf(
         .map_err(|source| TlsError::Certificate { path: path.to_owned(), source })
 }
 
-fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let pem = fs::read(path).map_err(|source| io_error(path, source))?;
-    let chain: Result<_, _> = CertificateDer::pem_slice_iter(&pem).collect();
-    chain.map_err(|_| TlsError::NoCertificate { path: path.to_owned() })
+/// Reads the certificates in a file, at least one. The file may have the key, too.
+pub(crate) fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    let text = Zeroizing::new(fs::read(path).map_err(|source| io_error(path, source))?);
+    let error = match CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>() {
+        Ok(chain) if !chain.is_empty() => return Ok(chain),
+        Ok(_) => pem::Error::NoItemsFound,
+        Err(error) => error,
+    };
+    let none = || TlsError::NoCertificate { path: path.to_owned() };
+    Err(damage(path, &text, &error).unwrap_or_else(none))
 }
 
 fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
@@ -412,8 +427,34 @@ fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
     reject_shared_key(path, &file.metadata().map_err(error)?)?;
     let mut pem = Zeroizing::new(Vec::new());
     file.read_to_end(&mut pem).map_err(error)?;
-    // The parser's error may quote the file.
-    PrivateKeyDer::from_pem_slice(&pem).map_err(|_| TlsError::NoKey { path: path.to_owned() })
+    parse_key(path, &pem)
+}
+
+/// Returns the private key in `text`, which is from `path`.
+pub(crate) fn parse_key(path: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, TlsError> {
+    let none = || TlsError::NoKey { path: path.to_owned() };
+    PrivateKeyDer::from_pem_slice(text)
+        .map_err(|error| damage(path, text, &error).unwrap_or_else(none))
+}
+
+/// Names the cause of the parser's `error`, which itself quotes the file and must not be shown.
+/// Returns `None` if the file only lacks what was looked for.
+fn damage(path: &Path, text: &[u8], error: &pem::Error) -> Option<TlsError> {
+    let has_both_markers = |line: &[u8]| {
+        ["-----BEGIN ", "-----END "]
+            .iter()
+            .all(|part| memmem::find(line, part.as_bytes()).is_some())
+    };
+    let cause = if text.split(|byte| b"\r\n".contains(byte)).any(has_both_markers) {
+        "the PEM is on one line: restore its line ends"
+    } else if matches!(error, pem::Error::NoItemsFound) {
+        return None;
+    } else if matches!(error, pem::Error::Base64Decode(_)) {
+        "a PEM block is not plain base64, or has a passphrase"
+    } else {
+        "a PEM block lacks a whole BEGIN or END line"
+    };
+    Some(TlsError::Pem { path: path.to_owned(), cause })
 }
 
 /// Rejects a key that group or others may read or write.

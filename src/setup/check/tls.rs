@@ -1,13 +1,15 @@
 //! Checks a certificate and its private key.
 
+use std::fs;
 use std::path::Path;
 
 use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
+use zeroize::Zeroizing;
 
-use crate::net::tls::Leaf;
+use crate::net::tls::{Leaf, parse_key, read_chain};
+use crate::text::plain_text::error_chain;
 use crate::token::UnixSeconds;
 
 /// Returns the faults of the certificate in `cert` and its key in `key`: one cannot be read, they
@@ -32,22 +34,13 @@ pub(super) fn faults(cert: &Path, key: &Path, host: Option<&str>, now: UnixSecon
 }
 
 fn chain(cert: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
-    let path = cert.display();
-    let chain: Result<Vec<_>, pem::Error> =
-        CertificateDer::pem_file_iter(cert).and_then(Iterator::collect);
-    match chain {
-        Ok(chain) if chain.is_empty() => {
-            Err(format!("`public.tls_cert`: {path} has no certificate"))
-        }
-        Ok(chain) => Ok(chain),
-        Err(error) => Err(format!("`public.tls_cert`: cannot read {path}: {error}")),
-    }
+    read_chain(cert).map_err(|error| format!("`public.tls_cert`: {}", error_chain(&error)))
 }
 
 fn private_key(key: &Path) -> Result<PrivateKeyDer<'static>, String> {
-    let path = key.display();
-    PrivateKeyDer::from_pem_file(key)
-        .map_err(|error| format!("`public.tls_key`: cannot read {path}: {error}"))
+    let unread = |error| format!("`public.tls_key`: cannot read {}: {error}", key.display());
+    let text = Zeroizing::new(fs::read(key).map_err(unread)?);
+    parse_key(key, &text).map_err(|error| format!("`public.tls_key`: {error}"))
 }
 
 fn fault(
