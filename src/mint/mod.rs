@@ -10,7 +10,6 @@ pub(crate) mod permission;
 pub(crate) mod signing;
 pub(crate) mod users_file;
 
-use aws_lc_rs::signature::Ed25519KeyPair;
 use thiserror::Error;
 
 use crate::failure::Failure;
@@ -20,7 +19,7 @@ use crate::os::random::NoRandomness;
 use crate::token::url::PublicUrl;
 use crate::token::{
     AdminRole, Batch, Claims, ClaimsError, IpNetwork, KeyId, Lifetime, NewUserName, Nonce,
-    ProfileKind, Purpose, SigningKey, Token, UnixSeconds, UseLimit, sign, sign_with,
+    ProfileKind, Purpose, SigningKey, Token, UnixSeconds, UseLimit, sign,
 };
 
 /// An order for one token.
@@ -66,9 +65,7 @@ pub struct Links {
 /// Mints profile tokens with one private key, for links to one public URL.
 #[derive(Debug)]
 pub struct Minter {
-    key_id: KeyId,
-    /// aws-lc makes the same signatures as [`sign`], and is faster.
-    key: Ed25519KeyPair,
+    key: SigningKey,
     public_url: PublicUrl,
 }
 
@@ -87,17 +84,13 @@ impl Minter {
     /// Makes a minter that signs with `key`, for links to `public_url`.
     #[must_use]
     pub fn new(key: &SigningKey, public_url: PublicUrl) -> Self {
-        let (seed, public) = (key.dangerous_seed(), key.verifying_key());
-        #[expect(clippy::expect_used, reason = "the public half was derived from this seed")]
-        let key = Ed25519KeyPair::from_seed_and_public_key(&*seed, &public.to_bytes())
-            .expect("the halves of a key match");
-        Self { key_id: public.id(), key, public_url }
+        Self { key: SigningKey::from_seed(&key.dangerous_seed()), public_url }
     }
 
     /// Returns the id of the signing key.
     #[must_use]
     pub const fn key_id(&self) -> KeyId {
-        self.key_id
+        self.key.verifying_key().id()
     }
 
     /// Signs `claims`, as [`sign`] does.
@@ -106,10 +99,7 @@ impl Minter {
     ///
     /// As [`sign`].
     pub fn sign(&self, claims: &Claims) -> Result<Token, ClaimsError> {
-        #[expect(clippy::expect_used, reason = "RFC 8032, section 5.1.6")]
-        sign_with(claims, self.key_id, |message| {
-            self.key.sign(message).as_ref().try_into().expect("a signature has 64 bytes")
-        })
+        sign(claims, &self.key)
     }
 
     /// Mints one token for each order, on all processors. All are issued at `now` and in `batch`, so

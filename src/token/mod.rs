@@ -62,8 +62,6 @@ pub use network::{IpNetwork, NetworkError};
 #[cfg(feature = "server")]
 pub use new_user::{NewUserName, look_alike};
 pub use nonce::{Batch, Nonce, NonceError, TokenId};
-#[cfg(feature = "server")]
-pub(crate) use sign::sign_with;
 pub use sign::{Token, sign};
 pub use time::{CLOCK_ALLOWANCE, TimeParseError, UnixSeconds};
 pub use user::{UserName, UserNameError};
