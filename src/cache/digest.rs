@@ -1,39 +1,33 @@
 //! A bounded cache that stores only the SHA-256 of each key.
 //!
 //! Keys are often secrets, such as tokens and session ids, and a copy of the memory must not reveal
-//! them. All caches have the same type of moka inside, because each further one adds 70 KB to the
-//! program.
+//! them.
 
-use std::any::Any;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
-use aws_lc_rs::digest::{self, SHA256, SHA256_OUTPUT_LEN};
 use moka::policy::EvictionPolicy;
 use moka::sync::{Cache, CacheBuilder};
 use sha2::{Digest as _, Sha256};
 
-type Value = Arc<dyn Any + Send + Sync>;
-
 /// A cache of shared values by the [`KeyDigest`] of their keys.
-pub(crate) struct DigestCache<V>(Cache<KeyDigest, Value>, PhantomData<V>);
+pub(crate) struct DigestCache<V>(Cache<KeyDigest, Arc<V>>);
 
 /// The SHA-256 of a key.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub(crate) struct KeyDigest([u8; 32]);
 
-impl<V: Any + Send + Sync> DigestCache<V> {
+impl<V: Send + Sync + 'static> DigestCache<V> {
     /// Returns a cache that keeps the `capacity` most popular values. It may reject a new one.
     pub(crate) fn new(capacity: u64) -> Self {
-        Self(Cache::new(capacity), PhantomData)
+        Self(Cache::new(capacity))
     }
 
     /// Returns a cache like [`DigestCache::new`] whose values expire `lifetime` after they are added.
     pub(crate) fn with_lifetime(capacity: u64, lifetime: Duration) -> Self {
-        Self(CacheBuilder::new(capacity).time_to_live(lifetime).build(), PhantomData)
+        Self(CacheBuilder::new(capacity).time_to_live(lifetime).build())
     }
 
     /// Returns a cache that accepts each new value, and evicts the least recently used one. Values
@@ -43,11 +37,11 @@ impl<V: Any + Send + Sync> DigestCache<V> {
         if let Some(idle_max) = idle_max {
             builder = builder.time_to_idle(idle_max);
         }
-        Self(builder.build(), PhantomData)
+        Self(builder.build())
     }
 
     pub(crate) fn get(&self, key: KeyDigest) -> Option<Arc<V>> {
-        self.0.get(&key).map(Self::typed)
+        self.0.get(&key)
     }
 
     /// Returns the value of `key`, and adds that of `make` if there is none. Concurrent callers get
@@ -59,7 +53,7 @@ impl<V: Any + Send + Sync> DigestCache<V> {
     ) -> Result<Arc<V>, E> {
         match self.get(key) {
             Some(value) => Ok(value),
-            None => Ok(Self::typed(insert_if_absent(&self.0, key, Arc::new(make()?)))),
+            None => make().map(|value| self.0.get_with(key, || Arc::new(value))),
         }
     }
 
@@ -75,16 +69,6 @@ impl<V: Any + Send + Sync> DigestCache<V> {
     pub(crate) fn drop_expired(&self) {
         self.0.run_pending_tasks();
     }
-
-    #[expect(clippy::expect_used, reason = "only values of this type are inserted")]
-    fn typed(value: Value) -> Arc<V> {
-        value.downcast().expect("a cache has one type of values")
-    }
-}
-
-/// Returns the value of `key`, which is `value` unless another thread was first.
-fn insert_if_absent(cache: &Cache<KeyDigest, Value>, key: KeyDigest, value: Value) -> Value {
-    cache.get_with(key, || value)
 }
 
 impl<V> fmt::Debug for DigestCache<V> {
@@ -100,21 +84,6 @@ impl KeyDigest {
         let mut hasher = Sha256Hasher(Sha256::new());
         key.hash(&mut hasher);
         Self(hasher.0.finalize().into())
-    }
-
-    /// Returns the digest of a token's text, faster than [`KeyDigest::of`] on a processor without SHA
-    /// instructions. The two digests differ, so a cache must use only one of them.
-    pub(crate) fn of_text(text: &str) -> Self {
-        let mut digest = [0; SHA256_OUTPUT_LEN];
-        digest.copy_from_slice(digest::digest(&SHA256, text.as_bytes()).as_ref());
-        Self(digest)
-    }
-}
-
-/// A part of a digest is as well spread as the whole.
-impl Hash for KeyDigest {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        hasher.write(self.0.split_at(8).0);
     }
 }
 

@@ -82,7 +82,7 @@ impl VerifiedTokens {
         keys: &Keyring,
         comes_again: impl FnOnce(&Claims) -> bool,
     ) -> Result<Arc<VerifiedToken>, VerifyError> {
-        let hash = KeyDigest::of_text(text);
+        let hash = KeyDigest::of(text);
         let cached = self.live.get(hash).or_else(|| self.dead.get(hash));
         if let Some(cached) = cached.filter(|cached| cached.is_trusted_by(keys)) {
             self.hits.fetch_add(1, Ordering::Relaxed);
@@ -109,7 +109,7 @@ impl VerifiedTokens {
     /// Moves a token that is used up or revoked to the cache of dead tokens. `token` is what
     /// [`VerifiedTokens::verify`] has returned for `text` and `keys`.
     pub(crate) fn mark_dead(&self, text: &str, keys: &Keyring, token: &Arc<VerifiedToken>) {
-        let hash = KeyDigest::of_text(text);
+        let hash = KeyDigest::of(text);
         if self.dead.get(hash).is_none()
             && let Some(verified) = Verified::by(keys, token)
         {
