@@ -3,28 +3,18 @@
 
 use std::fmt;
 
-use aws_lc_rs::encoding::{AsBigEndian, AsDer, EcPrivateKeyBin, PublicKeyX509Der};
+use aws_lc_rs::encoding::{AsDer, PublicKeyX509Der};
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair as _};
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rustls::crypto::aws_lc_rs::default_provider;
 use thiserror::Error;
 use x509_cert::der::asn1::BitString;
+use x509_cert::der::pem::{self, LineEnding};
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _};
 use x509_cert::request::CertReq;
 use x509_cert::spki::{AlgorithmIdentifierOwned, SubjectPublicKeyInfoOwned};
 use zeroize::Zeroizing;
 
 use crate::ledger::PublicKeyHash;
-
-/// The DER of a P-256 key in PKCS #8 up to the private number, and from there to the public point
-/// (RFC 5208 and 5915).
-const BEFORE_PRIVATE: &[u8] =
-    b"\x30\x81\x87\x02\x01\x00\x30\x13\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\
-      \x2a\x86\x48\xce\x3d\x03\x01\x07\x04\x6d\x30\x6b\x02\x01\x01\x04\x20";
-const BEFORE_PUBLIC: &[u8] = b"\xa1\x44\x03\x42\x00";
-
-/// The length of the key in DER.
-const LEN: usize = 138;
 
 /// The most bytes of a certificate request: one for RSA with 8,192 bits has some 2,500 in DER.
 pub const REQUEST_LEN_MAX: usize = 8 * 1024;
@@ -62,24 +52,12 @@ impl ClientKey {
     pub fn generate() -> Result<Self, RequestError> {
         let key = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_ASN1_SIGNING);
         let key = key.map_err(|_| RequestError::Key)?;
-        let private: EcPrivateKeyBin<'_> =
-            key.private_key().as_be_bytes().map_err(|_| RequestError::Key)?;
         let public: PublicKeyX509Der<'_> =
             key.public_key().as_der().map_err(|_| RequestError::Key)?;
-        // The capacities suffice, so no reallocation leaves an unwiped copy.
-        let mut der = Zeroizing::new(Vec::with_capacity(LEN));
-        let point = key.public_key().as_ref();
-        for part in [BEFORE_PRIVATE, private.as_ref(), BEFORE_PUBLIC, point] {
-            der.extend_from_slice(part);
-        }
-        debug_assert_eq!(der.len(), LEN);
-        let mut pem = Zeroizing::new(String::with_capacity(4 * LEN));
-        pem.push_str("-----BEGIN PRIVATE KEY-----\n");
-        for line in der.chunks(48) {
-            BASE64_STANDARD.encode_string(line, &mut pem);
-            pem.push('\n');
-        }
-        pem.push_str("-----END PRIVATE KEY-----\n");
+        // The document wipes itself, and the text is allocated once.
+        let der = key.to_pkcs8v1().map_err(|_| RequestError::Key)?;
+        let pem = pem::encode_string("PRIVATE KEY", LineEnding::LF, der.as_ref());
+        let pem = Zeroizing::new(pem.map_err(|_| RequestError::Key)?);
         Ok(Self { pem, public: ClientPublicKey(public.as_ref().to_vec()) })
     }
 
@@ -197,7 +175,11 @@ mod tests {
         assert_ne!(key.public(), ClientKey::generate().unwrap().public());
         assert!(!format!("{key:?}").contains("PRIVATE"));
         let public = key.public().clone();
-        let read = KeyPair::from_pem(&key.into_pem()).unwrap();
+        let pem = key.into_pem();
+        // Version 1 of PKCS #8, the named curve, and room for the public point.
+        let start = "-----BEGIN PRIVATE KEY-----\nMIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg";
+        assert!(pem.starts_with(start) && pem.len() == 241);
+        let read = KeyPair::from_pem(&pem).unwrap();
         assert_eq!(rcgen::PublicKeyData::subject_public_key_info(&read), public.der());
     }
 

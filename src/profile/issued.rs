@@ -3,6 +3,8 @@
 
 use std::path::PathBuf;
 
+use pkcs8::der::pem::{LineEnding, encode_string};
+
 use super::certificate::Certificate;
 use super::download::{AuthorityId, CertificateTerms};
 use super::pem;
@@ -139,7 +141,7 @@ impl ProfileSource for IssuedProfiles {
 }
 
 /// Returns a block in PEM that is longer than any certificate or key that is issued.
+#[expect(clippy::expect_used, reason = "the labels are those of RFC 7468")]
 fn stand_in(label: &str) -> String {
-    let body = format!("{}\n", "A".repeat(64)).repeat(40);
-    format!("-----BEGIN {label}-----\n{body}-----END {label}-----\n")
+    encode_string(label, LineEnding::LF, &[0; 1_920]).expect("a valid label encodes")
 }

@@ -113,6 +113,8 @@ fn hmac(key: &HmacKey, parts: &[&[u8]]) -> [u8; 32] {
     hmac.finalize().into_bytes().into()
 }
 
+/// The PEM encoder of `pkcs8` refuses the hyphens in this label, and that of `rcgen` leaves unwiped
+/// copies.
 fn to_pem(bytes: &[u8]) -> Zeroizing<String> {
     // Large enough, so that no reallocation leaves an unwiped copy.
     let mut text = Zeroizing::new(String::with_capacity(CLIENT_PEM_LEN_MAX));
