@@ -1,65 +1,97 @@
-//! From a request to the handler of its [`Route`].
+//! Registers the handler of each [`Route`] with actix's router.
 //!
-//! This is one function and not actix's router with its extractors, which allocates and moves a
-//! future for each layer of each request.
+//! The router matches the percent-decoded path, so no handler takes a token from it.
 
+use std::sync::Arc;
+
+use actix_service::{ServiceFactory, fn_service};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::http::{Method, header};
-use actix_web::{HttpRequest, HttpResponse};
+use actix_web::web::{self, ServiceConfig};
+use actix_web::{Error, HttpRequest, HttpResponse};
 
 use super::door::WorkerDoor;
 use super::route::Route;
 use super::{connect, crl, health, profile, request_log, response, share};
 use crate::ledger::RequestId;
+use crate::token::url::SHARE_PATH;
 
-/// Gives a request an id, handles it, and logs it.
-pub(super) async fn dispatch(request: ServiceRequest, door: &WorkerDoor) -> ServiceResponse {
-    let (request, body) = request.into_parts();
-    let begun = request_log::begin();
-    let response = match door.request_ids.next() {
-        Ok(id) => {
-            // This path is percent-decoded, so no handler takes a token from it.
-            let route = Route::of(request.match_info().as_str());
-            let response = handle(route, &request, body, door, id).await;
+/// Adds all routes. The first one that matches gets a request.
+pub(super) fn configure(app: &mut ServiceConfig, door: &WorkerDoor) {
+    for route in [Route::ProfileByQuery, Route::ProfileByPath] {
+        add(app, door, route, async |request, _, door, id| profile::get(request, door, id).await);
+    }
+    // The scope of the share page matches its prefix alone, too.
+    let nothing = || endpoint(door, None, async |request, _, _, _| response::no_such_page(request));
+    app.service(web::service(SHARE_PATH).finish(nothing())).default_service(nothing());
+    add(app, door, Route::Share, async |request, body, door, id| match *request.method() {
+        Method::POST => share::press(request, body, door, id).await,
+        _ => share::view(request, door, id).await,
+    });
+    add(app, door, Route::Connect, async |request, body, door, _| match *request.method() {
+        Method::POST => connect::find(request, body, door).await,
+        _ => connect::show(door),
+    });
+    add(app, door, Route::Crl, async |request, _, door, _| crl::get(request, door).await);
+    add(app, door, Route::Alive, async |_, _, _, _| health::alive());
+    add(app, door, Route::Ready, async |_, _, door, _| health::ready(door));
+}
+
+fn add<H>(app: &mut ServiceConfig, door: &WorkerDoor, route: Route, handler: H)
+where
+    H: AsyncFn(&HttpRequest, Payload, &WorkerDoor, RequestId) -> HttpResponse + Copy + 'static,
+{
+    let endpoint = endpoint(door, Some(route), handler);
+    match route.prefix() {
+        // A scope compares a prefix. A pattern would run a regular expression over the token.
+        Some(prefix) => app.service(web::scope(prefix).default_service(endpoint)),
+        None => app.service(web::service(route.pattern()).finish(endpoint)),
+    };
+}
+
+/// Returns a service that gives a request an id, checks its method and body, passes it to `handler`,
+/// and logs it.
+fn endpoint<H>(
+    door: &WorkerDoor,
+    route: Option<Route>,
+    handler: H,
+) -> impl ServiceFactory<
+    ServiceRequest,
+    Config = (),
+    Response = ServiceResponse,
+    Error = Error,
+    InitError = (),
+> + use<H>
+where
+    H: AsyncFn(&HttpRequest, Payload, &WorkerDoor, RequestId) -> HttpResponse + Copy + 'static,
+{
+    let door = Arc::clone(door);
+    fn_service(move |request: ServiceRequest| {
+        let door = Arc::clone(&door);
+        async move {
+            let (request, body) = request.into_parts();
+            let begun = request_log::begin();
+            let id = match door.request_ids.next() {
+                Ok(id) => id,
+                Err(error) => {
+                    tracing::error!(target: "jeton::request", %error, "no randomness for a request id");
+                    let response = response::unavailable(&request);
+                    return Ok(ServiceResponse::new(request, response));
+                }
+            };
+            let response = if has_unwanted_body(&request) {
+                response::unwanted_body(&request)
+            } else if let Some(Err(allowed)) = route.map(|route| route.check(request.method())) {
+                response::not_allowed(&request, allowed)
+            } else {
+                handler(&request, body, &door, id).await
+            };
             if let Some(begun) = begun {
                 request_log::write_line(route, request.method(), response.status(), id, begun);
             }
-            response
+            Ok(ServiceResponse::new(request, response))
         }
-        Err(error) => {
-            tracing::error!(target: "jeton::request", %error, "no randomness for a request id");
-            response::unavailable(&request)
-        }
-    };
-    ServiceResponse::new(request, response)
-}
-
-async fn handle(
-    route: Option<Route>,
-    request: &HttpRequest,
-    body: Payload,
-    door: &WorkerDoor,
-    id: RequestId,
-) -> HttpResponse {
-    if has_unwanted_body(request) {
-        return response::unwanted_body(request);
-    }
-    let Some(route) = route else { return response::no_such_page(request) };
-    if let Err(allowed) = route.check(request.method()) {
-        return response::not_allowed(request, allowed);
-    }
-    let is_post = request.method() == Method::POST;
-    // Boxed, because each request would have the size of the largest future.
-    match route {
-        Route::ProfileByQuery | Route::ProfileByPath => profile::get(request, door, id).await,
-        Route::Share if is_post => Box::pin(share::press(request, body, door, id)).await,
-        Route::Share => Box::pin(share::view(request, door, id)).await,
-        Route::Connect if is_post => Box::pin(connect::find(request, body, door)).await,
-        Route::Connect => connect::show(door),
-        Route::Crl => Box::pin(crl::get(request, door)).await,
-        Route::Alive => health::alive(),
-        Route::Ready => health::ready(door),
-    }
+    })
 }
 
 /// Returns `true` for a `GET` or `HEAD` with a body. It can smuggle a request: one hop takes the

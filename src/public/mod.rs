@@ -7,7 +7,7 @@
 //! crl              the certificates of ended downloads
 //! health           whether the node is alive and ready
 //!
-//! dispatch         from a request to one of those; route has their paths
+//! dispatch         registers those with the router; route has their paths
 //! admission        from a request to a redemption
 //! door             what all routes share; limits is what they allow
 //! intent           whether a request may spend a use
@@ -49,7 +49,6 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use actix_service::fn_service;
 use actix_web::web;
 use rustls::ServerConfig;
 
@@ -64,11 +63,7 @@ pub use crate::net::rate_limit::Rate;
 
 /// Adds the routes of the public door to an application.
 pub fn configure(config: &mut web::ServiceConfig, door: &Arc<PublicDoor>) {
-    let door = door::WorkerDoor::new(Arc::clone(door));
-    config.default_service(fn_service(move |request| {
-        let door = Arc::clone(&door);
-        async move { Ok(dispatch::dispatch(request, &door).await) }
-    }));
+    dispatch::configure(config, &door::WorkerDoor::new(Arc::clone(door)));
 }
 
 /// Serves the public door on `listener` until `shutdown` completes.

@@ -2,7 +2,7 @@
 
 use actix_web::http::Method;
 
-use crate::token::url::{REST_PATH, SHARE_PATH};
+use crate::token::url::REST_PATH;
 
 /// What a path asks for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -17,18 +17,10 @@ pub(super) enum Route {
 }
 
 impl Route {
-    /// Returns the route of a path. Any text may stand for a token, so that text that is not one is
-    /// refused as such.
-    pub(super) fn of(path: &str) -> Option<Self> {
-        let is_below = |prefix| path.strip_prefix(prefix).is_some_and(|rest| rest.starts_with('/'));
-        if is_below(REST_PATH) {
-            return Some(Self::ProfileByPath);
-        }
-        if is_below(SHARE_PATH) {
-            return Some(Self::Share);
-        }
-        let fixed = [Self::ProfileByQuery, Self::Connect, Self::Crl, Self::Alive, Self::Ready];
-        fixed.into_iter().find(|route| route.pattern() == path)
+    /// Returns the part of the path before a token. Any text may stand for one, so that text that is
+    /// not a token is refused as such.
+    pub(super) fn prefix(self) -> Option<&'static str> {
+        self.pattern().strip_suffix("/{token:.*}")
     }
 
     /// Returns the path, with a placeholder for a token.

@@ -53,6 +53,17 @@ const TARGETS: &[Row] = &[
     ("GET /rest/GetProfileViaToken??token={token}{head}\r\n", &[404], 0),
     ("GET /rest/GetProfileViaToken?a;token={token}{head}\r\n", &[404], 0),
     ("GET /rest/GetProfileViaToken?token={token}&token={token}{head}\r\n", &[404], 0),
+    // A route with a token begins after its slash, and the others end with their names.
+    ("PUT /t{head}\r\n", &[404], 0),
+    ("PUT /t/{head}\r\n", &[405], 0),
+    ("PUT /t/a/b/c{head}\r\n", &[405], 0),
+    ("PUT /t/%0A%ff{head}\r\n", &[405], 0),
+    ("PUT /t%2F{token}{head}\r\n", &[404], 0),
+    ("PUT /tt/{token}{head}\r\n", &[404], 0),
+    ("PUT /rest/GetProfileViaToken/{head}\r\n", &[405], 0),
+    ("GET /%68ealthz{head}\r\n", &[200], 0),
+    ("GET /healthz/{head}\r\n", &[404], 0),
+    ("GET /nothing{head}Content-Length: 1\r\n\r\nx", &[400], 0),
     // Some clients append a query to the path.
     ("GET /rest/GetProfileViaToken/{token}?token={token}{head}\r\n", &[200], 1),
 ];
