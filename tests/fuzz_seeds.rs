@@ -33,6 +33,8 @@ const TARGETS: &[(&str, Body)] = &[
     #[cfg(feature = "server")]
     ("config", jeton::config::fuzzing::config),
     #[cfg(feature = "server")]
+    ("http_framing", jeton::net::fuzzing::framing),
+    #[cfg(feature = "server")]
     ("node_message", jeton::ledger::raft::fuzzing::message),
     #[cfg(feature = "server")]
     ("orders_csv", jeton::cli::fuzzing::orders),

@@ -5,3 +5,6 @@ pub(crate) mod http_server;
 pub(crate) mod rate_limit;
 pub mod tls;
 pub(crate) mod web_security;
+
+#[doc(hidden)]
+pub use http_server::fuzzing;

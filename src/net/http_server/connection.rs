@@ -27,7 +27,7 @@ const PIECE: usize = 4 * 1024;
 
 /// The most bytes of a request head; a longer one closes the connection. actix decodes a head from
 /// its start each time that more of it arrives, so a long one costs much more than its length.
-const HEAD_LEN_MAX: usize = 16 * 1024;
+pub(super) const HEAD_LEN_MAX: usize = 16 * 1024;
 
 /// TCP, or TLS over it.
 pub(super) trait ByteStream: AsyncRead + AsyncWrite + Unpin {}

@@ -6,6 +6,7 @@
 pub(crate) mod body;
 mod client_address;
 mod connection;
+pub mod fuzzing;
 mod proxy_header;
 mod unread_body;
 

@@ -1,7 +1,7 @@
 //! Finds the end of a request's body, so that the next request can be held back. Pure.
 //!
 //! actix decodes the body, and closes the connection if it is malformed. Wherever actix accepts a
-//! body, the end that is found here is the same.
+//! body, the end that is found here is the same: the fuzz target `http_framing` checks that.
 
 use actix_web::dev::RequestHead;
 use actix_web::http::{Method, header};
