@@ -227,7 +227,7 @@ pub(crate) fn check_content(
             }
         }
     }
-    vote_of(state).and(purged_log_id(state)).map(drop).map_err(newer)
+    vote_of(state).and_then(|_| purged_log_id(state)).map(drop).map_err(newer)
 }
 
 /// Summarizes entries as the log holds them.
