@@ -4,7 +4,6 @@ pub mod fuzzing;
 pub(crate) mod orders_csv;
 mod repeated_users;
 pub(crate) mod sheet;
-mod spool;
 mod spreadsheet;
 
 use std::iter;

@@ -4,7 +4,7 @@
 //! to empty cells. If any cell is bad, nothing is minted. Columns that jeton does not know, such as
 //! an e-mail address, are kept for the result.
 //!
-//! The table is read twice, to check it and to mint, so memory does not grow with its length.
+//! The table is read twice, to check it and to mint, so only its text is held in memory.
 
 use std::fmt;
 use std::fs::File;
@@ -67,8 +67,6 @@ const HINT_UTF8: &str = "save it as `CSV UTF-8`, which spreadsheets offer beside
                          was minted";
 
 const HINT_FILE: &str = "name a readable file, or `-` for stdin";
-
-const HINT_COPY: &str = "set TMPDIR to a directory with room for the table, or split the table";
 
 /// Why a file of orders was rejected.
 #[derive(Debug, Error)]
@@ -192,18 +190,18 @@ pub(super) fn parse<'a>(
     let remarks = remarks(&head, &other_columns).chain(users.remarks()).collect();
     let (_head, mut lines) = split_head(lines.into_inner())?;
     let rows = (0..count).map(move |_| {
-        let lost = |why| Failure::say(format!("the temporary copy of the table: {why}"), HINT_COPY);
-        let has_line =
-            next_line(&mut lines, &mut line).map_err(|error| lost(error_chain(&error)))?;
+        // Each line has passed above.
+        let has_line = next_line(&mut lines, &mut line).map_err(|error| Failure::bug(&error))?;
         let order = columns.order(&line, &order_for, now).ok().filter(|_| has_line);
-        Ok((order.ok_or_else(|| lost("has changed".to_owned()))?, columns.other_cells(&line)))
+        let order = order.ok_or_else(|| Failure::bug(&OrdersError::Syntax { line: number(&line) }));
+        Ok((order?, columns.other_cells(&line)))
     });
     Ok(Orders { rows: Box::new(rows), count, other_columns, remarks })
 }
 
 /// Returns the names of the columns, and a reader of the lines after them.
 fn split_head(table: Spreadsheet) -> Result<(StringRecord, Reader<Spreadsheet>), OrdersError> {
-    let (mut head, mut lines) = (StringRecord::new(), table.into_lines()?);
+    let (mut head, mut lines) = (StringRecord::new(), table.into_lines());
     let mut has_head = next_line(&mut lines, &mut head)?;
     // This line tells Excel the separator.
     if head.iter().next().is_some_and(|cell| cell.to_ascii_lowercase().starts_with("sep=")) {
@@ -366,7 +364,7 @@ impl OrdersError {
     fn hint(&self) -> &str {
         match self {
             Self::Text(TextError::Read(_)) => HINT_FILE,
-            Self::Text(TextError::Copy(_)) => HINT_COPY,
+            Self::Text(TextError::TooLong) => "split the table; nothing was minted",
             Self::Text(TextError::OpenQuote { .. }) => {
                 "close it, or double a quote that is part of the text; nothing was minted"
             }

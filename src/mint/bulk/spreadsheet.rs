@@ -1,20 +1,21 @@
 //! The text of a table that a spreadsheet wrote: its encoding, its separator and its quotes.
 
-use std::io::{self, BufRead, BufWriter, Read as _, Write as _};
+use std::io::{self, BufRead, Cursor, Read as _};
 use std::mem;
 
 use csv::{Reader, ReaderBuilder, Trim};
 use thiserror::Error;
 
-use super::spool::Spool;
+/// The most bytes of a table, which is held in memory: ten million lines with an address each.
+const LEN_MAX: u64 = 1 << 30;
 
 /// Why a file is not the text of a table.
 #[derive(Debug, Error)]
 pub(super) enum TextError {
     #[error("cannot be read")]
     Read(#[from] io::Error),
-    #[error("cannot be copied to a temporary file")]
-    Copy(#[source] io::Error),
+    #[error("has more than {} MiB", LEN_MAX >> 20)]
+    TooLong,
     #[error("line {line} is not UTF-8")]
     NotUtf8 { line: u64 },
     #[error("it begins like UTF-16, but is none")]
@@ -32,7 +33,7 @@ pub(super) enum TextError {
 /// Each of its lines ends in LF, and an empty one has a blank. Otherwise `csv` would report the wrong
 /// numbers for lines after CR or after an empty line.
 pub(super) struct Spreadsheet {
-    text: Spool,
+    text: Cursor<Vec<u8>>,
     separator: u8,
 }
 
@@ -47,6 +48,10 @@ impl Spreadsheet {
     /// Reads a file in UTF-8, or in UTF-16 with a byte-order mark, which spreadsheets call `Unicode
     /// text`.
     pub(super) fn decode(file: &mut dyn BufRead) -> Result<Self, TextError> {
+        Self::decode_up_to(file, LEN_MAX)
+    }
+
+    fn decode_up_to(file: &mut dyn BufRead, len_max: u64) -> Result<Self, TextError> {
         let mut start = Vec::new();
         file.take(3).read_to_end(&mut start)?;
         let (encoding, start) = match start.as_slice() {
@@ -54,11 +59,11 @@ impl Spreadsheet {
             [0xfe, 0xff, rest @ ..] => (Encoding::Utf16(u16::from_be_bytes), rest),
             [0xef, 0xbb, 0xbf, rest @ ..] | rest => (Encoding::Utf8, rest),
         };
-        let mut file = start.chain(file);
-        let mut copy = BufWriter::new(Spool::new().map_err(TextError::Copy)?);
+        let (mut file, mut copy) = (start.chain(file).take(len_max + 1), String::new());
         let (mut line, mut separator, mut opened, mut is_after_cr) = (0, None, None, false);
         while !file.fill_buf()?.is_empty() {
-            let text = encoding.read_line(&mut file, line + 1)?;
+            let text = encoding.read_line(&mut file, line + 1);
+            let text = if file.limit() == 0 { Err(TextError::TooLong) } else { text }?;
             if mem::replace(&mut is_after_cr, text.ends_with('\r')) && text == "\n" {
                 continue;
             }
@@ -70,21 +75,20 @@ impl Spreadsheet {
             separator = separator.or_else(|| separator_of(text));
             track_quotes(text, line, separator, &mut opened);
             let text = if text.is_empty() && opened.is_none() { " " } else { text };
-            writeln!(copy, "{text}").map_err(TextError::Copy)?;
+            copy.extend([text, "\n"]);
         }
         if let Some(line) = opened {
             return Err(TextError::OpenQuote { line });
         }
-        let text = copy.into_inner().map_err(|error| TextError::Copy(error.into_error()))?;
-        Ok(Self { text, separator: separator.unwrap_or(b',') })
+        Ok(Self { text: Cursor::new(copy.into_bytes()), separator: separator.unwrap_or(b',') })
     }
 
     /// Returns a reader of its lines, from the first one on.
-    pub(super) fn into_lines(mut self) -> Result<Reader<Self>, TextError> {
-        self.text.rewind()?;
+    pub(super) fn into_lines(mut self) -> Reader<Self> {
+        self.text.set_position(0);
         let mut lines = ReaderBuilder::new();
         lines.has_headers(false).flexible(true).delimiter(self.separator).trim(Trim::All);
-        Ok(lines.from_reader(self))
+        lines.from_reader(self)
     }
 }
 
@@ -151,7 +155,7 @@ mod tests {
     fn decode(file: &[u8]) -> Result<String, String> {
         // A pipe can end a read at any byte.
         let copy = Spreadsheet::decode(&mut io::BufReader::with_capacity(1, file));
-        let lines = copy.and_then(Spreadsheet::into_lines).map_err(|error| error.to_string())?;
+        let lines = copy.map(Spreadsheet::into_lines).map_err(|error| error.to_string())?;
         Ok(io::read_to_string(lines.into_inner()).unwrap())
     }
 
@@ -181,6 +185,15 @@ mod tests {
         ] {
             assert_eq!(decode(file).unwrap_err(), message);
         }
+    }
+
+    #[test]
+    fn stops_reading_at_its_limit() {
+        let decode = |file: &mut dyn BufRead| Spreadsheet::decode_up_to(file, 11).map(|_| ());
+        assert!(decode(&mut &b"user\nalice\n"[..]).is_ok());
+        assert!(matches!(decode(&mut &b"user\nalice\nb"[..]), Err(TextError::TooLong)));
+        let mut endless = io::BufReader::new(io::repeat(b'a'));
+        assert!(matches!(decode(&mut endless), Err(TextError::TooLong)));
     }
 
     #[test]

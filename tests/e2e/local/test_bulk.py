@@ -108,18 +108,17 @@ class Bulk(Case):
             self.assertEqual(len(set(done.stdout.splitlines())), lines, done.stderr)
             return int(done.stderr.split()[-1])
 
-        # The longer table has 24 MB more.
-        self.assertLess(kibibytes(16_000) - kibibytes(4_000), 12_000)
+        # The longer table has 24 MB more, which are held once. Its links are not kept.
+        self.assertLess(kibibytes(16_000) - kibibytes(4_000), 24_000 + 6_000)
 
-    def test_only_a_long_table_needs_a_temporary_file(self):
+    def test_no_table_needs_a_temporary_file(self):
         def mint(table):
             command = [JETON, "--config", self.world.config, "mint", "--csv", self.file(table)]
             return run(["env", "TMPDIR=/nowhere", *command])
 
         self.assertEqual(mint("user\nalice\n").returncode, 0)
         done = mint(f"user,remark\nalice,{'x' * 5_000_000}\n")
-        self.assert_failed(done, "temporary file")
-        self.assertIn("hint: set TMPDIR", done.stderr)
+        self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_a_failed_output_names_the_batch_to_revoke(self):
         mint = [JETON, "--config", self.world.config, "mint", "--csv", self.file("user\nalice\n")]
