@@ -2,14 +2,12 @@
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read as _};
-use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use zeroize::Zeroizing;
 
-use crate::os::durable;
+use crate::os::{durable, platform};
 use crate::token::{SigningKey, VerifyingKey};
 
 use super::{
@@ -50,17 +48,15 @@ pub fn read_any_private(
 }
 
 fn read_secret(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyringError> {
-    read(
-        path,
-        |file| {
-            if is_private(file) { Ok(()) } else { Err(KeyringError::Exposed(path.into())) }
-        },
-    )
+    read(path, |file| {
+        let (owner, mode) = platform::owner_and_mode(file).map_err(io_error("read", path))?;
+        if is_private_for(owner, mode) { Ok(()) } else { Err(KeyringError::Exposed(path.into())) }
+    })
 }
 
 /// Reads the public key in `path`, which only its owner may write to.
 pub(super) fn read_public(path: &Path) -> Result<VerifyingKey, KeyringError> {
-    let text = read(path, |file| check_writable(path, file.permissions().mode()))?;
+    let text = read(path, |file| check_writable(path, file))?;
     decode_public(utf8(path, &text)?).map_err(|source| bad_file(path, source))
 }
 
@@ -69,7 +65,7 @@ pub(super) fn read_public(path: &Path) -> Result<VerifyingKey, KeyringError> {
 /// PostgreSQL accepts the same.
 #[must_use]
 pub fn is_private(file: &Metadata) -> bool {
-    is_private_for(file.uid(), file.mode())
+    platform::owner_and_mode(file).is_ok_and(|(owner, mode)| is_private_for(owner, mode))
 }
 
 const fn is_private_for(owner: u32, mode: u32) -> bool {
@@ -83,12 +79,13 @@ const fn is_private_for(owner: u32, mode: u32) -> bool {
 /// [`KeyringError`] if the directory cannot be read, or if group or others can write to it.
 pub fn list(directory: &Path) -> Result<Vec<PathBuf>, KeyringError> {
     let metadata = fs::metadata(directory).map_err(io_error("read", directory))?;
-    check_writable(directory, metadata.permissions().mode())?;
+    check_writable(directory, &metadata)?;
     let entries = fs::read_dir(directory).map_err(io_error("read", directory))?;
     let mut paths = Vec::new();
     for entry in entries {
         let name = entry.map_err(io_error("read", directory))?.file_name();
-        if !name.as_bytes().starts_with(b".") && name.as_bytes().ends_with(b".pem") {
+        if !name.as_encoded_bytes().starts_with(b".") && name.as_encoded_bytes().ends_with(b".pem")
+        {
             paths.push(directory.join(name));
         }
     }
@@ -150,7 +147,8 @@ fn read(
     Ok(bytes)
 }
 
-fn check_writable(path: &Path, mode: u32) -> Result<(), KeyringError> {
+fn check_writable(path: &Path, file: &Metadata) -> Result<(), KeyringError> {
+    let (_owner, mode) = platform::owner_and_mode(file).map_err(io_error("read", path))?;
     if mode & OTHERS_WRITE == 0 { Ok(()) } else { Err(KeyringError::Writable(path.into())) }
 }
 

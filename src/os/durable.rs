@@ -1,10 +1,11 @@
 //! Files and directories that survive a power failure: each function returns once what it did is on
 //! the disk, names included.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::Path;
+
+use super::platform;
 
 /// Creates `dir` and the missing directories above it with `mode`. An existing one stays as it is.
 pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
@@ -12,7 +13,7 @@ pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
         return Ok(());
     }
     create_dirs(parent(dir), mode)?;
-    match DirBuilder::new().mode(mode).create(dir) {
+    match platform::create_dir(dir, mode) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         // Another process may have created it, and may not have synced it yet.
         Ok(()) | Err(_) => sync_name(dir),
@@ -29,7 +30,7 @@ pub(crate) fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> 
 }
 
 fn create(path: &Path, mode: u32) -> io::Result<File> {
-    OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
+    platform::open_options(mode)?.write(true).create_new(true).open(path)
 }
 
 /// Writes the new `file` at `path`, or removes it.

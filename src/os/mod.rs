@@ -8,6 +8,7 @@ pub mod file_access;
 pub(crate) mod file_version;
 #[cfg(feature = "server")]
 pub(crate) mod local_socket;
+pub(crate) mod platform;
 pub(crate) mod processors;
 #[cfg(feature = "raft")]
 pub mod random;

@@ -133,6 +133,7 @@
 
 mod disk;
 mod error;
+#[cfg(unix)]
 mod file_disk;
 mod frame;
 #[doc(hidden)]
@@ -148,6 +149,7 @@ mod writer;
 
 pub use disk::{Disk, DiskFile};
 pub use error::{Damage, LogError, ReplayError};
+#[cfg(unix)]
 pub use file_disk::FileDisk;
 pub use head::{Head, Held};
 pub use log::{Log, Recovery};

@@ -1,0 +1,68 @@
+//! The calls of the core that differ between systems.
+//!
+//! Only Unix has modes. Elsewhere, jeton cannot tell or set who can read a file, so it reads and
+//! writes no key file there: a program passes the text of its keys instead.
+
+#[cfg(not(unix))]
+pub(crate) use other::{change_of, create_dir, open_options, owner_and_mode};
+#[cfg(unix)]
+pub(crate) use unix::{change_of, create_dir, open_options, owner_and_mode};
+
+#[cfg(unix)]
+mod unix {
+    use std::fs::{DirBuilder, File, Metadata, OpenOptions};
+    use std::io;
+    use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+    use std::path::Path;
+
+    /// Creates a directory with `mode`.
+    pub(crate) fn create_dir(dir: &Path, mode: u32) -> io::Result<()> {
+        DirBuilder::new().mode(mode).create(dir)
+    }
+
+    /// Returns options that give a new file `mode`.
+    pub(crate) fn open_options(mode: u32) -> io::Result<OpenOptions> {
+        Ok(File::options().mode(mode).clone())
+    }
+
+    pub(crate) fn owner_and_mode(file: &Metadata) -> io::Result<(u32, u32)> {
+        Ok((file.uid(), file.mode()))
+    }
+
+    /// Returns what changes when a file is written or replaced: its inode, and the time of its last
+    /// change, which cannot be set.
+    pub(crate) fn change_of(file: &Metadata) -> (u64, i128) {
+        (file.ino(), i128::from(file.ctime()) * 1_000_000_000 + i128::from(file.ctime_nsec()))
+    }
+}
+
+#[cfg(not(unix))]
+mod other {
+    use std::fs::{Metadata, OpenOptions};
+    use std::io;
+    use std::path::Path;
+    use std::time::UNIX_EPOCH;
+
+    fn no_modes<T>() -> io::Result<T> {
+        let why = "jeton cannot tell who has access to a file on this system";
+        Err(io::Error::new(io::ErrorKind::Unsupported, why))
+    }
+
+    pub(crate) fn create_dir(_dir: &Path, _mode: u32) -> io::Result<()> {
+        no_modes()
+    }
+
+    pub(crate) fn open_options(_mode: u32) -> io::Result<OpenOptions> {
+        no_modes()
+    }
+
+    pub(crate) fn owner_and_mode(_file: &Metadata) -> io::Result<(u32, u32)> {
+        no_modes()
+    }
+
+    /// Returns the time of the last write.
+    pub(crate) fn change_of(file: &Metadata) -> (u64, i128) {
+        let written = file.modified().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+        (0, written.unwrap_or_default().as_nanos().cast_signed())
+    }
+}
