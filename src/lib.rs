@@ -1,13 +1,13 @@
 //! jeton hands out OpenVPN profiles by counted, signed links, without a token database.
 //!
 //! A token is minted offline ([`token`]), verified anywhere with public keys ([`keyring`]), and its
-//! uses are counted by a small replicated log ([`ledger`]). This page is the map. `ARCHITECTURE.md`
-//! follows one redemption step by step and has a glossary.
+//! uses are counted by a small replicated log ([`ledger`]). `ARCHITECTURE.md` has the map of
+//! the modules, follows one redemption step by step, and has a glossary.
 //!
 //! # For other programs
 //!
-//! Three rooms are an interface for other programs: [`token`], [`keyring`] and [`profile`]. The rest
-//! is the program, and may change with every version. Without default features, the crate is small:
+//! Three modules are an interface for other programs: [`token`], [`keyring`] and [`profile`]. The
+//! rest is the program, and may change with every version. Without default features, the crate is small:
 //!
 //! ```
 //! use jeton::keyring::Keyring;
@@ -49,29 +49,15 @@
 //! assert!(findings.0.iter().any(|finding| finding.line == Some(2)));
 //! ```
 //!
-//! # The rooms
-//!
-//! A room is a module at the top level. Imports only go down, and `tests/architecture.rs` fails if
-//! one goes up.
-//!
-//! | floor | rooms | content |
-//! |---|---|---|
-//! | 6 | `cli` | the commands; the only room that knows all others |
-//! | 5 | `node` | what `serve` and `demo` run |
-//! | 4 | `config` | the configuration, checked as a whole |
-//! | 3 | `public`, `admin`, `cluster`, `tls` | the doors for users, operators and other nodes; certificates |
-//! | 2 | `redeem`, `cache`, `issuing`, `ca`, `mint`, `signing`, `activity`, `metrics`, `api` | the whole decision; its caches; certificates for downloads, and their authority; from orders to tokens and links; private keys; recent events and the audit log; counters and gauges; the JSON of the admin API |
-//! | 1 | [`keyring`], [`profile`], [`ledger`], `humanize`, `failure`, `http_server` | trusted keys and key files; profiles and their sources; uses, revocations and permissions; texts for people; how a command fails; the server of the public and the admin door |
-//! | 0 | [`token`], [`clock`], [`disk_fault`], `durable`, `random`, `processors`, [`plain_text`], `digest_cache`, `percent`, `qr`, `rate_limit`, `connection_limit`, `web_security`, `file_access`, `file_version`, `local_socket` | claims, signing, verification and links; the wall clock; what is wrong with a disk; files that survive a power failure; randomness; work that all processors share; texts from outside; caches that store no keys; percent-encoding; QR codes; rates of subnets; which connections stay open; security headers; who can change a file; whether it has changed; the socket of the command line |
-//!
 //! # Where to start
 //!
 //! Read `redeem.rs`, which decides about each redemption. Then read [`token::verify()`] and
 //! [`ledger::State`], which it relies on, and [`ledger::log`], which explains why an acknowledged
 //! use is never lost.
 //!
-//! Without default features, only the pure core is built: [`token`], [`keyring`], [`profile`],
-//! [`clock`], [`disk_fault`], [`plain_text`], and the ledger without its engine.
+//! Without default features, only the core is built: [`token`], [`keyring`], [`profile`], and the
+//! ledger without its engine. It compiles for Windows and macOS, too. On Windows it reads and writes
+//! no key files, because it cannot tell who has access to them.
 
 // Code that is shared with the integration tests imports the library by its name.
 #[cfg(test)]

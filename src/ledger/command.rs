@@ -1,4 +1,4 @@
-//! The content of the log: commands, and the outcome of each.
+//! The content of the log: commands, and the outcome of each. Pure.
 
 use std::cmp::Ordering;
 use std::fmt;

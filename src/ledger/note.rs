@@ -1,4 +1,4 @@
-//! Operators' notes on tokens.
+//! Operators' notes on tokens. Pure.
 
 use std::fmt;
 use std::str::FromStr;

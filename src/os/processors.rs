@@ -1,4 +1,4 @@
-//! Work that all processors share. Pure.
+//! Work that all processors share.
 
 use std::num::NonZero;
 use std::panic::resume_unwind;

@@ -1,4 +1,4 @@
-//! The head: a log's state without the bytes of its entries, and the rules.
+//! The head: a log's state without the bytes of its entries, and the rules. Pure.
 //!
 //! Every segment begins with one, so that older segments can be deleted. The rules of the log need
 //! nothing more, so they are here.

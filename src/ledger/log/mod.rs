@@ -125,7 +125,7 @@
 //!
 //! # Where to read
 //!
-//! Pure: [`Record`] and its bytes (`record.rs`), the rules ([`Head`] in `head.rs`), the state they
+//! The pure parts are [`Record`] and its bytes (`record.rs`), the rules ([`Head`] in `head.rs`), the state they
 //! build ([`LogState`]), frames and the decision between torn and damaged (`frame.rs`). On disk:
 //! all access is through [`Disk`], of which [`FileDisk`] is the real one; `segment.rs` creates and
 //! reads one file, `replay.rs` reads a directory, [`Log`] appends, [`Writer`] shares one sync among

@@ -1,4 +1,4 @@
-//! Records and their bytes. The table is in `mod.rs`.
+//! Records and their bytes. The table is in `mod.rs`. Pure.
 
 use std::fmt;
 use std::sync::Arc;

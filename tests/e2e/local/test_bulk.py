@@ -100,7 +100,7 @@ class Bulk(Case):
     def test_names_users_with_several_links(self):
         self.assertIn("Users with several links: alice (2)", self.bulk(PEOPLE).stderr)
 
-    def test_a_long_table_is_not_kept_in_memory(self):
+    def test_only_the_text_of_a_long_table_is_kept_in_memory(self):
         def kibibytes(lines):
             table = self.file("user,remark\n" + f"alice,{'x' * 2_000}\n" * lines)
             mint = [JETON, "--config", self.world.config, "mint", "--unchecked", "--csv", table]

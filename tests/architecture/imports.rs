@@ -13,11 +13,21 @@ pub(crate) struct Imports<'a>(BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a s
 
 impl<'a> Imports<'a> {
     pub(crate) fn of(sources: &'a [Source]) -> Self {
+        Self::collect(sources, false)
+    }
+
+    /// Returns each file with each file that it imports or re-exports from.
+    pub(crate) fn with_re_exports(sources: &'a [Source]) -> Vec<(&'a str, &'a str)> {
+        let all = Self::collect(sources, true).0.into_iter();
+        all.flat_map(|(from, others)| others.into_keys().map(move |to| (from, to))).collect()
+    }
+
+    fn collect(sources: &'a [Source], with_re_exports: bool) -> Self {
         let modules = Modules(sources.iter().map(|file| (file.module.as_slice(), file)).collect());
         let mut imports = Self(BTreeMap::new());
         for file in sources {
-            let used = file.uses.iter().filter(|used| !used.re_exports).map(|used| &used.path);
-            for path in used.chain(&file.paths) {
+            let used = file.uses.iter().filter(|used| with_re_exports || !used.re_exports);
+            for path in used.map(|used| &used.path).chain(&file.paths) {
                 if let Some(Named::Item(other, name)) = modules.resolve(file, path)
                     && other.path != file.path
                 {
@@ -29,11 +39,12 @@ impl<'a> Imports<'a> {
         imports
     }
 
-    /// Returns each set of files below `room` that all import each other, directly or through
-    /// others below `room`, the largest first.
-    pub(crate) fn circles(&self, room: &str) -> Vec<BTreeSet<&'a str>> {
-        let files = self.0.keys().filter(|file| file.starts_with(room));
-        let reached: BTreeMap<_, _> = files.map(|file| (*file, self.reach(file, room))).collect();
+    /// Returns each set of files below `directory` that all import each other, directly or through
+    /// others below `directory`, the largest first.
+    pub(crate) fn circles(&self, directory: &str) -> Vec<BTreeSet<&'a str>> {
+        let files = self.0.keys().filter(|file| file.starts_with(directory));
+        let reached: BTreeMap<_, _> =
+            files.map(|file| (*file, self.reach(file, directory))).collect();
         let returns = |from: &str, to: &str| reached.get(from).is_some_and(|all| all.contains(to));
         let circle = |file| -> BTreeSet<&'a str> {
             let both = |other: &&&str| returns(file, other) && returns(other, file);
@@ -45,26 +56,17 @@ impl<'a> Imports<'a> {
         circles
     }
 
-    /// Returns the files below `room` that `file` imports, and that these import.
-    fn reach(&self, file: &'a str, room: &str) -> BTreeSet<&'a str> {
+    /// Returns the files below `directory` that `file` imports, and that these import.
+    fn reach(&self, file: &'a str, directory: &str) -> BTreeSet<&'a str> {
         let mut reached = BTreeSet::new();
         let mut next = vec![file];
         while let Some(file) = next.pop() {
             let others = self.0.get(file).into_iter().flat_map(BTreeMap::keys);
-            next.extend(others.filter(|file| file.starts_with(room) && reached.insert(**file)));
+            next.extend(
+                others.filter(|file| file.starts_with(directory) && reached.insert(**file)),
+            );
         }
         reached
-    }
-
-    /// Returns what the files of a circle import from each other.
-    pub(crate) fn between<'s>(
-        &'s self,
-        circle: &'s BTreeSet<&'a str>,
-    ) -> impl Iterator<Item = (&'a str, &'a str, &'s BTreeSet<&'a str>)> {
-        circle.iter().flat_map(move |from| {
-            let others = self.0.get(from).into_iter().flatten();
-            others.filter(|(to, _)| circle.contains(*to)).map(|(to, names)| (*from, *to, names))
-        })
     }
 }
 
@@ -147,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_a_circle_inside_its_room_only() {
+    fn finds_a_circle_inside_its_directory_only() {
         let sources = planted(&[
             ("lib.rs", "mod x; mod y;"),
             ("x/mod.rs", "mod a; mod b; mod c; pub use a::A;"),

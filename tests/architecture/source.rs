@@ -1,7 +1,10 @@
 //! Reads the production code: the files that `lib.rs` and `main.rs` reach by `mod` declarations,
 //! without the items that only tests or fuzzers compile.
 
+use std::fs;
 use std::mem::take;
+use std::path::Path;
+use std::sync::LazyLock;
 
 use proc_macro2::{Ident, TokenStream, TokenTree};
 use syn::parse::{Parse, ParseStream};
@@ -33,6 +36,8 @@ pub(crate) struct Source {
     pub(crate) path: String,
     /// The module that the file is: `["ledger"]`.
     pub(crate) module: Names,
+    /// Its text, up to its unit tests.
+    pub(crate) code: String,
     pub(crate) lines: usize,
     pub(crate) types: Vec<Place>,
     /// Each with the number of lines of its body.
@@ -43,9 +48,17 @@ pub(crate) struct Source {
     submodules: Vec<String>,
 }
 
+/// The production code of jeton.
+pub(crate) static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(|| {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let sources = read_all(&|path| fs::read_to_string(src.join(path)).ok()).unwrap();
+    assert!(sources.len() > 300, "the sources were found");
+    sources
+});
+
 /// Reads all files of production code. `read` returns the text of a file below `src`, if there is
 /// one.
-pub(crate) fn read_all(read: &dyn Fn(&str) -> Option<String>) -> Result<Vec<Source>, String> {
+fn read_all(read: &dyn Fn(&str) -> Option<String>) -> Result<Vec<Source>, String> {
     let mut sources = Vec::new();
     let mut modules = vec![vec!["lib".to_owned()], vec!["main".to_owned()]];
     while let Some(module) = modules.pop() {
@@ -67,7 +80,6 @@ pub(crate) fn read_all(read: &dyn Fn(&str) -> Option<String>) -> Result<Vec<Sour
 }
 
 /// Returns the given files as if they were all there is besides `main.rs`.
-#[cfg(test)]
 pub(crate) fn planted(files: &[(&str, &str)]) -> Vec<Source> {
     let files = [files, &[("main.rs", "fn main() {}")]].concat();
     let text = |path: &str| files.iter().find(|(name, _)| *name == path).map(|(_, text)| *text);
@@ -111,11 +123,17 @@ fn is_for_tests(attributes: &[Attribute]) -> bool {
 const TYPE_WORDS: [&str; 3] = ["struct", "enum", "trait"];
 
 impl Source {
+    /// Returns each path that the file imports or names, such as `std::fs::read`.
+    pub(crate) fn named(&self) -> impl Iterator<Item = &Names> {
+        self.uses.iter().map(|used| &used.path).chain(&self.paths)
+    }
+
     fn parse(path: &str, module: Names, text: &str) -> syn::Result<Self> {
         let Production(items, test_lines) = syn::parse_str(text)?;
         let mut source = Self {
             path: path.to_owned(),
             module,
+            code: text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned(),
             lines: text.lines().count() - test_lines,
             ..Self::default()
         };
@@ -188,6 +206,8 @@ impl Source {
                     path.push(ident.to_string());
                 }
                 TokenTree::Group(group) => self.add_tokens(group.stream()),
+                // The target of a log line is no import.
+                TokenTree::Literal(literal) if literal.to_string().starts_with("\"jeton::") => {}
                 TokenTree::Literal(literal) => {
                     let text = literal.to_string();
                     self.paths.push(text.trim_matches('"').split("::").map(String::from).collect());
