@@ -13,7 +13,6 @@ use crate::ledger::Note;
 use crate::mint::Minted;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
-use crate::redeem::Refusal;
 use crate::token::Token;
 
 /// The most requests under way at once. The node writes what they record to its disk together.
@@ -42,9 +41,9 @@ impl Recorder {
     /// or that is revoked. A permission that `is_given` on the command line may not be on the node yet.
     pub(crate) fn check(&self, minted: &Minted, is_given: bool) -> Result<(), Failure> {
         let client = minted.claims.network.map(|network| network.address());
-        let reason = self.node.inspect(minted.token.as_str(), client)?.reason;
-        let is_expected = |why: &String| is_given && *why == Refusal::AutologinDenied.to_string();
-        let Some(reason) = reason.filter(|why| !is_expected(why)) else { return Ok(()) };
+        let prospect = self.node.inspect(minted.token.as_str(), client)?;
+        let is_expected = is_given && prospect.lacks_autologin();
+        let Some(reason) = prospect.reason.filter(|_| !is_expected) else { return Ok(()) };
         Err(Failure::say(
             format!("the node would refuse the link for {}: {reason}", minted.claims.user),
             "no link was shown; reload the node if the key is new, and see `jeton config check` there. \
@@ -104,6 +103,18 @@ mod tests {
 
     fn recorder(node: &FakeNode) -> Recorder {
         Recorder { node: node.client(), note: Some("a sheet".parse().unwrap()) }
+    }
+
+    #[test]
+    fn expects_a_missing_permission_by_its_code_whatever_its_text() {
+        let minted = mint(&[order("alice")], 1_000).remove(0);
+        let passes = |code: &str, is_given| {
+            let answer = json!({ "would": "refuse", "reason": "in other words", "code": code });
+            let node = FakeNode::answering([(200, answer.to_string().as_str())]);
+            recorder(&node).check(&minted, is_given).is_ok()
+        };
+        assert!(passes("autologin-denied", true));
+        assert!(!passes("autologin-denied", false) && !passes("revoked", true));
     }
 
     #[test]
