@@ -145,3 +145,13 @@ pub use text::plain_text;
 #[cfg(feature = "server")]
 #[doc(hidden)]
 pub use text::qr;
+
+#[cfg(feature = "server")]
+#[doc(hidden)]
+#[deprecated(since = "0.2.0", note = "use `jeton::public`, which is internal")]
+pub mod http {
+    pub use crate::public::{
+        PublicDoor, PublicLimits as Limits, RandomRequestIds, Rate, RedemptionLog, RequestIds,
+        TrustedProxies, configure, run,
+    };
+}

@@ -1,9 +1,11 @@
 //! The options of every command, and the configuration that they select.
 
 use std::path::PathBuf;
+use std::sync::Once;
 
 use clap::{Args, ValueHint};
 
+use crate::cli::terminal::output;
 use crate::config::{Config, LogFormat, LogLevel};
 use crate::failure::Failure;
 
@@ -28,7 +30,12 @@ pub(crate) struct Global {
 }
 
 impl Global {
+    /// Loads the configuration. The first call shows its warnings.
     pub(crate) fn load(&self) -> Result<Config, Failure> {
-        Ok(Config::load(self.config.as_deref())?)
+        static WARNED: Once = Once::new();
+        let config = Config::load(self.config.as_deref())?;
+        let warn = |warning| output::remark(&format!("warning: {warning}"));
+        WARNED.call_once(|| config.warnings.iter().for_each(warn));
+        Ok(config)
     }
 }

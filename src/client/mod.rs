@@ -264,7 +264,8 @@ impl AdminClient {
     }
 
     fn get_bytes(&self, path: &str) -> Result<Vec<u8>, ClientError> {
-        let request = self.agent.get(self.url(path));
+        // No command shows the total of a list, which the node would have to count.
+        let request = self.agent.get(self.url(path)).header("Prefer", "return=minimal");
         self.read_bytes(request.header("Authorization", &*self.bearer(AdminRole::Viewer)?).call())
     }
 

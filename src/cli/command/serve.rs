@@ -48,9 +48,10 @@ pub(crate) fn run(args: &ServeArgs, global: &Global) -> Result<(), Failure> {
         if args.wait && !wait_for_node(&mut signals, global).await? {
             return Ok(());
         }
-        let config = global.load()?;
+        let config = Config::load(global.config.as_deref())?;
         check_user(&config.ledger.dir)?;
         logging::start(global.log_format, global.log_level, &config.log)?;
+        config.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let node = Node::open(config).await?;
         signals.serve(node, Hangup::Reloads).await
     })

@@ -43,7 +43,7 @@ pub(crate) fn check(
     wanted: Use,
     clock: &dyn Clock,
 ) -> (Vec<String>, Vec<String>) {
-    let mut warnings = Vec::new();
+    let mut warnings = config.warnings.clone();
     let missing = needs(config, wanted, found)
         .into_iter()
         .filter(|need| !need.is_set && !found.iter().any(|fault| fault.is_about(need.key)))

@@ -11,6 +11,7 @@ use crate::cli::node_choice::NodeChoice;
 use crate::client::AdminClient;
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
+use crate::ledger::DownloadRules;
 use crate::vpn::gate_rules::write;
 
 const EXAMPLES: &str = "\
@@ -54,6 +55,10 @@ pub(super) fn run(args: &FollowArgs, global: &Global) -> Result<(), Failure> {
 
 fn update(node: &AdminClient, args: &FollowArgs) -> Result<(), Failure> {
     let rules = node.download_rules()?;
+    // The gate would know no ended download if the file had rules that it cannot read.
+    rules.parse::<DownloadRules>().map_err(|error| {
+        Failure::new(&error, "install the node's version of jeton on this machine")
+    })?;
     write(&args.to, &rules).map_err(|error| {
         let what = format!("cannot write {}: {error}", args.to.display());
         Failure::say(
