@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs ruff on the Python files, mypy on those that are not tests, and shellcheck on the shell scripts.
-# The files of exempt.txt are left out.
+# The programs in tests/compat count as tools. The files of exempt.txt are left out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tools=tests/e2e/.venv/bin
@@ -22,7 +22,7 @@ while read -r file; do
     read -r -n 100 first < "$file" || true
     if [[ $file == *.py || $first == '#!'*python* ]]; then
         python+=("$file")
-        [[ $file == tests/* ]] || typed+=("$file")
+        [[ $file == tests/* && $file != tests/compat/* ]] || typed+=("$file")
     elif [[ $file == *.sh || $first =~ ^#!.*[/\ ](ba)?sh( |$) ]]; then
         shell+=("$file")
     fi
