@@ -61,7 +61,8 @@ impl From<ConfigError> for Failure {
             }
             ConfigError::Io { .. } => "name a readable file with --config FILE",
             ConfigError::OpenToOthers { .. } => {
-                "check its content first. To use the file of another user, name it with --config FILE"
+                "check its content first, then keep it below directories that only root and its owner can \
+                 change. The file of another user must also be named with --config FILE"
             }
             ConfigError::Faults { .. } => "`jeton config check` lists every problem",
         };
