@@ -14,6 +14,10 @@ fn an_unknown_variable_fails_a_command_only_if_it_is_a_typing_error() {
         let own = ["JETON_VERSION", "JETON_BIN", "JETON_ADMIN_TOKEN"];
         let done = jeton(arguments).envs(own.map(|name| (name, "s3cret"))).assert().success();
         let stderr = String::from_utf8_lossy(&done.get_output().stderr);
+        for name in own {
+            let warning = format!("warning: {name}: no setting has this name");
+            assert_eq!(stderr.matches(&warning).count(), 1, "{stderr}");
+        }
         assert!(!stderr.contains("s3cret"), "{stderr}");
 
         let done = jeton(arguments).env("JETON_PUBLIC_ULR", "x").assert().code(1);

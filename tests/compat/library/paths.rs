@@ -10,3 +10,12 @@ use jeton::{
 use jeton::{clock, disk_fault, ledger, plain_text};
 #[cfg(feature = "raft")]
 use jeton::{file_access, random};
+
+/// What 66f4961 has as `http`.
+#[cfg(feature = "server")]
+mod http {
+    use jeton::http::{
+        Limits, PublicDoor, RandomRequestIds, Rate, RedemptionLog, RequestIds, TrustedProxies,
+        configure, run,
+    };
+}
