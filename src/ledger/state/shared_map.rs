@@ -9,7 +9,7 @@ use serde::ser::SerializeSeq as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
-pub(in crate::ledger) const CHUNK_BYTES: usize = 8 * 1024;
+const CHUNK_BYTES: usize = 8 * 1024;
 
 /// A sorted map, or a set if `V` is `()`. A clone copies the addresses of its chunks, and no entry.
 ///
@@ -138,6 +138,18 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
         if self.get(key).is_some() {
             self.retain(self.chunk_of(key), |other, _| other != key);
         }
+    }
+
+    /// Removes the keys that are not `kept` from the chunk whose `turn` it is, so that no call takes
+    /// long. Returns how many these were.
+    pub(in crate::ledger) fn sweep(&mut self, turn: usize, kept: impl Fn(&K) -> bool) -> usize {
+        let number = turn % self.chunks.len().max(1);
+        let keys = self.chunks.get(number).into_iter().flat_map(Chunk::keys);
+        let removed = keys.filter(|key| !kept(key)).count();
+        if removed > 0 {
+            self.retain(number, |key, _| kept(key));
+        }
+        removed
     }
 
     /// Removes the entries of one chunk that are not `kept`.
@@ -401,6 +413,16 @@ mod tests {
         }
         set.take_while(|key| *key < 300);
         assert!(is_tight(&set));
+    }
+
+    #[test]
+    fn a_sweep_takes_the_chunks_in_turn_and_copies_only_those_that_change() {
+        let mut set: SharedMap<u32> = (0..6_000).map(|key| (key, ())).collect();
+        let older = set.clone();
+        let removed = [3, 4, 5].map(|turn| set.sweep(turn, |key| !(2_000..2_050).contains(key)));
+        assert_eq!((removed, set.len()), ([48, 2, 0], 5_950));
+        let is_shared = |chunk: &Chunk<u32, ()>| Arc::strong_count(&chunk.entries) > 1;
+        assert!(older.chunks.iter().map(is_shared).eq([false, false, true]));
     }
 
     #[test]

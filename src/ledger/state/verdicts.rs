@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::iter;
-use std::sync::Arc;
 
-use postcard::Serializer;
-use postcard::ser_flavors::Flavor;
-use serde::{Deserialize, Deserializer, Serialize as _};
+use serde::ser::SerializeSeq as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::random_set::{RandomKey, RandomSet};
 use super::shared_map::{SharedMap, collect_list};
 use crate::ledger::{Outcome, RequestId};
 use crate::token::{TokenId, UnixSeconds};
@@ -20,11 +17,6 @@ pub const VERDICT_MEMORY: u64 = 30;
 /// Seconds of verdicts that are forgotten together.
 const BUCKET: u64 = 10;
 
-/// How many requests share a word of a new filter, and of a full one. A full filter lets one in 25
-/// unknown requests pass.
-const PER_WORD_NEW: usize = 3;
-const PER_WORD_MAX: usize = 8;
-
 /// The outcome of most requests.
 const FIRST_USE: Outcome = Outcome::Granted { used: 1 };
 
@@ -32,35 +24,20 @@ const FIRST_USE: Outcome = Outcome::Granted { used: 1 };
 /// must be counted.
 type Request = (RequestId, TokenId);
 
-impl RandomKey for Request {
-    fn prefix(&self) -> u32 {
-        let (RequestId([a, b, c, d, ..]), _token) = *self;
-        u32::from_be_bytes([a, b, c, d])
-    }
-}
-
 /// The outcomes of commands with an idempotency key, by the number of their bucket.
 ///
 /// Request ids are random, so new ones soon change all chunks of a map. With a map for each bucket,
 /// a snapshot goes on sharing the older ones.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(transparent)]
 pub(in crate::ledger) struct Verdicts(BTreeMap<u64, Bucket>);
 
 /// The verdicts that are forgotten together. A snapshot has them as one sorted list.
-///
-/// Almost all requests are new, and a search in a large map waits for the memory at each step. So a
-/// blocked Bloom filter comes first, which reads one word. Ids that are chosen to pass it only cost
-/// that search.
 #[derive(Clone, Debug, Default)]
 struct Bucket {
     /// The requests with the outcome [`FIRST_USE`], which need no memory for it.
-    first_uses: RandomSet<Request>,
+    first_uses: SharedMap<Request>,
     others: SharedMap<Request, Outcome>,
-    /// The number of requests in both, which decides when the filter grows.
-    len: usize,
-    /// Has the bits of each of them.
-    filter: Arc<[u64]>,
 }
 
 impl Verdicts {
@@ -76,33 +53,17 @@ impl Verdicts {
         outcome: Outcome,
         from: UnixSeconds,
     ) {
-        let number = from.get() / BUCKET;
-        let bucket = self.0.entry(number).or_default();
-        bucket.insert(request, outcome);
-        if bucket.len > bucket.filter.len() * PER_WORD_MAX {
-            // Building the filter of a large bucket delays spends. A new filter has room to more than
-            // double, so one for half of the previous bucket lasts under a steady load.
-            let expected = self.0.get(&number.wrapping_sub(1)).map_or(0, |before| before.len);
-            self.0.entry(number).or_default().build_filter(expected / 2);
+        let bucket = self.0.entry(from.get() / BUCKET).or_default();
+        if outcome == FIRST_USE {
+            bucket.first_uses.insert(request, ());
+        } else {
+            bucket.others.insert(request, outcome);
         }
     }
 
-    /// Writes the verdicts in postcard's format for a map of maps. serde would copy ids byte by byte.
-    pub(in crate::ledger) fn write(
-        &self,
-        to: &mut Serializer<impl Flavor>,
-    ) -> postcard::Result<()> {
-        self.0.len().serialize(&mut *to)?;
-        for (number, bucket) in &self.0 {
-            (number, bucket.first_uses.len() + bucket.others.len()).serialize(&mut *to)?;
-            for ((id, token), outcome) in bucket.iter() {
-                to.output.try_extend(&id.0)?;
-                to.output.try_extend(&token.key_id.0)?;
-                to.output.try_extend(&token.nonce.0)?;
-                outcome.serialize(&mut *to)?;
-            }
-        }
-        Ok(())
+    /// Serializes the verdicts.
+    pub(in crate::ledger) fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        self.serialize(to)
     }
 
     /// Forgets the buckets that ended at least [`VERDICT_MEMORY`] before `now`.
@@ -124,28 +85,8 @@ impl Verdicts {
 
 impl Bucket {
     fn get(&self, request: &Request) -> Option<Outcome> {
-        let (at, bits) = filter_bits(request, self.filter.len());
-        self.filter.get(at).filter(|word| *word & bits == bits)?;
-        let first_use = self.first_uses.contains(request).then_some(FIRST_USE);
+        let first_use = self.first_uses.get(request).map(|()| FIRST_USE);
         first_use.or_else(|| self.others.get(request).copied())
-    }
-
-    fn insert(&mut self, request: Request, outcome: Outcome) {
-        if outcome == FIRST_USE {
-            self.first_uses.insert_new(request);
-        } else {
-            self.others.insert(request, outcome);
-        }
-        self.len += 1;
-        add_to_filter(Arc::make_mut(&mut self.filter), &request);
-    }
-
-    /// Builds a new filter, as if there were at least `len_min` requests.
-    fn build_filter(&mut self, len_min: usize) {
-        self.filter = iter::repeat_n(0, self.len.max(len_min).div_ceil(PER_WORD_NEW)).collect();
-        let filter = Arc::make_mut(&mut self.filter);
-        self.first_uses.iter().for_each(|request| add_to_filter(filter, &request));
-        self.others.iter().for_each(|(request, _outcome)| add_to_filter(filter, request));
     }
 
     /// Returns all verdicts, sorted by request.
@@ -154,8 +95,8 @@ impl Bucket {
             (self.first_uses.iter().peekable(), self.others.iter().peekable());
         iter::from_fn(move || {
             let other =
-                others.next_if(|(one, _)| first_uses.peek().is_none_or(|first| one < first));
-            other.copied().or_else(|| Some((first_uses.next()?, FIRST_USE)))
+                others.next_if(|(one, _)| first_uses.peek().is_none_or(|(first, ())| one < first));
+            other.copied().or_else(|| Some((first_uses.next()?.0, FIRST_USE)))
         })
     }
 }
@@ -165,16 +106,21 @@ impl FromIterator<(Request, Outcome)> for Bucket {
         let mut others = SharedMap::default();
         let first_uses = verdicts.into_iter().filter_map(|(request, outcome)| {
             if outcome == FIRST_USE {
-                return Some(request);
+                return Some((request, ()));
             }
             others.insert(request, outcome);
             None
         });
-        let first_uses: RandomSet<_> = first_uses.collect();
-        let len = first_uses.len() + others.len();
-        let mut bucket = Self { first_uses, others, len, filter: Arc::default() };
-        bucket.build_filter(0);
-        bucket
+        let first_uses = first_uses.collect();
+        Self { first_uses, others }
+    }
+}
+
+impl Serialize for Bucket {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let mut list = to.serialize_seq(Some(self.first_uses.len() + self.others.len()))?;
+        self.iter().try_for_each(|verdict| list.serialize_element(&verdict))?;
+        list.end()
     }
 }
 
@@ -182,21 +128,6 @@ impl<'de> Deserialize<'de> for Bucket {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         collect_list(from)
     }
-}
-
-fn add_to_filter(filter: &mut [u64], request: &Request) {
-    let (at, bits) = filter_bits(request, filter.len());
-    if let Some(word) = filter.get_mut(at) {
-        *word |= bits;
-    }
-}
-
-/// Returns the word of a request in a filter of `len` words, and its bits there. The last bytes of a
-/// download's request id are random, so they need no hash.
-fn filter_bits((id, _token): &Request, len: usize) -> (usize, u64) {
-    let RequestId([.., x, y, z, a, b, c, d]) = *id;
-    let at = u32::from_be_bytes([a, b, c, d]) as usize % len.max(1);
-    (at, 1 << (x % 64) | 1 << (y % 64) | 1 << (z % 64))
 }
 
 #[cfg(test)]
@@ -211,12 +142,6 @@ mod tests {
         (id, TokenId { key_id: KeyId([1; 4]), nonce: Nonce([2; 16]) })
     }
 
-    fn with_requests(count: u32) -> Verdicts {
-        let (mut verdicts, now) = (Verdicts::default(), UnixSeconds::new(0));
-        (0..count).for_each(|number| verdicts.insert(random_request(number), Outcome::Done, now));
-        verdicts
-    }
-
     #[test]
     fn has_the_verdicts_and_the_bytes_of_a_map_of_maps() {
         let (mut verdicts, mut model) = (Verdicts::default(), BTreeMap::<_, BTreeMap<_, _>>::new());
@@ -227,33 +152,13 @@ mod tests {
             model.entry(bucket).or_default().insert(random_request(number), outcome);
             let bytes = postcard::to_stdvec(&model).unwrap();
             for verdicts in [&verdicts, &postcard::from_bytes(&bytes).unwrap()] {
-                let mut to = Serializer { output: postcard::ser_flavors::StdVec::new() };
-                verdicts.write(&mut to).unwrap();
-                assert_eq!(to.output.finalize().unwrap(), bytes);
+                assert_eq!(postcard::to_stdvec(verdicts).unwrap(), bytes);
                 for request in (0..200).map(random_request) {
                     let expected = model.values().find_map(|bucket| bucket.get(&request));
                     assert_eq!(verdicts.get(&request), expected.copied());
                 }
             }
         }
-    }
-
-    #[test]
-    fn builds_one_filter_for_a_bucket_as_large_as_the_one_before() {
-        let mut verdicts = with_requests(600);
-        for number in 600..1_200 {
-            verdicts.insert(random_request(number), FIRST_USE, UnixSeconds::new(BUCKET));
-            assert_eq!(verdicts.0[&1].filter.len(), 100);
-        }
-    }
-
-    #[test]
-    fn the_filter_stops_most_unknown_requests() {
-        let mut bucket = with_requests(3_000).0.remove(&0).unwrap();
-        // The map has all of these, so only the filter can stop one.
-        let unknown = || (3_000..4_000).map(random_request);
-        bucket.others = unknown().map(|request| (request, Outcome::Done)).collect();
-        assert!(unknown().filter_map(|request| bucket.get(&request)).count() < 60);
     }
 
     #[test]

@@ -2,7 +2,6 @@
 
 use std::cmp::Ordering;
 
-use crate::ledger::state::random_set::RandomKey;
 use crate::token::{KeyId, Nonce, TokenId, UnixSeconds};
 
 /// The first bytes of a key: its time, its key id, and the batch in its nonce.
@@ -17,7 +16,7 @@ pub(super) struct Key(pub(super) [u8; 25]);
 
 /// The last 4 bytes of a nonce, which are random, and the time in a [`Key`]. In this type, they
 /// take 9 bytes.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) struct Place(pub(super) [u8; 4], pub(super) [u8; 5]);
 
 impl Key {
@@ -60,7 +59,6 @@ impl Key {
     }
 
     /// Returns the key with the same prefix, and these bytes after it.
-    #[inline(always)]
     pub(super) fn with_random(mut self, random: &[u8; 12]) -> Self {
         self.0.split_at_mut(PREFIX_LEN).1.copy_from_slice(random);
         self
@@ -92,23 +90,6 @@ impl Place {
         let [a, b, c, d, e] = self.1;
         UnixSeconds::new(u64::from_be_bytes([0, 0, 0, a, b, c, d, e]))
     }
-
-    /// Returns the first byte, and the others as a number.
-    pub(super) const fn split(self) -> (u8, u64) {
-        let Self([first, a, b, c], [d, e, f, g, h]) = self;
-        (first, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
-    }
-
-    pub(super) const fn join(first: u8, rest: u64) -> Self {
-        let [a, b, c, time @ ..] = rest.to_be_bytes();
-        Self([first, a, b, c], time)
-    }
-}
-
-impl RandomKey for Place {
-    fn prefix(&self) -> u32 {
-        u32::from_be_bytes(self.0)
-    }
 }
 
 /// By bytes. Numbers compare faster.
@@ -119,20 +100,6 @@ impl Ord for Key {
 }
 
 impl PartialOrd for Key {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-/// By bytes, too.
-impl Ord for Place {
-    fn cmp(&self, other: &Self) -> Ordering {
-        let number = |(first, rest)| u128::from(first) << 64 | u128::from(rest);
-        number(self.split()).cmp(&number(other.split()))
-    }
-}
-
-impl PartialOrd for Place {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }

@@ -1,8 +1,8 @@
 //! The tokens that the ledger knows, packed. Pure.
 //!
 //! They are sorted as lists show them. Snapshots contain these bytes. In memory, a chunk whose tokens
-//! are all of one batch and expire together omits that part of their keys, a third of its bytes. One
-//! that was read from a snapshot keeps it until the chunk outgrows its length.
+//! are all of one batch and expire together omits that part of their keys, which saves 14 MB for a
+//! million links. One that was read from a snapshot keeps it until the chunk outgrows its length.
 //!
 //! ```text
 //! table  = record | record ...
@@ -20,9 +20,8 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use self::key::{Key, PREFIX_LEN, Place};
-use super::random_set::RandomSet;
+use super::shared_map::SharedMap;
 use crate::ledger::{Note, TokenRecord, TokenUse};
-use crate::os::processors;
 use crate::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
@@ -34,9 +33,6 @@ const GROWTH: usize = 512;
 /// Most records have fewer bytes.
 const RECORD_LEN_USUAL: usize = 128;
 
-/// The fewest parts of a snapshot that are worth a thread: some 100,000 tokens. Tests have fewer.
-const SHARE_MIN: usize = if cfg!(test) { 1 } else { 1_000 };
-
 /// Tokens with their uses, by expiry and by id. A clone copies none of them.
 #[derive(Clone, Debug, Default)]
 pub(in crate::ledger) struct TokenTable {
@@ -45,9 +41,11 @@ pub(in crate::ledger) struct TokenTable {
     /// The number of tokens.
     len: usize,
     /// Where each token is.
-    places: RandomSet<Place>,
+    places: SharedMap<Place>,
     /// How many places are left of tokens that are gone.
     stale: usize,
+    /// How often they were swept.
+    sweeps: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -61,15 +59,6 @@ struct Chunk {
 
 /// The records of a table, without its index.
 pub(in crate::ledger) struct Records(Vec<Chunk>);
-
-/// What one processor reads of a snapshot.
-struct Share {
-    /// The first key and the last.
-    keys: Option<(Key, Key)>,
-    /// One sorted bucket for each first byte of a place, with the other eight bytes as a number.
-    /// These sort much faster than one long list of places.
-    places: [Vec<u64>; 256],
-}
 
 /// A token of the table. A list looks at most of them without unpacking them.
 #[derive(Clone, Copy)]
@@ -86,7 +75,8 @@ impl TokenTable {
     pub(in crate::ledger) fn get(&self, id: TokenId) -> Option<TokenUse> {
         let first = Place::of(&Key::new(UnixSeconds::default(), id));
         // Two nonces may end alike.
-        self.places.find_between(&first, &Place(first.0, [u8::MAX; 5]), |Place(_, time)| {
+        let mut alike = self.places.range_from(first).take_while(|(place, ())| place.0 == first.0);
+        alike.find_map(|(Place(_, time), ())| {
             let key = Key::with_time(*time, id);
             let (_, token) = self.chunks.get(self.chunk_of(&key))?.find(&key);
             token.map(PackedToken::unpack)
@@ -97,8 +87,8 @@ impl TokenTable {
     pub(in crate::ledger) fn insert(&mut self, token: &TokenUse) {
         let key = Key::new(token.record.expires_at, token.record.token);
         let new = PackedToken { key, rest: &pack(&key, token) };
-        if !self.places.contains(&Place::of(&key)) {
-            self.places.insert_new(Place::of(&key));
+        if self.places.get(&Place::of(&key)).is_none() {
+            self.places.insert(Place::of(&key), ());
         }
         let number = self.chunk_of(&key);
         let Some(chunk) = self.chunks.get_mut(number) else {
@@ -156,7 +146,8 @@ impl TokenTable {
         self.stale += gone;
         // Removing the places of many tokens at once would delay the next spend.
         if self.stale > 0 {
-            let removed = self.places.sweep(|place| !is_past(place.expires_at()));
+            self.sweeps = self.sweeps.wrapping_add(1);
+            let removed = self.places.sweep(self.sweeps, |place| !is_past(place.expires_at()));
             self.stale = self.stale.saturating_sub(removed);
         }
     }
@@ -169,24 +160,22 @@ impl TokenTable {
     /// Returns the table with these parts, or `None` if they are not what [`Records::write`]
     /// passes on.
     pub(in crate::ledger) fn read(parts: Vec<Vec<u8>>) -> Option<Self> {
-        let shares = processors::share(&parts, SHARE_MIN, Share::read).into_iter();
-        let shares = shares.collect::<Option<Vec<_>>>()?;
-        let keys = shares.iter().filter_map(|share| share.keys);
-        if !keys.is_sorted_by(|(_, last), (next, _)| last < next) {
-            return None;
+        let (mut places, mut last) = (Vec::new(), None);
+        for mut rest in parts.iter().map(Vec::as_slice) {
+            while !rest.is_empty() {
+                let (record, after) = split(rest)?;
+                let key = checked_key(record).filter(|key| last < Some(*key))?;
+                places.push(Place::of(&key));
+                (last, rest) = (Some(key), after);
+            }
         }
-        let len = shares.iter().flat_map(|share| &share.places).map(Vec::len).sum();
-        let beginning_with = |first: u8| {
-            let buckets = shares.iter().filter_map(|share| share.places.get(usize::from(first)));
-            let mut places = buckets.map(Vec::as_slice).collect::<Vec<_>>().concat();
-            // This sort merges the sorted buckets. Two tokens may have the same place.
-            places.sort();
-            places.dedup();
-            places.into_iter().map(move |rest| Place::join(first, rest))
-        };
-        let places = (0..=u8::MAX).flat_map(beginning_with).collect();
+        let len = places.len();
+        places.sort_unstable();
+        // Two tokens may have the same place.
+        places.dedup();
+        let places = places.into_iter().map(|place| (place, ())).collect();
         let chunks = parts.into_iter().map(Chunk::of_part).collect::<Option<_>>()?;
-        Some(Self { chunks, len, places, stale: 0 })
+        Some(Self { chunks, len, places, stale: 0, sweeps: 0 })
     }
 
     /// Returns the number of the chunk that has `key`, if any has it.
@@ -212,32 +201,6 @@ impl Records {
         if !part.is_empty() {
             sink(&part);
         }
-    }
-}
-
-impl Share {
-    fn read(parts: &[Vec<u8>]) -> Option<Self> {
-        let mut share = Self { keys: None, places: [const { Vec::new() }; 256] };
-        for mut rest in parts.iter().map(Vec::as_slice) {
-            while !rest.is_empty() {
-                let (record, after) = split(rest)?;
-                share.add(checked_key(record)?)?;
-                rest = after;
-            }
-        }
-        share.places.iter_mut().for_each(|places| places.sort_unstable());
-        Some(share)
-    }
-
-    /// Adds the place of `key`. Returns `None` unless it is after all keys so far.
-    fn add(&mut self, key: Key) -> Option<()> {
-        match &mut self.keys {
-            None => self.keys = Some((key, key)),
-            Some((_, last)) if *last < key => *last = key,
-            Some(_) => return None,
-        }
-        let (first, rest) = Place::of(&key).split();
-        self.places.get_mut(usize::from(first)).map(|places| places.push(rest))
     }
 }
 
@@ -271,7 +234,6 @@ impl Chunk {
     }
 
     /// Returns the token in one of its records.
-    #[inline(always)]
     fn token<'a>(&self, record: &'a [u8]) -> PackedToken<'a> {
         let whole = if self.is_one_batch {
             record.split_first_chunk().map(|(random, rest)| (self.start.with_random(random), rest))
@@ -359,8 +321,7 @@ impl PackedToken<'_> {
         TokenUse { record, used, note }
     }
 
-    /// Appends its record. A snapshot calls this for each token.
-    #[inline(always)]
+    /// Appends its record.
     fn write(self, omits_prefix: bool, records: &mut Vec<u8>) {
         let key = if omits_prefix { self.key.0.split_at(PREFIX_LEN).1 } else { &self.key.0 };
         match u8::try_from(key.len() + self.rest.len()) {
@@ -372,9 +333,7 @@ impl PackedToken<'_> {
     }
 }
 
-/// Splits off the first record, without its length. Each search calls it for each record that it
-/// passes, and a build for size would not inline it.
-#[inline(always)]
+/// Splits off the first record, without its length.
 fn split(records: &[u8]) -> Option<(&[u8], &[u8])> {
     match records {
         // Most lengths are one byte.
