@@ -1,7 +1,5 @@
 //! The two orders of the table: that of its records, and that of its index. Pure.
 
-use std::cmp::Ordering;
-
 use crate::token::{KeyId, Nonce, TokenId, UnixSeconds};
 
 /// The first bytes of a key: its time, its key id, and the batch in its nonce.
@@ -11,7 +9,7 @@ pub(super) const PREFIX_LEN: usize = 13;
 pub(super) const TIME_MAX: u64 = (1 << 40) - 1;
 
 /// The bytes by which records are sorted.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) struct Key(pub(super) [u8; 25]);
 
 /// The last 4 bytes of a nonce, which are random, and the time in a [`Key`]. In this type, they
@@ -40,20 +38,6 @@ impl Key {
         Self(record.first_chunk().copied().unwrap_or([0; 25]))
     }
 
-    /// Returns the test whether this key is after that of a record which has a whole one. A copy of
-    /// that key would take longer than the comparison.
-    pub(super) fn is_after_whole(&self) -> impl Fn(&[u8]) -> bool {
-        let own = numbers(&self.0);
-        move |record| record.first_chunk().is_some_and(|key| numbers(key) < own)
-    }
-
-    /// Returns the test whether this key is after that of a record which omits the same prefix.
-    pub(super) fn is_after_random(&self) -> impl Fn(&[u8]) -> bool {
-        // A record has more than 16 bytes. The four after its key cannot make it smaller than this.
-        let own = numbers(&self.0).1 << 32;
-        move |record| record.first_chunk().is_some_and(|start| u128::from_be_bytes(*start) < own)
-    }
-
     pub(super) fn prefix(&self) -> &[u8] {
         self.0.split_at(PREFIX_LEN).0
     }
@@ -74,12 +58,6 @@ impl Key {
     }
 }
 
-/// Returns the first 16 bytes of a key and the last 16. They overlap, which changes no comparison.
-fn numbers(key: &[u8; 25]) -> (u128, u128) {
-    let number = |bytes: Option<&[u8; 16]>| u128::from_be_bytes(*bytes.unwrap_or(&[0; 16]));
-    (number(key.first_chunk()), number(key.last_chunk()))
-}
-
 impl Place {
     pub(super) const fn of(Key(key): &Key) -> Self {
         let [a, b, c, d, e, .., w, x, y, z] = *key;
@@ -89,18 +67,5 @@ impl Place {
     pub(super) fn expires_at(&self) -> UnixSeconds {
         let [a, b, c, d, e] = self.1;
         UnixSeconds::new(u64::from_be_bytes([0, 0, 0, a, b, c, d, e]))
-    }
-}
-
-/// By bytes. Numbers compare faster.
-impl Ord for Key {
-    fn cmp(&self, other: &Self) -> Ordering {
-        numbers(&self.0).cmp(&numbers(&other.0))
-    }
-}
-
-impl PartialOrd for Key {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
     }
 }

@@ -248,8 +248,8 @@ impl Chunk {
     fn find(&self, key: &Key) -> (Range<usize>, Option<PackedToken<'_>>) {
         let records = self.records.as_slice();
         let at = match self.is_one_batch.then(|| self.start.prefix().cmp(key.prefix())) {
-            None => len_while(records, key.is_after_whole()),
-            Some(Ordering::Equal) => len_while(records, key.is_after_random()),
+            None => len_before(records, &key.0),
+            Some(Ordering::Equal) => len_before(records, key.0.split_at(PREFIX_LEN).1),
             Some(Ordering::Less) => records.len(),
             Some(Ordering::Greater) => 0,
         };
@@ -350,11 +350,11 @@ fn split_all(mut records: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Returns the length of the first records, as long as `is_before` holds.
-fn len_while(records: &[u8], is_before: impl Fn(&[u8]) -> bool) -> usize {
+/// Returns the length of the records before `key`, which omits the prefix if they do.
+fn len_before(records: &[u8], key: &[u8]) -> usize {
     let mut rest = records;
     while let Some((record, after)) = split(rest)
-        && is_before(record)
+        && record < key
     {
         rest = after;
     }
