@@ -9,6 +9,7 @@ pub(crate) mod file_version;
 #[cfg(feature = "server")]
 pub(crate) mod local_socket;
 pub(crate) mod platform;
+#[cfg(feature = "server")]
 pub(crate) mod processors;
 #[cfg(feature = "raft")]
 pub mod random;

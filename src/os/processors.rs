@@ -2,7 +2,6 @@
 
 use std::num::NonZero;
 use std::panic::resume_unwind;
-#[cfg(feature = "server")]
 use std::sync::mpsc;
 use std::thread::{self, ScopedJoinHandle};
 
@@ -30,7 +29,6 @@ pub(crate) fn share<T: Sync, R: Send>(
 
 /// Passes `items` to `consume`, while another thread makes the next one. That thread stops when
 /// `consume` returns.
-#[cfg(feature = "server")]
 pub(crate) fn prefetch<T: Send, R>(
     mut items: impl Iterator<Item = T> + Send,
     consume: impl FnOnce(mpsc::IntoIter<T>) -> R,
@@ -46,7 +44,6 @@ pub(crate) fn prefetch<T: Send, R>(
 mod tests {
     use super::*;
 
-    #[cfg(feature = "server")]
     #[test]
     fn prefetching_keeps_the_order_and_stops_with_the_consumer() {
         assert_eq!(prefetch(0_u64.., |items| items.take(3).collect::<Vec<_>>()), [0, 1, 2]);
