@@ -60,7 +60,7 @@ struct Pair {
 }
 
 /// What clients check of a certificate, apart from its issuer.
-pub(crate) struct Leaf {
+struct Leaf {
     not_before: UnixSeconds,
     not_after: UnixSeconds,
     is_for_host: bool,
@@ -345,7 +345,7 @@ impl Pair {
 
 impl Leaf {
     /// Parses a certificate that clients of `host` see.
-    pub(crate) fn parse(
+    fn parse(
         certificate: &CertificateDer<'_>,
         host: Option<&str>,
     ) -> Result<Self, x509_cert::der::Error> {
@@ -364,7 +364,7 @@ impl Leaf {
     }
 
     /// Returns what is wrong with the certificate at `now`.
-    pub(crate) fn fault(&self, now: UnixSeconds) -> Option<CertificateFault> {
+    fn fault(&self, now: UnixSeconds) -> Option<CertificateFault> {
         let lifetime = self.not_after.get().saturating_sub(self.not_before.get());
         let renewed_before = self.not_after.minus(RENEWAL_MISSED.min(lifetime / 4));
         if now < self.not_before {

@@ -23,8 +23,7 @@ pub(crate) async fn read(body: Payload, len_max: usize) -> Result<Bytes, StatusC
         .map_err(|_| StatusCode::BAD_REQUEST)
 }
 
-/// Reads the form of a page, as [`read`] does. Forms are in UTF-8; actix-web's own reader has 0.2 MB
-/// of other encodings.
+/// Reads the form of a page, as [`read`] does. Forms are in UTF-8.
 pub(crate) async fn read_form<T: DeserializeOwned>(
     request: &HttpRequest,
     body: Payload,
