@@ -124,7 +124,8 @@ mod tests {
         "GET / HTTP/1.0\r\nContent-Length: 2\r\n\r\nab",
         "POST / HTTP/1.0\r\nContent-Length: 4\r\n\r\n\r\n\r\n",
         "PUT / HTTP/1.1\nHost: x\nTransfer-Encoding: chunked\n\n0\r\n\r\n",
-        "POST / HTTP/1.1\nHost: x\nTransfer-Encoding: chunked\n\n2;a=\"b\"\r\n\r\n\r\n0\r\nA: b\r\n\r\n",
+        "POST / HTTP/1.1\nHost: x\nTransfer-Encoding: chunked\n\n1;a=\"b\"\r\nx\r\n\
+         2\r\n\r\n\r\n0\r\nA: b\r\n\r\n",
     ];
 
     const PARTS: &[&str] = &[
