@@ -19,6 +19,9 @@ use crate::admin::error::AdminError;
 use crate::admin::request_fault::{Part, RequestFault};
 use crate::text::percent::{self, Plus};
 
+/// The most items of one page of a list.
+const LIMIT_MAX: u32 = 1_000;
+
 /// The values by field name. One of them may be a token, so there is no `Debug`.
 pub(super) struct Fields {
     part: Part,
@@ -76,10 +79,7 @@ impl Fields {
         &mut self,
         name: &'static str,
     ) -> Result<Option<T>, AdminError> {
-        match self.take(name) {
-            None | Some(Value::Null) => Ok(None),
-            Some(value) => self.text(name, &value).map(Some),
-        }
+        self.take_optional(name).map(|value| self.text(name, &value)).transpose()
     }
 
     /// Takes a text, which is required.
@@ -113,16 +113,12 @@ impl Fields {
         values: &[T],
         as_str: impl Fn(T) -> &'static str,
     ) -> Result<Option<T>, AdminError> {
-        match self.take(name) {
-            None | Some(Value::Null) => Ok(None),
-            Some(given) => {
-                let is_given = |value: &&T| given.as_str() == Some(as_str(**value));
-                values.iter().find(is_given).copied().map(Some).ok_or_else(|| {
-                    let words: Vec<_> = values.iter().map(|value| as_str(*value)).collect();
-                    self.wrong(name, format!("must be one of {}", words.join(", ")))
-                })
-            }
-        }
+        let Some(given) = self.take_optional(name) else { return Ok(None) };
+        let is_given = |value: &&T| given.as_str() == Some(as_str(**value));
+        values.iter().find(is_given).copied().map(Some).ok_or_else(|| {
+            let words: Vec<_> = values.iter().map(|value| as_str(*value)).collect();
+            self.wrong(name, format!("must be one of {}", words.join(", ")))
+        })
     }
 
     /// Takes an integer in `range`; `None` if it is missing or null.
@@ -131,10 +127,10 @@ impl Fields {
         name: &'static str,
         range: RangeInclusive<u32>,
     ) -> Result<Option<u32>, AdminError> {
-        let given = match (self.part, self.take(name)) {
-            (_, None | Some(Value::Null)) => return Ok(None),
-            (Part::Body, Some(value)) => integer(&value),
-            (Part::Query, Some(value)) => {
+        let Some(value) = self.take_optional(name) else { return Ok(None) };
+        let given = match self.part {
+            Part::Body => integer(&value),
+            Part::Query => {
                 let digits = value.as_str().filter(|text| text.bytes().all(|b| b.is_ascii_digit()));
                 digits.and_then(|digits| digits.parse().ok())
             }
@@ -143,6 +139,11 @@ impl Fields {
             let (min, max) = range.into_inner();
             self.wrong(name, format!("must be an integer from {min} to {max}"))
         })
+    }
+
+    /// Takes the length of a page of a list; 100 if it is missing.
+    pub(super) fn limit(&mut self) -> Result<usize, AdminError> {
+        Ok(self.number("limit", 1..=LIMIT_MAX)?.unwrap_or(100) as usize)
     }
 
     /// Takes `true` or `false` from a query; `false` if it is missing.
@@ -157,8 +158,12 @@ impl Fields {
         value.ok_or_else(|| self.wrong(name, "must be true or false"))
     }
 
-    /// Takes a value of any type.
-    pub(super) fn take(&mut self, name: &'static str) -> Option<Value> {
+    /// Takes a value of any type; `None` if it is missing or null.
+    pub(super) fn take_optional(&mut self, name: &'static str) -> Option<Value> {
+        self.take(name).filter(|value| !value.is_null())
+    }
+
+    fn take(&mut self, name: &'static str) -> Option<Value> {
         self.known.push(name);
         self.given.remove(name)
     }

@@ -184,8 +184,8 @@ fn lifetime(fields: &mut Fields) -> Result<Lifetime, AdminError> {
 }
 
 fn uses(fields: &mut Fields) -> Result<UseLimit, AdminError> {
-    let given = match fields.take("uses") {
-        None | Some(Value::Null) => return Ok(UseLimit::ONCE),
+    let given = match fields.take_optional("uses") {
+        None => return Ok(UseLimit::ONCE),
         Some(Value::String(text)) if text == "unlimited" => return Ok(UseLimit::Unlimited),
         Some(value) => integer(&value).and_then(NonZeroU32::new),
     };

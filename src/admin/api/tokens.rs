@@ -11,33 +11,6 @@ use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
 use crate::ledger::{Cursor, ListedToken, StateFilter, TokenQuery};
 use crate::token::{AdminRole, Batch, ProfileKind, UserName};
 
-/// The most tokens of one page.
-const LIMIT_MAX: u32 = 1_000;
-
-/// Which tokens to list.
-#[derive(utoipa::IntoParams)]
-#[into_params(parameter_in = Query)]
-struct TokenListQuery {
-    /// Only those of this user.
-    #[param(value_type = UserName, required = false)]
-    user: Option<UserName>,
-    /// Only those of this profile kind.
-    #[param(value_type = ProfileKind, required = false)]
-    profile_type: Option<ProfileKind>,
-    /// Only those in this state. The default is `live`, which is `unused` and `in-use`.
-    #[param(value_type = StateFilter, required = false)]
-    state: StateFilter,
-    /// Only those of this mint run.
-    #[param(value_type = Batch, required = false)]
-    batch: Option<Batch>,
-    /// At most this many; the default is 100.
-    #[param(value_type = u32, required = false, minimum = 1, maximum = 1000)]
-    limit: u32,
-    /// Only those after this position, the `next` of another response.
-    #[param(value_type = Cursor, required = false)]
-    after: Option<Cursor>,
-}
-
 /// List tokens
 ///
 /// Lists the tokens that were minted on a node, recorded, or used at least once, and that are not
@@ -46,7 +19,18 @@ struct TokenListQuery {
     get,
     path = "/api/v1/tokens",
     operation_id = "list_tokens",
-    params(TokenListQuery),
+    params(
+        ("user" = Option<UserName>, Query, description = "Only those of this user."),
+        ("profile_type" = Option<ProfileKind>, Query,
+            description = "Only those of this profile kind."),
+        ("state" = Option<StateFilter>, Query, description = "Only those in this state. The \
+            default is `live`, which is `unused` and `in-use`."),
+        ("batch" = Option<Batch>, Query, description = "Only those of this mint run."),
+        ("limit" = Option<u32>, Query, description = "At most this many; the default is 100.",
+            minimum = 1, maximum = 1000),
+        ("after" = Option<Cursor>, Query,
+            description = "Only those after this position, the `next` of another response."),
+    ),
     responses(
         (status = 200, description = "A page of the list", body = CountedTokenList),
         ReadErrors,
@@ -58,7 +42,7 @@ pub(super) async fn list(
     totals: Data<Totals>,
 ) -> Result<Json<CountedTokenList>, AdminError> {
     door.enter(&request, AdminRole::Viewer)?;
-    let query = Fields::of_query(&request)?.read(TokenListQuery::read)?.query();
+    let query = Fields::of_query(&request)?.read(read)?;
     let page = door.tokens(query.clone()).await;
     // A header, because a node of 0.1.0 rejects an unknown query key.
     let is_minimal = request.headers().get("prefer").is_some_and(|p| p == "return=minimal");
@@ -67,28 +51,20 @@ pub(super) async fn list(
     Ok(Json(CountedTokenList { page: TokenList { tokens, next: page.next }, total }))
 }
 
-impl TokenListQuery {
-    fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        let state = fields.one_of("state", &StateFilter::ALL, StateFilter::as_str)?;
-        Ok(Self {
-            user: fields.optional("user")?,
-            profile_type: fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::as_str)?,
-            state: state.unwrap_or_default(),
-            batch: fields.optional("batch")?,
-            limit: fields.number("limit", 1..=LIMIT_MAX)?.unwrap_or(100),
-            after: fields.optional("after")?,
-        })
-    }
-
-    fn query(self) -> TokenQuery {
-        let Self { user, profile_type: kind, state, batch, limit, after } = self;
-        let limit = usize::try_from(limit).unwrap_or(TokenQuery::LIMIT);
-        TokenQuery { user, kind, state, batch, after, limit, ..TokenQuery::default() }
-    }
+fn read(fields: &mut Fields) -> Result<TokenQuery, AdminError> {
+    Ok(TokenQuery {
+        state: fields.one_of("state", &StateFilter::ALL, StateFilter::as_str)?.unwrap_or_default(),
+        user: fields.optional("user")?,
+        kind: fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::as_str)?,
+        batch: fields.optional("batch")?,
+        limit: fields.limit()?,
+        after: fields.optional("after")?,
+        ..TokenQuery::default()
+    })
 }
 
 impl TokenInfo {
-    fn of(ListedToken { token, state }: ListedToken) -> Self {
+    pub(in crate::admin) fn of(ListedToken { token, state }: ListedToken) -> Self {
         let uses_left = token.uses_left();
         let record = token.record;
         Self {

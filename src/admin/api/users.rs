@@ -14,15 +14,6 @@ use crate::api::users::{Permission, Permitted, UserList};
 use crate::text::percent::{self, Plus};
 use crate::token::{AdminRole, NewUserName, UserName};
 
-/// Whether to load the profiles.
-#[derive(utoipa::IntoParams)]
-#[into_params(parameter_in = Query)]
-struct UserListQuery {
-    /// Whether to add what each user can have. This loads every profile.
-    #[param(value_type = bool, required = false)]
-    ready: bool,
-}
-
 /// List users
 ///
 /// Role: viewer.
@@ -30,7 +21,8 @@ struct UserListQuery {
     get,
     path = "/api/v1/users",
     operation_id = "list_users",
-    params(UserListQuery),
+    params(("ready" = Option<bool>, Query,
+        description = "Whether to add what each user can have. This loads every profile.")),
     responses((status = 200, description = "All of them", body = UserList), UserErrors),
 )]
 pub(super) async fn list(
@@ -38,9 +30,9 @@ pub(super) async fn list(
     door: Data<AdminDoor>,
 ) -> Result<Json<UserList>, AdminError> {
     door.enter(&request, AdminRole::Viewer)?;
-    let query = Fields::of_query(&request)?.read(UserListQuery::read)?;
+    let ready = Fields::of_query(&request)?.read(|fields| fields.flag("ready"))?;
     let users = door.roster().await?;
-    let users = if query.ready { door.with_readiness(users).await } else { users };
+    let users = if ready { door.with_readiness(users).await } else { users };
     Ok(Json(UserList { users, any_user: door.redeemer.serves_any_user() }))
 }
 
@@ -74,12 +66,6 @@ pub(super) async fn permit(
     let permit = |node: Changeable| async move { node.ledger.permit(permitted, autologin).await };
     door.change(operator, what, permit).await?;
     Ok(Json(Permitted { user, autologin }))
-}
-
-impl UserListQuery {
-    fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        Ok(Self { ready: fields.flag("ready")? })
-    }
 }
 
 /// Returns the user in the path. The router's own decoding repairs what is badly encoded, so the
