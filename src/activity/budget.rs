@@ -78,13 +78,8 @@ impl Budget {
 
 impl Topic {
     fn of(kind: &EventKind) -> Option<Self> {
-        let (token, reason) = match kind {
-            EventKind::Viewed { token, found } => (token.as_ref(), found.err()),
-            EventKind::Delivered { token, .. } => (Some(token), None),
-            EventKind::Refused { token, reason } => (token.as_ref(), Some(*reason)),
-            EventKind::Operation { .. } => return None,
-        };
-        Some(Self { event: kind.name(), token: token.map(|token| token.id), reason })
+        let (event, token) = (kind.name(), kind.token().map(|token| token.id));
+        (event != EventName::Operation).then(|| Self { event, token, reason: kind.reason() })
     }
 }
 

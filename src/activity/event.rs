@@ -66,26 +66,37 @@ pub enum EventKind {
 }
 
 impl EventKind {
+    /// Returns the token, if it was verified.
+    pub(crate) const fn token(&self) -> Option<&TokenSeen> {
+        match self {
+            Self::Delivered { token, .. } => Some(token),
+            Self::Viewed { token, .. } | Self::Refused { token, .. } => token.as_ref(),
+            Self::Operation { .. } => None,
+        }
+    }
+
+    /// Returns why the request got no profile, or would get none.
+    pub(super) fn reason(&self) -> Option<Reason> {
+        match self {
+            Self::Viewed { found, .. } => found.err(),
+            Self::Refused { reason, .. } => Some(*reason),
+            Self::Delivered { .. } | Self::Operation { .. } => None,
+        }
+    }
+
     /// Returns `true` if it names an admin token, which was used as a link.
     #[must_use]
     pub fn names_admin_token(&self) -> bool {
-        let token = match self {
-            Self::Viewed { token, .. } | Self::Refused { token, .. } => token.as_ref(),
-            Self::Delivered { .. } | Self::Operation { .. } => None,
-        };
-        token.is_some_and(|token| token.kind.is_none())
+        !matches!(self, Self::Delivered { .. }) && self.token().is_some_and(|t| t.kind.is_none())
     }
 
     /// Returns the user of the token, or the operator who made the change. `None` if unknown.
     #[must_use]
     pub fn user(&self) -> Option<&UserName> {
-        match self {
-            Self::Delivered { token, .. } => Some(&token.user),
-            Self::Viewed { token, .. } | Self::Refused { token, .. } => {
-                token.as_ref().map(|token| &token.user)
-            }
-            Self::Operation { operator, .. } => Some(operator),
+        if let Self::Operation { operator, .. } = self {
+            return Some(operator);
         }
+        self.token().map(|token| &token.user)
     }
 }
 

@@ -117,14 +117,15 @@ impl EventLine {
     /// Returns the JSON form of `event`.
     #[must_use]
     pub fn of(event: &Event) -> Self {
-        let blank = Self {
+        let token = event.kind.token();
+        let line = Self {
             at: event.at,
             event: event.kind.name(),
-            reason: None,
-            id: None,
-            key_id: None,
-            user: None,
-            profile_type: None,
+            reason: event.kind.reason().map(|reason| reason.as_str().into()),
+            id: token.map(|token| token.id.nonce),
+            key_id: token.map(|token| token.id.key_id),
+            user: token.map(|token| token.user.clone()),
+            profile_type: token.and_then(|token| token.kind),
             client: event.client,
             uses_left: None,
             download: None,
@@ -134,24 +135,17 @@ impl EventLine {
             left_out: (event.left_out > 0).then_some(event.left_out),
         };
         match &event.kind {
-            EventKind::Viewed { token, found } => {
-                let (uses_left, reason) =
-                    (found.ok(), found.err().map(|reason| reason.as_str().into()));
-                Self { uses_left, reason, ..blank }.about(token.as_ref())
-            }
+            EventKind::Viewed { found, .. } => Self { uses_left: found.ok(), ..line },
             EventKind::Delivered { token, uses_left, number } => {
                 let name = DownloadName { token: token.id.nonce, number: *number };
-                let download = Some(name.to_string());
-                Self { uses_left: Some(*uses_left), download, ..blank }.about(Some(token))
+                Self { uses_left: Some(*uses_left), download: Some(name.to_string()), ..line }
             }
-            EventKind::Refused { token, reason } => {
-                Self { reason: Some(reason.as_str().into()), ..blank }.about(token.as_ref())
-            }
+            EventKind::Refused { .. } => line,
             EventKind::Operation { operator, role, did } => Self {
                 operator: Some(operator.clone()),
                 role: Some(*role),
                 did: Some(did.clone()),
-                ..blank
+                ..line
             },
         }
     }
@@ -184,17 +178,6 @@ impl EventLine {
         };
         let left_out = self.left_out.unwrap_or_default();
         Some(Event { at: self.at, client: self.client, kind, left_out })
-    }
-
-    fn about(self, token: Option<&TokenSeen>) -> Self {
-        let Some(token) = token else { return self };
-        Self {
-            id: Some(token.id.nonce),
-            key_id: Some(token.id.key_id),
-            user: Some(token.user.clone()),
-            profile_type: token.kind,
-            ..self
-        }
     }
 }
 
