@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::door::AdminDoor;
 use crate::activity::AuditLoss;
+use crate::api::cluster::{MemberInfo, Members};
 use crate::ledger::{
     CLOCK_OFFSET_MAX, ClockFault, LedgerStatus, MemberList, MemberRole, MemberStatus, NodeId,
     Staleness, Unready,
@@ -20,19 +21,9 @@ const LAG_MAX: u64 = 1_000;
 /// How long a lost line of the audit log is an alarm, in seconds.
 const AUDIT_LOSS_SHOWN: u64 = 3_600;
 
-/// The nodes that share the ledger, as this node reports them.
-#[derive(Debug)]
-pub(super) struct MembershipReport {
-    /// This node.
-    pub(super) this: NodeId,
-    pub(super) list: MemberList,
-    /// What needs attention, in words, the worst first.
-    pub(super) alarms: Vec<String>,
-}
-
 impl AdminDoor {
     /// Returns the members as the leader sees them, or as this node does if no leader answers.
-    pub(super) async fn membership(&self) -> MembershipReport {
+    pub(super) async fn membership(&self) -> Members {
         let status = self.ledger.status();
         let list = self.cluster.members().await;
         let mut alarms = alarms(&status, &list);
@@ -41,12 +32,36 @@ impl AdminDoor {
         let fault = self.certificate.as_ref().and_then(|certificate| certificate.fault());
         alarms.extend(fault.map(|fault| format!("the certificate of the public door {fault}")));
         alarms.extend(audit_alarm(self.activity.audit_loss(), self.now()));
-        MembershipReport { this: status.node_id, list, alarms }
+        let info = |member| MemberInfo::of(member, &list, status.node_id);
+        let staleness = self.ledger.status().staleness;
+        Members {
+            members: list.members.iter().map(info).collect(),
+            is_by_leader: list.is_by_leader,
+            is_stale: staleness.is_stale(),
+            last_heard: self.last_heard(&staleness),
+            alarms,
+        }
     }
 
     /// Returns when this node last heard from a majority; `None` if it has not since its start.
     pub(super) fn last_heard(&self, staleness: &Staleness) -> Option<UnixSeconds> {
         staleness.age.map(|age| self.now().minus(age.as_secs()))
+    }
+}
+
+impl MemberInfo {
+    fn of(member: &MemberStatus, list: &MemberList, this: NodeId) -> Self {
+        Self {
+            node_id: member.node_id,
+            address: member.address.clone(),
+            role: member.role,
+            is_leader: member.is_leader,
+            is_this: member.node_id == this,
+            is_reachable: is_reachable(member, list, this),
+            lag: member.lag,
+            clock_offset: member.clock_offset,
+            version: member.version.clone(),
+        }
     }
 }
 

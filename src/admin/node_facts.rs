@@ -1,36 +1,35 @@
 //! The state of this node, for programs, people and the monitoring.
 
 use super::door::AdminDoor;
-use crate::ledger::LedgerStatus;
-use crate::token::{KeyId, KeyPurpose, TrustedKeys as _, UnixSeconds};
-
-/// The state of a node at one moment.
-#[derive(Debug)]
-pub(super) struct NodeFacts {
-    pub(super) version: &'static str,
-    pub(super) ledger: LedgerStatus,
-    /// The keys whose tokens are accepted.
-    pub(super) keys: Vec<(KeyId, KeyPurpose)>,
-    /// When the public door's certificate expires, if it has one.
-    pub(super) certificate_expires_at: Option<UnixSeconds>,
-    /// The key that this node mints with, if it has one.
-    pub(super) mints_with: Option<KeyId>,
-    /// Whether this node trusts that key, so that the links it mints work here.
-    pub(super) trusts_its_own: bool,
-}
+use crate::api::node::{KeyInfo, StatusReport};
+use crate::token::{TrustedKey, UnixSeconds};
 
 impl AdminDoor {
     /// Returns the state of this node.
-    pub(super) fn facts(&self) -> NodeFacts {
-        let keys = self.redeemer.keys();
-        let mints_with = self.mints_with();
-        NodeFacts {
+    pub(super) fn status(&self) -> StatusReport {
+        let ledger = self.ledger.status();
+        let info = |key: &TrustedKey| KeyInfo { key_id: key.key.id(), purpose: key.purpose };
+        StatusReport {
             version: env!("CARGO_PKG_VERSION"),
-            ledger: self.ledger.status(),
-            certificate_expires_at: self.certificate.as_ref().map(|served| served.not_after()),
-            trusts_its_own: mints_with.is_some_and(|own| keys.find(own).is_some()),
-            mints_with,
-            keys: keys.iter().map(|(_path, key)| (key.key.id(), key.purpose)).collect(),
+            ready: ledger.ready.is_ok(),
+            trouble: ledger.ready.err().map(|why| why.to_string()),
+            is_stale: ledger.staleness.is_stale(),
+            last_heard: self.last_heard(&ledger.staleness),
+            node_id: ledger.node_id,
+            leader: ledger.leader,
+            term: ledger.term,
+            born_at: ledger.born_at,
+            log_time: ledger.log_time,
+            applied: ledger.applied,
+            keys: self.redeemer.keys().iter().map(|(_path, key)| info(key)).collect(),
+            certificate_expires_at: self.certificate_expires_at(),
+            can_mint: self.mints_with().is_some(),
+            now: self.now(),
         }
+    }
+
+    /// Returns when the public listener's certificate expires, if it has one.
+    pub(super) fn certificate_expires_at(&self) -> Option<UnixSeconds> {
+        self.certificate.as_ref().map(|served| served.not_after())
     }
 }

@@ -17,6 +17,13 @@ pub(crate) struct KindWords {
     pub(crate) long: &'static str,
 }
 
+impl ProfileKind {
+    /// Returns its name for people.
+    pub(crate) const fn title(self) -> &'static str {
+        KindWords::of(self).name
+    }
+}
+
 impl KindWords {
     /// Returns the words for a kind of profile of a server that asks for passwords or does not.
     pub(crate) const fn at(kind: ProfileKind, passwords: Passwords) -> Self {

@@ -12,13 +12,11 @@ use super::error_responses::{ChangeErrors, ReadErrors};
 use super::fields::Fields;
 use crate::admin::door::{AdminDoor, Changeable};
 use crate::admin::error::AdminError;
-use crate::admin::membership::{MembershipReport, is_reachable};
 use crate::admin::request_fault::RequestFault;
 use crate::api::cluster::{
-    Demotion, Leading, MemberInfo, Members, MembersChanged, NewMemberChange, Promotion, Removal,
-    Replacement,
+    Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
-use crate::ledger::{MemberList, MemberRole, MemberStatus, Membership, MembershipError, NodeId};
+use crate::ledger::{MemberList, MemberRole, Membership, MembershipError, NodeId};
 use crate::token::AdminRole;
 
 /// The most nodes in one change.
@@ -39,15 +37,7 @@ pub(super) async fn list(
 ) -> Result<Json<Members>, AdminError> {
     door.enter_to_look(&request)?;
     Fields::none(&request)?;
-    let MembershipReport { this, list, alarms } = door.membership().await;
-    let staleness = door.ledger.status().staleness;
-    Ok(Json(Members {
-        members: list.members.iter().map(|member| MemberInfo::of(member, &list, this)).collect(),
-        is_by_leader: list.is_by_leader,
-        is_stale: staleness.is_stale(),
-        last_heard: door.last_heard(&staleness),
-        alarms,
-    }))
+    Ok(Json(door.membership().await))
 }
 
 /// Promote, demote, replace or remove nodes
@@ -86,22 +76,6 @@ pub(super) async fn change(
     let carry_out = |node: Changeable| async move { change.carry_out(node.cluster.as_ref()).await };
     door.change(operator, what, carry_out).await?;
     Ok(Json(MembersChanged { changed }))
-}
-
-impl MemberInfo {
-    fn of(member: &MemberStatus, list: &MemberList, this: NodeId) -> Self {
-        Self {
-            node_id: member.node_id,
-            address: member.address.clone(),
-            role: member.role,
-            is_leader: member.is_leader,
-            is_this: member.node_id == this,
-            is_reachable: is_reachable(member, list, this),
-            lag: member.lag,
-            clock_offset: member.clock_offset,
-            version: member.version.clone(),
-        }
-    }
 }
 
 impl NewMemberChange {

@@ -35,24 +35,24 @@ pub(super) async fn show(
 
 impl AdminDoor {
     fn readings(&self) -> Readings {
-        let facts = self.facts();
+        let (ledger, keys) = (self.ledger.status(), self.redeemer.keys());
         let lookups = self.redeemer.verify_cache_lookups();
         let count =
-            |purpose| (purpose, facts.keys.iter().filter(|(_id, of)| *of == purpose).count());
+            |purpose| (purpose, keys.iter().filter(|(_path, key)| key.purpose == purpose).count());
         let (certificates, expiring) = self.count_downloads();
         Readings {
             verify_cache_hits: lookups.hits,
             verify_cache_misses: lookups.misses,
-            certificate_expires_at: facts.certificate_expires_at,
+            certificate_expires_at: self.certificate_expires_at(),
             certificate_refused: self.certificate.as_ref().map(|served| served.is_refused()),
             trusted_keys: KeyPurpose::ALL.map(count).into(),
-            ledger_ready: facts.ledger.ready.is_ok(),
-            ledger_disk_fault: facts.ledger.disk,
-            ledger_applied_index: facts.ledger.applied,
+            ledger_ready: ledger.ready.is_ok(),
+            ledger_disk_fault: ledger.disk,
+            ledger_applied_index: ledger.applied,
             download_certificates: certificates as u64,
             download_certificates_expiring: expiring as u64,
             audit_lines_lost: self.activity.audit_loss().lines,
-            cluster: self.cluster_readings(&facts.ledger),
+            cluster: self.cluster_readings(&ledger),
         }
     }
 

@@ -5,10 +5,8 @@ use actix_web::web::{Data, Json};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::node_facts::NodeFacts;
 use crate::admin::{AdminDoor, AdminError};
-use crate::api::node::{KeyInfo, StatusReport};
-use crate::token::UnixSeconds;
+use crate::api::node::StatusReport;
 
 /// Show the state of this node and its ledger
 ///
@@ -25,30 +23,5 @@ pub(super) async fn show(
 ) -> Result<Json<StatusReport>, AdminError> {
     door.enter_to_look(&request)?;
     Fields::none(&request)?;
-    let facts = door.facts();
-    let last_heard = door.last_heard(&facts.ledger.staleness);
-    Ok(Json(StatusReport::of(facts, last_heard, door.now())))
-}
-
-impl StatusReport {
-    fn of(facts: NodeFacts, last_heard: Option<UnixSeconds>, now: UnixSeconds) -> Self {
-        let NodeFacts { ledger, keys, .. } = facts;
-        Self {
-            version: facts.version,
-            ready: ledger.ready.is_ok(),
-            trouble: ledger.ready.err().map(|why| why.to_string()),
-            is_stale: ledger.staleness.is_stale(),
-            last_heard,
-            node_id: ledger.node_id,
-            leader: ledger.leader,
-            term: ledger.term,
-            born_at: ledger.born_at,
-            log_time: ledger.log_time,
-            applied: ledger.applied,
-            keys: keys.into_iter().map(|(key_id, purpose)| KeyInfo { key_id, purpose }).collect(),
-            certificate_expires_at: facts.certificate_expires_at,
-            can_mint: facts.mints_with.is_some(),
-            now,
-        }
-    }
+    Ok(Json(door.status()))
 }

@@ -13,9 +13,9 @@ use super::query::{parse_optional, parse_query};
 use super::response::html;
 use crate::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
 use crate::admin::AdminDoor;
-use crate::humanize::{KindWords, Moment, counted};
+use crate::humanize::{Moment, counted};
 use crate::profile::DownloadName;
-use crate::token::UnixSeconds;
+use crate::token::{ProfileKind, UnixSeconds};
 
 /// The number of events shown at first.
 const ROWS: usize = 100;
@@ -89,18 +89,17 @@ impl ActivityPageQuery {
 
 impl EventRow {
     fn of(event: &Event, now: UnixSeconds) -> Self {
-        let (token, text) = match &event.kind {
-            EventKind::Viewed { token, found: Ok(uses_left) } => {
-                (token.as_ref(), profile(token.as_ref(), *uses_left))
-            }
+        let token = event.kind.token();
+        let text = match &event.kind {
+            EventKind::Viewed { found: Ok(uses_left), .. } => profile(token, *uses_left),
             EventKind::Delivered { token, uses_left, number } => {
-                let text = profile(Some(token), *uses_left);
                 let name = DownloadName { token: token.id.nonce, number: *number };
-                (Some(token), format!("{text}, download {name}"))
+                format!("{}, download {name}", profile(Some(token), *uses_left))
             }
-            EventKind::Viewed { token, found: Err(reason) }
-            | EventKind::Refused { token, reason } => (token.as_ref(), refused(*reason).to_owned()),
-            EventKind::Operation { role, did, .. } => (None, format!("{did} (as {role})")),
+            EventKind::Viewed { found: Err(reason), .. } | EventKind::Refused { reason, .. } => {
+                refused(*reason).to_owned()
+            }
+            EventKind::Operation { role, did, .. } => format!("{did} (as {role})"),
         };
         let user = event.kind.user().map(ToString::to_string);
         Self {
@@ -135,8 +134,7 @@ const fn filter_option(event: EventName) -> (&'static str, &'static str) {
 }
 
 fn profile(token: Option<&TokenSeen>, uses_left: Option<u32>) -> String {
-    let kind = token.and_then(|token| token.kind);
-    let kind = kind.map_or("Profile", |kind| KindWords::of(kind).name);
+    let kind = token.and_then(|token| token.kind).map_or("Profile", ProfileKind::title);
     match uses_left {
         None => format!("{kind} profile, unlimited uses"),
         Some(0) => format!("{kind} profile, last use"),

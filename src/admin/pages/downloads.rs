@@ -17,7 +17,7 @@ use super::users::Minting;
 use crate::admin::AdminDoor;
 use crate::admin::lists::SOON_S;
 use crate::api::downloads::DownloadInfo;
-use crate::humanize::{KindWords, Moment, counted};
+use crate::humanize::counted;
 use crate::ledger::DownloadQuery;
 use crate::token::{UnixSeconds, UserName};
 
@@ -51,7 +51,7 @@ struct DownloadsPage<'a> {
     filter: ShownDownloads,
     /// Set if only the downloads of one user are shown.
     user: Option<UserName>,
-    rows: Vec<DownloadRow>,
+    rows: Vec<DownloadInfo>,
     /// Whether it is known of any row when it was last connected.
     shows_connections: bool,
     /// How many certificates expire soon, in words, unless the page shows these or there are none.
@@ -62,22 +62,6 @@ struct DownloadsPage<'a> {
     can_mint: bool,
     first: String,
     next: Option<String>,
-}
-
-struct DownloadRow {
-    name: String,
-    serial: String,
-    user: UserName,
-    /// The address of the user's downloads.
-    user_downloads: String,
-    /// The address of the button that makes a link for the user.
-    new_link: String,
-    kind: KindWords,
-    created: Moment,
-    expires: Moment,
-    expires_soon: bool,
-    ended: Option<Moment>,
-    last_seen: Option<Moment>,
 }
 
 pub(super) async fn show(
@@ -95,6 +79,7 @@ pub(super) async fn show(
     let total = counted(all.downloads.len(), "download");
     let (_, expiring) = door.count_downloads();
     let is_shown = expiring > 0 && filter != ShownDownloads::Expiring;
+    let verb = if expiring == 1 { "expires" } else { "expire" };
     let page = DownloadsPage {
         first: query.link(""),
         next: list.next.map(|next| query.link(&next.to_string())),
@@ -105,14 +90,8 @@ pub(super) async fn show(
         filter,
         user: wanted.user,
         shows_connections: list.downloads.iter().any(|info| info.last_seen.is_some()),
-        rows: list.downloads.into_iter().map(|info| DownloadRow::of(info, now)).collect(),
-        expiring: is_shown.then(|| {
-            format!(
-                "{} expire{}",
-                counted(expiring, "certificate"),
-                if expiring == 1 { "s" } else { "" }
-            )
-        }),
+        rows: list.downloads,
+        expiring: is_shown.then(|| format!("{} {verb}", counted(expiring, "certificate"))),
         total: if all.next.is_some() { format!("more than {total}") } else { total },
     };
     Ok(html(StatusCode::OK, &page)?)
@@ -170,20 +149,18 @@ impl FromStr for ShownDownloads {
     }
 }
 
-impl DownloadRow {
-    fn of(info: DownloadInfo, now: UnixSeconds) -> Self {
-        Self {
-            name: info.download.to_string(),
-            serial: info.serial,
-            user_downloads: link(DOWNLOADS.path, &[("user", info.user.as_str())]),
-            new_link: link(USERS.path, &[("q", info.user.as_str())]),
-            user: info.user,
-            kind: KindWords::of(info.profile_type),
-            created: Moment::end(info.made_at, now),
-            expires: Moment::end(info.not_after, now),
-            expires_soon: info.not_after <= now.plus(SOON_S),
-            ended: info.ended_at.map(|at| Moment::end(at, now)),
-            last_seen: info.last_seen.map(|at| Moment::end(at, now)),
-        }
+impl DownloadInfo {
+    /// Returns the address of the user's downloads.
+    fn user_downloads(&self) -> String {
+        link(DOWNLOADS.path, &[("user", self.user.as_str())])
+    }
+
+    /// Returns the address of the button that makes a link for the user.
+    fn new_link(&self) -> String {
+        link(USERS.path, &[("q", self.user.as_str())])
+    }
+
+    fn expires_soon(&self, frame: &Frame) -> bool {
+        self.not_after <= frame.now.plus(SOON_S)
     }
 }

@@ -60,6 +60,11 @@ impl Frame {
         Ok(Self { section, name: name.to_string(), role: *role, expires, now })
     }
 
+    /// Returns a time in words, relative to the time of the page.
+    pub(super) fn moment(&self, at: &UnixSeconds) -> Moment {
+        Moment::end(*at, self.now)
+    }
+
     /// Returns `true` if the reader may mint and revoke.
     pub(super) fn is_operator(&self) -> bool {
         self.role >= AdminRole::Operator

@@ -27,16 +27,10 @@ pub(super) const SIGN_IN: &str = SIGN_IN_PATH;
 
 /// Writes `path?key=value&...`, without the keys whose value is empty.
 pub(super) fn link(path: &str, query: &[(&str, &str)]) -> String {
-    let mut link = path.to_owned();
-    let mut separator = '?';
-    for (key, value) in query.iter().filter(|(_key, value)| !value.is_empty()) {
-        link.push(separator);
-        link.push_str(key);
-        link.push('=');
-        link.push_str(&percent::encode(value));
-        separator = '&';
-    }
-    link
+    let given = query.iter().filter(|(_key, value)| !value.is_empty());
+    let pairs: Vec<_> =
+        given.map(|(key, value)| format!("{key}={}", percent::encode(value))).collect();
+    if pairs.is_empty() { path.to_owned() } else { format!("{path}?{}", pairs.join("&")) }
 }
 
 /// Returns `address`, a path and query from a request, if it is that of a section, so that a

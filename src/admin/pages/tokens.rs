@@ -12,9 +12,10 @@ use super::link::{DOWNLOADS, TOKENS, link};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use crate::admin::AdminDoor;
-use crate::humanize::{KindWords, Moment, counted};
-use crate::ledger::{ListedToken, StateFilter, TokenPage, TokenQuery, TokenState};
-use crate::token::{Batch, ProfileKind, UnixSeconds, UserName};
+use crate::api::tokens::TokenInfo;
+use crate::humanize::counted;
+use crate::ledger::{StateFilter, TokenPage, TokenQuery, TokenState};
+use crate::token::{Batch, ProfileKind, UserName};
 
 /// The most links that are counted.
 const COUNTED_MAX: usize = 10_000;
@@ -37,7 +38,7 @@ struct TokensPage<'a> {
     query: &'a TokensPageQuery,
     /// Set if only the links of one user are shown.
     user: Option<UserName>,
-    rows: Vec<TokenRow>,
+    rows: Vec<TokenInfo>,
     /// The number of links that match, with the unit.
     total: String,
     is_filtered: bool,
@@ -49,28 +50,8 @@ struct TokensPage<'a> {
     revocable_batch: Option<Batch>,
     first: String,
     next: Option<String>,
-    kinds: [(ProfileKind, KindWords); 3],
-}
-
-struct TokenRow {
-    id: String,
-    key_id: String,
-    batch: String,
-    user: UserName,
-    /// The address of the user's tokens.
-    user_tokens: String,
-    kind: KindWords,
-    state: &'static str,
-    state_name: &'static str,
-    /// Whether it is revoked or used up.
-    is_over: bool,
-    /// The uses granted and the uses left; `None` if unlimited.
-    uses: Option<(u32, u32)>,
-    /// The address of its downloads, if these may have certificates of their own.
-    downloads: Option<String>,
-    expires: Moment,
-    issued: Moment,
-    note: String,
+    /// Whether downloads may have certificates of their own.
+    has_downloads: bool,
 }
 
 pub(super) async fn show(
@@ -80,7 +61,6 @@ pub(super) async fn show(
     let frame = Frame::enter(&request, &door, TOKENS)?;
     let query: TokensPageQuery = parse_query(&request)?;
     let filter = query.to_token_query()?;
-    let now = frame.now;
     let list = door.tokens(filter.clone()).await;
     let whole = TokenQuery { after: None, limit: COUNTED_MAX, ..filter.clone() };
     let is_whole = filter.after.is_none() && list.next.is_none();
@@ -88,7 +68,6 @@ pub(super) async fn show(
     let is_empty = whole.tokens.is_empty();
     let every = TokenQuery { state: StateFilter::All, after: None, limit: 1, ..filter.clone() };
     let has_more = is_empty && !door.tokens(every).await.tokens.is_empty();
-    let has_downloads = door.count_downloads().0 > 0;
     // A user without links in the ledger may have links that were minted offline.
     let is_known = |user: &UserName| {
         !is_empty
@@ -106,9 +85,9 @@ pub(super) async fn show(
         frame,
         user: filter.user,
         query: &query,
-        rows: list.tokens.iter().map(|token| TokenRow::of(token, now, has_downloads)).collect(),
+        rows: list.tokens.into_iter().map(TokenInfo::of).collect(),
         total: total(&whole),
-        kinds: ProfileKind::ALL.map(|kind| (kind, KindWords::of(kind))),
+        has_downloads: door.count_downloads().0 > 0,
     };
     Ok(html(StatusCode::OK, &page)?)
 }
@@ -142,7 +121,7 @@ impl TokensPageQuery {
         StateFilter::ALL.into_iter().map(move |filter| {
             let name = match filter {
                 StateFilter::Live => "Live",
-                StateFilter::Only(state) => state_name(state),
+                StateFilter::Only(state) => state.title(),
                 StateFilter::All => "All",
             };
             (filter.as_str(), name, filter.as_str() == selected)
@@ -150,28 +129,19 @@ impl TokensPageQuery {
     }
 }
 
-impl TokenRow {
-    fn of(listed: &ListedToken, now: UnixSeconds, has_downloads: bool) -> Self {
-        let record = &listed.token.record;
-        let left = listed.token.uses_left();
-        let id = record.token.nonce.to_string();
-        let downloads = || link(DOWNLOADS.path, &[("state", "all"), ("token", &id)]);
-        Self {
-            downloads: (has_downloads && listed.token.used > 0).then(downloads),
-            id,
-            key_id: record.token.key_id.to_string(),
-            batch: record.token.nonce.batch().to_string(),
-            user: record.user.clone(),
-            user_tokens: link(TOKENS.path, &[("user", record.user.as_str())]),
-            kind: KindWords::of(record.kind),
-            state: listed.state.as_str(),
-            state_name: state_name(listed.state),
-            is_over: matches!(listed.state, TokenState::Revoked | TokenState::UsedUp),
-            uses: record.uses.count().zip(left),
-            expires: Moment::end(record.expires_at, now),
-            issued: Moment::end(record.issued_at, now),
-            note: listed.token.note.as_str().to_owned(),
-        }
+impl TokenInfo {
+    /// Returns the address of the user's tokens.
+    fn user_tokens(&self) -> String {
+        link(TOKENS.path, &[("user", self.user.as_str())])
+    }
+
+    /// Returns the address of its downloads.
+    fn downloads(&self) -> String {
+        link(DOWNLOADS.path, &[("state", "all"), ("token", &self.id.to_string())])
+    }
+
+    const fn is_over(&self) -> bool {
+        matches!(self.state, TokenState::Revoked | TokenState::UsedUp)
     }
 }
 
@@ -181,11 +151,13 @@ fn total(list: &TokenPage) -> String {
     if list.next.is_some() { format!("more than {links}") } else { links }
 }
 
-const fn state_name(state: TokenState) -> &'static str {
-    match state {
-        TokenState::Unused => "Unused",
-        TokenState::InUse => "In use",
-        TokenState::UsedUp => "Used up",
-        TokenState::Revoked => "Revoked",
+impl TokenState {
+    const fn title(self) -> &'static str {
+        match self {
+            Self::Unused => "Unused",
+            Self::InUse => "In use",
+            Self::UsedUp => "Used up",
+            Self::Revoked => "Revoked",
+        }
     }
 }
