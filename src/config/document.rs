@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use strsim::damerau_levenshtein;
 use toml::Spanned;
-use toml::de::DeTable;
+use toml::de::{DeTable, DeValue};
 
 use super::error::{ConfigFault, Origin};
 use super::setting::{FromSetting, Raw};
@@ -44,8 +44,8 @@ impl Environment {
 /// Settings by their dotted paths, such as `public.listen`.
 #[derive(Debug)]
 pub(super) struct Settings<'a> {
-    /// What the file sets, each with its line.
-    in_file: BTreeMap<String, (Raw, usize)>,
+    /// What the file sets, each with its line. A table here is a section with nothing in it.
+    in_file: BTreeMap<String, (DeValue<'a>, usize)>,
     environment: &'a Environment,
     base: PathBuf,
     known: BTreeSet<&'static str>,
@@ -54,7 +54,7 @@ pub(super) struct Settings<'a> {
 
 impl<'a> Settings<'a> {
     /// Parses TOML. Relative paths in it and in the environment are resolved against `base`.
-    pub(super) fn read(text: &str, environment: &'a Environment, base: &Path) -> Self {
+    pub(super) fn read(text: &'a str, environment: &'a Environment, base: &Path) -> Self {
         let (table, errors) = DeTable::parse_recoverable(text);
         let mut in_file = BTreeMap::new();
         flatten(table.get_ref(), "", text, &mut in_file);
@@ -82,16 +82,10 @@ impl<'a> Settings<'a> {
                     return None;
                 }
             },
-            (None, Some((raw, line))) => (raw, Origin::Line(line)),
+            (None, Some((value, line))) => (Raw::File(value), Origin::Line(line)),
             (None, None) => return None,
         };
-        match T::from_setting(&raw) {
-            Ok(value) => Some(value),
-            Err(why) => {
-                self.fault(key, origin, format!("`{key}` {why}"));
-                None
-            }
-        }
+        T::from_setting(&raw).map_err(|why| self.fault(key, origin, format!("`{key}` {why}"))).ok()
     }
 
     /// Takes a path and resolves it.
@@ -156,10 +150,10 @@ impl<'a> Settings<'a> {
     /// Returns all faults, sorted by origin, with one for each key that was not taken and for each
     /// misspelled variable.
     pub(super) fn finish(mut self) -> Vec<ConfigFault> {
-        for (key, (raw, line)) in std::mem::take(&mut self.in_file) {
+        for (key, (value, line)) in std::mem::take(&mut self.in_file) {
             let is_section = self.known.iter().any(|known| is_below(known, &key));
-            let what = match (is_section, raw) {
-                (true, Raw::EmptySection) => continue,
+            let what = match (is_section, value) {
+                (true, DeValue::Table(_)) => continue,
                 (true, _) => format!("`{key}` is a section, written [{key}]"),
                 (false, _) => self.unknown(&key),
             };
@@ -199,11 +193,11 @@ fn is_below(key: &str, section: &str) -> bool {
     key.strip_prefix(section).is_some_and(|rest| rest.starts_with('.'))
 }
 
-fn flatten(
-    table: &DeTable<'_>,
+fn flatten<'a>(
+    table: &DeTable<'a>,
     prefix: &str,
     text: &str,
-    settings: &mut BTreeMap<String, (Raw, usize)>,
+    settings: &mut BTreeMap<String, (DeValue<'a>, usize)>,
 ) {
     for (key, value) in table {
         let path = format!("{prefix}{}", key.get_ref());
@@ -213,7 +207,7 @@ fn flatten(
                 flatten(table, &format!("{path}."), text, settings);
             }
             Some(_) | None => {
-                settings.insert(path, (Raw::from_toml(value.get_ref()), line));
+                settings.insert(path, (value.get_ref().clone(), line));
             }
         }
     }
@@ -231,7 +225,7 @@ mod tests {
 
     use super::*;
 
-    fn settings<'a>(text: &str, environment: &'a Environment) -> Settings<'a> {
+    fn settings<'a>(text: &'a str, environment: &'a Environment) -> Settings<'a> {
         Settings::read(text, environment, Path::new("/base"))
     }
 

@@ -1,5 +1,6 @@
 //! `[limits]`: connections, times, rates and cache sizes.
 
+use std::convert::identity;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
@@ -19,42 +20,33 @@ pub struct Limits {
 impl Limits {
     pub(super) fn read(settings: &mut Settings<'_>) -> Self {
         let Self { mut public, mut cache } = Self::default();
-        count(settings, "limits.connections", &mut public.connections);
-        seconds(settings, "limits.head_time_s", &mut public.head_time);
-        seconds(settings, "limits.handshake_time_s", &mut public.handshake_time);
-        seconds(settings, "limits.keep_alive_s", &mut public.keep_alive);
-        seconds(settings, "limits.unread_time_s", &mut public.unread_time);
-        seconds(settings, "limits.stop_time_s", &mut public.stop_time);
-        number(settings, "limits.rate_burst", &mut public.rate.burst);
-        number(settings, "limits.rate_per_second", &mut public.rate.per_second);
-        count(settings, "limits.rate_clients", &mut public.rate_clients);
-        entries(settings, "limits.cached_tokens", &mut cache.verified_tokens);
-        entries(settings, "limits.cached_dead_tokens", &mut cache.dead_tokens);
-        entries(settings, "limits.cached_profiles", &mut cache.profiles);
+        let count = |count| NonZeroUsize::try_from(count).unwrap_or(NonZeroUsize::MAX);
+        let seconds = |seconds: NonZeroU32| Duration::from_secs(seconds.get().into());
+        let entries = |entries: NonZeroU32| u64::from(entries.get());
+        set(settings, "limits.connections", &mut public.connections, count);
+        set(settings, "limits.head_time_s", &mut public.head_time, seconds);
+        set(settings, "limits.handshake_time_s", &mut public.handshake_time, seconds);
+        set(settings, "limits.keep_alive_s", &mut public.keep_alive, seconds);
+        set(settings, "limits.unread_time_s", &mut public.unread_time, seconds);
+        set(settings, "limits.stop_time_s", &mut public.stop_time, seconds);
+        set(settings, "limits.rate_burst", &mut public.rate.burst, identity);
+        set(settings, "limits.rate_per_second", &mut public.rate.per_second, identity);
+        set(settings, "limits.rate_clients", &mut public.rate_clients, count);
+        set(settings, "limits.cached_tokens", &mut cache.verified_tokens, entries);
+        set(settings, "limits.cached_dead_tokens", &mut cache.dead_tokens, entries);
+        set(settings, "limits.cached_profiles", &mut cache.profiles, entries);
         Self { public, cache }
     }
 }
 
-fn number(settings: &mut Settings<'_>, key: &'static str, limit: &mut NonZeroU32) {
+/// Sets `limit` to what `convert` makes of the number at `key`, if that is set.
+fn set<T>(
+    settings: &mut Settings<'_>,
+    key: &'static str,
+    limit: &mut T,
+    convert: fn(NonZeroU32) -> T,
+) {
     if let Some(number) = settings.take(key) {
-        *limit = number;
-    }
-}
-
-fn count(settings: &mut Settings<'_>, key: &'static str, limit: &mut NonZeroUsize) {
-    if let Some(count) = settings.take::<NonZeroU32>(key) {
-        *limit = NonZeroUsize::try_from(count).unwrap_or(NonZeroUsize::MAX);
-    }
-}
-
-fn seconds(settings: &mut Settings<'_>, key: &'static str, limit: &mut Duration) {
-    if let Some(seconds) = settings.take::<NonZeroU32>(key) {
-        *limit = Duration::from_secs(seconds.get().into());
-    }
-}
-
-fn entries(settings: &mut Settings<'_>, key: &'static str, limit: &mut u64) {
-    if let Some(entries) = settings.take::<NonZeroU32>(key) {
-        *limit = entries.get().into();
+        *limit = convert(number);
     }
 }

@@ -55,14 +55,14 @@ impl LogConfig {
 }
 
 impl FromSetting for LogFormat {
-    fn from_setting(raw: &Raw) -> Result<Self, String> {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let expected = "must be \"text\" or \"json\"";
         <Self as ValueEnum>::from_str(raw.text()?, false).map_err(|_| expected.to_owned())
     }
 }
 
 impl FromSetting for LogLevel {
-    fn from_setting(raw: &Raw) -> Result<Self, String> {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let expected = "must be one of error, warn, info, debug, trace";
         <Self as ValueEnum>::from_str(raw.text()?, false).map_err(|_| expected.to_owned())
     }

@@ -98,13 +98,25 @@ impl ProfilesConfig {
         let passwords = read_passwords(settings);
         let certificate_days = settings.take("profiles.certificate_days");
         let duplicate_cn = settings.take("profiles.duplicate_cn").unwrap_or_default();
-        let mut given = Given::take(settings);
+        let mut given = Given::take(settings, origin.clone());
         let profiles = match source.as_deref() {
-            Some("easy-rsa") => easy_rsa(settings, &origin, &mut given, passwords),
+            Some("easy-rsa") => {
+                let pki = given.required("profiles.pki");
+                let template = given.required("profiles.template");
+                let control_key = given.control_key();
+                let fingerprints = given.optional("profiles.fingerprints");
+                pki.zip(template).map(|(pki, template)| Self::EasyRsa {
+                    pki,
+                    template,
+                    control_key,
+                    fingerprints,
+                    passwords,
+                })
+            }
             Some("issue") => {
-                let ca_cert = given.required(settings, &origin, "profiles.ca_cert");
-                let template = given.required(settings, &origin, "profiles.template");
-                let control_key = given.control_key(settings, &origin);
+                let ca_cert = given.required("profiles.ca_cert");
+                let template = given.required("profiles.template");
+                let control_key = given.control_key();
                 let ca_key = given.optional("profiles.ca_key");
                 ca_cert.zip(template).map(|(ca_cert, template)| Self::Issue {
                     ca_cert,
@@ -118,7 +130,7 @@ impl ProfilesConfig {
             }
             Some("directory") => {
                 let crl = given.optional("profiles.crl");
-                let root = given.required(settings, &origin, "profiles.root");
+                let root = given.required("profiles.root");
                 root.map(|root| Self::Directory { root, crl, passwords })
             }
             Some(other) => {
@@ -129,7 +141,7 @@ impl ProfilesConfig {
             None if origin != Origin::Nowhere => return None,
             None => None,
         };
-        given.reject_rest(settings, source.as_deref());
+        given.reject_rest(source.as_deref());
         profiles
     }
 }
@@ -150,31 +162,17 @@ fn read_passwords(settings: &mut Settings<'_>) -> Passwords {
     }
 }
 
-fn easy_rsa(
-    settings: &mut Settings<'_>,
-    origin: &Origin,
-    given: &mut Given,
-    passwords: Passwords,
-) -> Option<ProfilesConfig> {
-    let pki = given.required(settings, origin, "profiles.pki");
-    let template = given.required(settings, origin, "profiles.template");
-    let control_key = given.control_key(settings, origin);
-    let fingerprints = given.optional("profiles.fingerprints");
-    Some(ProfilesConfig::EasyRsa {
-        pki: pki?,
-        template: template?,
-        control_key,
-        fingerprints,
-        passwords,
-    })
-}
-
 /// The paths that are set in `[profiles]`: key, origin, and the path if it is valid. Each source
 /// uses some of them.
-struct Given(Vec<(&'static str, Origin, Option<PathBuf>)>);
+struct Given<'a, 'text> {
+    paths: Vec<(&'static str, Origin, Option<PathBuf>)>,
+    settings: &'a mut Settings<'text>,
+    /// Where `profiles.source` is set.
+    source: Origin,
+}
 
-impl Given {
-    fn take(settings: &mut Settings<'_>) -> Self {
+impl<'a, 'text> Given<'a, 'text> {
+    fn take(settings: &'a mut Settings<'text>, source: Origin) -> Self {
         let keys = [
             "profiles.pki",
             "profiles.template",
@@ -189,30 +187,26 @@ impl Given {
             "profiles.crl",
         ];
         let keys = keys.map(|key| (key, settings.origin(key), settings.take_path(key)));
-        Self(keys.into_iter().filter(|(_, origin, _)| *origin != Origin::Nowhere).collect())
+        let paths = keys.into_iter().filter(|(_, origin, _)| *origin != Origin::Nowhere).collect();
+        Self { paths, settings, source }
     }
 
     /// Takes the path `key`, which is optional.
     fn optional(&mut self, key: &str) -> Option<PathBuf> {
-        let at = self.0.iter().position(|(given, ..)| *given == key)?;
-        self.0.remove(at).2
+        let at = self.paths.iter().position(|(given, ..)| *given == key)?;
+        self.paths.remove(at).2
     }
 
     /// Takes the path `key`, which is required.
-    fn required(
-        &mut self,
-        settings: &mut Settings<'_>,
-        source: &Origin,
-        key: &str,
-    ) -> Option<PathBuf> {
-        if self.0.iter().all(|(given, ..)| *given != key) {
+    fn required(&mut self, key: &str) -> Option<PathBuf> {
+        if self.paths.iter().all(|(given, ..)| *given != key) {
             let what = format!("`{key}` is missing; this source needs it");
-            settings.fault(key, source.clone(), what);
+            self.settings.fault(key, self.source.clone(), what);
         }
         self.optional(key)
     }
 
-    fn control_key(&mut self, settings: &mut Settings<'_>, source: &Origin) -> Option<ControlKey> {
+    fn control_key(&mut self) -> Option<ControlKey> {
         let crypt = self.optional("profiles.tls_crypt").map(ControlKey::TlsCrypt);
         let auth = self.optional("profiles.tls_auth").map(ControlKey::TlsAuth);
         let crypt_v2 = self.optional("profiles.tls_crypt_v2").map(ControlKey::TlsCryptV2);
@@ -224,18 +218,18 @@ impl Given {
             let names =
                 "`profiles.tls_crypt`, `tls_auth`, `tls_crypt_v2` and `tls_crypt_v2_server`";
             let what = format!("only one of {names} can be set");
-            settings.fault("profiles.tls_crypt", source.clone(), what);
+            self.settings.fault("profiles.tls_crypt", self.source.clone(), what);
         }
         first
     }
 
-    fn reject_rest(self, settings: &mut Settings<'_>, source: Option<&str>) {
-        for (key, origin, _) in self.0 {
+    fn reject_rest(self, source: Option<&str>) {
+        for (key, origin, _) in self.paths {
             let what = match source {
                 Some(source) => format!("`{key}` has no effect with source \"{source}\""),
                 None => format!("`{key}` has no effect without `profiles.source`"),
             };
-            settings.fault(key, origin, what);
+            self.settings.fault(key, origin, what);
         }
     }
 }

@@ -24,13 +24,8 @@ pub(crate) fn open(profiles: &ProfilesConfig) -> Result<Box<dyn ProfileSource>, 
             Ok(Box::new(source.with_passwords(*passwords)))
         }
         ProfilesConfig::EasyRsa { pki, template, control_key, fingerprints, passwords } => {
-            let source = EasyRsa::open(easy_rsa(
-                pki,
-                template,
-                control_key.as_ref(),
-                fingerprints.as_deref(),
-            ))?;
-            Ok(Box::new(source.with_passwords(*passwords)))
+            let files = easy_rsa(pki, template, control_key.as_ref(), fingerprints.as_deref());
+            Ok(Box::new(EasyRsa::open(files)?.with_passwords(*passwords)))
         }
         ProfilesConfig::Issue {
             ca_cert,
