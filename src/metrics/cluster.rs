@@ -8,9 +8,6 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Registry, Unit};
 
-/// The one label of a series: its name and value.
-pub(super) type Label = [(&'static str, &'static str); 1];
-
 /// The cluster as this node sees it.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct ClusterReadings {
@@ -72,16 +69,9 @@ impl ClusterReadings {
         }
         let forwarded = ConstCounter::new(self.spends_forwarded);
         registry.register("cluster_spends_forwarded", "Spends forwarded to the leader", forwarded);
-        registry.register("cluster_members", "Nodes that share the ledger", self.roles());
+        let roles = gauges("role", [("voter", self.voters), ("learner", self.learners)]);
+        registry.register("cluster_members", "Nodes that share the ledger", roles);
         self.register_members(registry);
-    }
-
-    fn roles(&self) -> Family<Label, Gauge> {
-        let roles = Family::<Label, Gauge>::default();
-        for (role, count) in [("voter", self.voters), ("learner", self.learners)] {
-            roles.get_or_create(&[("role", role)]).set(whole(count));
-        }
-        roles
     }
 
     fn register_members(&self, registry: &mut Registry) {
@@ -89,13 +79,8 @@ impl ClusterReadings {
             return;
         }
         let numbers = |number: fn(&MemberReading) -> Option<i64>| {
-            let family = Family::<[(&str, String); 1], Gauge>::default();
-            for member in &self.members {
-                if let Some(number) = number(member) {
-                    family.get_or_create(&[("node", member.node.clone())]).set(number);
-                }
-            }
-            family
+            let series = |member: &MemberReading| Some((member.node.clone(), number(member)?));
+            gauges("node", self.members.iter().filter_map(series))
         };
         let reachable = numbers(|member| Some(member.is_reachable.into()));
         let help = "Whether this leader heard from the member recently: 1 or 0";
@@ -108,7 +93,19 @@ impl ClusterReadings {
     }
 }
 
+/// Returns a gauge for each value of `label`, set to its number.
+pub(super) fn gauges(
+    label: &'static str,
+    series: impl IntoIterator<Item = (impl Into<String>, impl TryInto<i64>)>,
+) -> Family<[(&'static str, String); 1], Gauge> {
+    let family = Family::<_, Gauge>::default();
+    for (value, number) in series {
+        family.get_or_create(&[(label, value.into())]).set(whole(number));
+    }
+    family
+}
+
 /// Returns a number as gauges hold it.
-pub(super) fn whole(number: impl TryInto<i64>) -> i64 {
+fn whole(number: impl TryInto<i64>) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
 }

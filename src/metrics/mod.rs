@@ -24,7 +24,7 @@ use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::disk_fault::DiskFault;
 use crate::token::{KeyPurpose, ProfileKind, UnixSeconds};
 
-use cluster::Label;
+use cluster::gauges;
 pub use cluster::{ClusterReadings, MemberReading};
 pub use timed_ledger::TimedLedger;
 
@@ -37,6 +37,9 @@ const COMMIT_SECONDS: [f64; 15] = [
     0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0,
     10.0,
 ];
+
+/// The one label of a series: its name and value.
+type Label = [(&'static str, &'static str); 1];
 
 /// Metrics that are counted as events happen.
 #[derive(Debug)]
@@ -92,47 +95,21 @@ pub struct Readings {
 
 impl Default for Metrics {
     fn default() -> Self {
-        let mut metrics = Self {
-            registry: Registry::with_prefix("jeton"),
-            redemptions: Default::default(),
-            refusals: Family::default(),
-            commits: Histogram::new(COMMIT_SECONDS),
-            failed_commits: Counter::default(),
-            handshakes: Family::default(),
-            expiring_users: Gauge::default(),
-            started_at: SystemClock.now(),
-        };
-        metrics.begin_at_zero();
-        metrics.register();
-        metrics
-    }
-}
-
-impl Metrics {
-    /// Creates every series at zero. Alerts on increase miss a series that first appears at 1.
-    fn begin_at_zero(&self) {
+        let (refusals, handshakes) =
+            (Family::<Label, Counter>::default(), Family::<Label, Counter>::default());
+        // Every series begins at zero. Alerts on increase miss a series that first appears at 1.
         for reason in Reason::ALL {
-            drop(self.refusals.get_or_create(&[("reason", reason.as_str())]));
+            drop(refusals.get_or_create(&[("reason", reason.as_str())]));
         }
         for version in [TlsVersion::V12, TlsVersion::V13] {
-            drop(self.handshakes.get_or_create(&[("version", version.as_str())]));
+            drop(handshakes.get_or_create(&[("version", version.as_str())]));
         }
-    }
-
-    fn register(&mut self) {
-        let Self {
-            registry,
-            redemptions,
-            refusals,
-            commits,
-            failed_commits,
-            handshakes,
-            expiring_users,
-            started_at: _,
-        } = self;
         let family = Family::<Label, Counter>::default();
-        *redemptions = ProfileKind::ALL
+        let redemptions = ProfileKind::ALL
             .map(|kind| family.get_or_create_owned(&[("profile_type", kind.as_str())]));
+        let commits = Histogram::new(COMMIT_SECONDS);
+        let (failed_commits, expiring_users) = (Counter::default(), Gauge::default());
+        let mut registry = Registry::with_prefix("jeton");
         registry.register("redemptions", "Profiles delivered", family);
         registry.register("refusals", "Requests that got no profile", refusals.clone());
         let help = "Time until a change of the ledger was durable";
@@ -145,8 +122,20 @@ impl Metrics {
         registry.register("user_certificates_expiring", help, expiring_users.clone());
         let build = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
         registry.register("build", "The program", build);
+        Self {
+            registry,
+            redemptions,
+            refusals,
+            commits,
+            failed_commits,
+            handshakes,
+            expiring_users,
+            started_at: SystemClock.now(),
+        }
     }
+}
 
+impl Metrics {
     /// Counts a delivered profile.
     pub fn redeemed(&self, kind: ProfileKind) {
         self.redemptions.get(kind as usize).map(Counter::inc);
@@ -216,11 +205,8 @@ impl Readings {
         let mut show = |name, help, number: u64| {
             registry.register(name, help, ConstGauge::new(number));
         };
-        show(
-            "ledger_ready",
-            "Whether the ledger can grant a use: 1 or 0",
-            self.ledger_ready.into(),
-        );
+        let help = "Whether the ledger can grant a use: 1 or 0";
+        show("ledger_ready", help, self.ledger_ready.into());
         let help = "The last entry applied by this node";
         show("ledger_applied_index", help, self.ledger_applied_index);
         let help = "Valid certificates of downloads";
@@ -238,27 +224,14 @@ impl Readings {
             registry.register_with_unit(name, help, Unit::Seconds, expires_at);
         }
         self.cluster.register(&mut registry);
-        registry.register("trusted_keys", "Public keys whose tokens are accepted", self.keys());
+        let keys = self.trusted_keys.iter().map(|(purpose, count)| (purpose.as_str(), *count));
+        let help = "Public keys whose tokens are accepted";
+        registry.register("trusted_keys", help, gauges("purpose", keys));
+        let faults =
+            DiskFault::ALL.map(|fault| (fault.as_str(), self.ledger_disk_fault == Some(fault)));
         let help = "Whether the ledger's disk has this fault: 1 or 0";
-        registry.register("ledger_disk_fault", help, self.disk_faults());
+        registry.register("ledger_disk_fault", help, gauges("fault", faults));
         registry
-    }
-
-    fn disk_faults(&self) -> Family<Label, Gauge> {
-        let faults = Family::<Label, Gauge>::default();
-        for fault in DiskFault::ALL {
-            let is_present = self.ledger_disk_fault == Some(fault);
-            faults.get_or_create(&[("fault", fault.as_str())]).set(is_present.into());
-        }
-        faults
-    }
-
-    fn keys(&self) -> Family<Label, Gauge> {
-        let keys = Family::<Label, Gauge>::default();
-        for (purpose, count) in &self.trusted_keys {
-            keys.get_or_create(&[("purpose", purpose.as_str())]).set(cluster::whole(*count));
-        }
-        keys
     }
 }
 
