@@ -5,6 +5,8 @@ use jiff::tz::TimeZone;
 
 use crate::token::UnixSeconds;
 
+const TO_THE_SECOND: &str = "%F %T %Z";
+
 /// Formats a time in UTC, and also in the local time zone if that differs:
 /// `2026-12-01T12:00:00Z (2026-12-01 13:00:00 CET)`.
 pub(crate) fn both(at: UnixSeconds) -> String {
@@ -13,7 +15,7 @@ pub(crate) fn both(at: UnixSeconds) -> String {
 
 /// Formats a time in the local time zone: `2026-12-01 13:00:00 CET`.
 pub(crate) fn local(at: UnixSeconds) -> String {
-    local_in(at, &TimeZone::system()).unwrap_or_else(|| at.to_string())
+    format_in(at, &TimeZone::system(), TO_THE_SECOND)
 }
 
 /// Formats a time for paper, in the local time zone and rounded down to the minute:
@@ -23,27 +25,19 @@ pub(crate) fn on_paper(at: UnixSeconds) -> String {
 }
 
 fn both_in(at: UnixSeconds, zone: &TimeZone) -> String {
-    match local_in(at, zone) {
-        Some(local) if offset_seconds(at, zone) != Some(0) => format!("{at} ({local})"),
-        _ => at.to_string(),
-    }
+    let differs = timestamp(at).is_some_and(|at| zone.to_offset(at).seconds() != 0);
+    if differs { format!("{at} ({})", format_in(at, zone, TO_THE_SECOND)) } else { at.to_string() }
 }
 
-fn on_paper_in(at: UnixSeconds, zone: &TimeZone) -> String {
+/// Formats a time as [`on_paper`] does, in `zone`.
+pub(super) fn on_paper_in(at: UnixSeconds, zone: &TimeZone) -> String {
+    format_in(at, zone, "%-d %B %Y, %H:%M %Z")
+}
+
+/// Formats a time by a pattern of `strftime`, or as a number if it is beyond the calendar.
+pub(super) fn format_in(at: UnixSeconds, zone: &TimeZone, pattern: &str) -> String {
     let zoned = timestamp(at).map(|at| at.to_zoned_datetime(zone.clone()));
-    zoned.map_or_else(|| at.to_string(), |at| at.strftime("%-d %B %Y, %H:%M %Z").to_string())
-}
-
-fn local_in(at: UnixSeconds, zone: &TimeZone) -> Option<String> {
-    // `strftime` would read its pattern again for each row of a list.
-    let at = timestamp(at)?;
-    let zone = zone.to_offset_info(at);
-    let local = zone.offset().to_datetime(at);
-    Some(format!("{} {} {}", local.date(), local.time(), zone.abbreviation()))
-}
-
-fn offset_seconds(at: UnixSeconds, zone: &TimeZone) -> Option<i32> {
-    Some(zone.to_offset(timestamp(at)?).seconds())
+    zoned.map_or_else(|| at.to_string(), |at| at.strftime(pattern).to_string())
 }
 
 fn timestamp(at: UnixSeconds) -> Option<Timestamp> {

@@ -1,8 +1,9 @@
 //! Times in UTC, and how long it is until them.
 
-use jiff::Timestamp;
+use jiff::tz::TimeZone;
 
 use super::counted;
+use super::local_time::{format_in, on_paper_in};
 use crate::token::UnixSeconds;
 
 const MINUTE_S: u64 = 60;
@@ -25,12 +26,15 @@ impl Moment {
             Some(left) if left > 0 => format!("in {}", span(left)),
             _ => format!("{} ago", span(now.get().saturating_sub(at.get()))),
         };
-        Self { exact: at.to_string(), date: date(at.get()), relative }
+        Self { exact: at.to_string(), date: on_paper_in(at, &TimeZone::UTC), relative }
     }
 
     /// Formats the time of an event, to the second.
     pub(crate) fn event(at: UnixSeconds, now: UnixSeconds) -> Self {
-        Self { date: format_utc(at.get(), "%-d %B %Y, %H:%M:%S UTC"), ..Self::end(at, now) }
+        Self {
+            date: format_in(at, &TimeZone::UTC, "%-d %B %Y, %H:%M:%S UTC"),
+            ..Self::end(at, now)
+        }
     }
 
     /// Formats a beginning. Rounds up, so that it is never announced too early.
@@ -39,21 +43,9 @@ impl Moment {
         let wait = rounded_up(at.get().saturating_sub(now.get()));
         Self {
             exact: at.to_string(),
-            date: date(rounded_up(at.get())),
+            date: on_paper_in(UnixSeconds::new(rounded_up(at.get())), &TimeZone::UTC),
             relative: format!("in {}", span(wait)),
         }
-    }
-}
-
-fn date(seconds: u64) -> String {
-    format_utc(seconds, "%-d %B %Y, %H:%M UTC")
-}
-
-fn format_utc(seconds: u64, format: &str) -> String {
-    let timestamp = i64::try_from(seconds).ok().and_then(|s| Timestamp::from_second(s).ok());
-    match timestamp {
-        Some(timestamp) => timestamp.strftime(format).to_string(),
-        None => UnixSeconds::new(seconds).to_string(),
     }
 }
 
