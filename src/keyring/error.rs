@@ -105,7 +105,7 @@ pub enum KeyringError {
         second: PathBuf,
     },
     /// There is no such signing key.
-    #[error("{path} contains no {purpose} signing key{}", WithId(*id))]
+    #[error("{path} contains no {purpose} signing key{}", with_id(*id))]
     NoSigningKey {
         /// The directory that was searched.
         path: PathBuf,
@@ -135,11 +135,6 @@ pub enum KeyringError {
     Exists(PathBuf),
 }
 
-/// Writes ` with the id ...` if there is an id.
-struct WithId(Option<KeyId>);
-
-impl std::fmt::Display for WithId {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.map_or(Ok(()), |id| write!(f, " with the id {id}"))
-    }
+fn with_id(id: Option<KeyId>) -> String {
+    id.map(|id| format!(" with the id {id}")).unwrap_or_default()
 }

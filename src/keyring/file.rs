@@ -4,10 +4,12 @@
 //! Debian 12 does not read version 2. Both are read. A public key is SPKI (RFC 5280, section
 //! 4.1.2.7).
 
-use ed25519_dalek::pkcs8::{EncodePrivateKey as _, KeypairBytes};
+use ed25519_dalek::pkcs8::{
+    EncodePrivateKey as _, EncodePublicKey as _, KeypairBytes, PublicKeyBytes,
+};
+use pkcs8::der::Decode as _;
 use pkcs8::der::asn1::{BitStringRef, ObjectIdentifier};
 use pkcs8::der::pem::PemLabel as _;
-use pkcs8::der::{Decode as _, Document};
 use pkcs8::spki::AlgorithmIdentifierRef;
 use pkcs8::{
     EncryptedPrivateKeyInfoRef, LineEnding, PrivateKeyInfoRef, SecretDocument,
@@ -30,25 +32,22 @@ const PUBLIC: &str = SubjectPublicKeyInfoRef::PEM_LABEL;
 /// Encodes `key` as PKCS#8 version 1, encrypted if `encryption` is given.
 #[must_use]
 pub fn encode_private(key: &SigningKey, encryption: Option<&Encryption<'_>>) -> Zeroizing<String> {
+    let plain = KeypairBytes { secret_key: *key.dangerous_seed(), public_key: None };
+    let pem = plain.to_pkcs8_der().and_then(|der| private_pem(der.as_bytes(), encryption));
     // The values have fixed sizes, and the tests below check the parameters.
     #[expect(clippy::expect_used, reason = "cannot fail, see above")]
-    try_encode_private(key, encryption).expect("an Ed25519 key always encodes")
+    pem.expect("an Ed25519 key always encodes")
 }
 
-fn try_encode_private(
-    key: &SigningKey,
+fn private_pem(
+    der: &[u8],
     encryption: Option<&Encryption<'_>>,
 ) -> pkcs8::Result<Zeroizing<String>> {
-    let plain = KeypairBytes { secret_key: *key.dangerous_seed(), public_key: None };
-    let der = plain.to_pkcs8_der()?;
-    let pem = match encryption {
-        None => der.to_pem(PRIVATE, LineEnding::LF)?,
-        Some(encryption) => {
-            let info = PrivateKeyInfoRef::try_from(der.as_bytes())?;
-            encryption.encrypt(&info)?.to_pem(ENCRYPTED, LineEnding::LF)?
-        }
-    };
-    Ok(pem)
+    let info = PrivateKeyInfoRef::from_der(der)?;
+    Ok(match encryption {
+        None => SecretDocument::encode_msg(&info)?.to_pem(PRIVATE, LineEnding::LF)?,
+        Some(encryption) => encryption.encrypt(&info)?.to_pem(ENCRYPTED, LineEnding::LF)?,
+    })
 }
 
 /// Decodes a private key: PKCS#8 version 1 or 2, plain or encrypted. The passphrase is ignored if
@@ -60,8 +59,7 @@ fn try_encode_private(
 /// [`KeyFileError::WrongPassphrase`] if it is another one, and otherwise the first error in the
 /// file.
 pub fn decode_private(text: &str, passphrase: Option<&str>) -> Result<SigningKey, KeyFileError> {
-    let text = one_block(text)?;
-    let (label, der) = SecretDocument::from_pem(text).map_err(|_| KeyFileError::Pem)?;
+    let (label, der) = one_block(text)?;
     match label {
         PRIVATE => private_from_der(der.as_bytes()),
         ENCRYPTED => private_from_der(&decrypt(der.as_bytes(), passphrase)?).map_err(|error| {
@@ -82,8 +80,7 @@ pub fn decode_any_private(
     text: &str,
     passphrase: Option<&str>,
 ) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
-    let text = one_block(text)?;
-    let (label, der) = SecretDocument::from_pem(text).map_err(|_| KeyFileError::Pem)?;
+    let (label, der) = one_block(text)?;
     match label {
         PRIVATE | "RSA PRIVATE KEY" | "EC PRIVATE KEY" => Ok(der.to_bytes()),
         ENCRYPTED => {
@@ -105,18 +102,7 @@ pub fn encode_any_private(
     der: &[u8],
     encryption: Option<&Encryption<'_>>,
 ) -> Result<Zeroizing<String>, KeyFileError> {
-    let malformed = |_| KeyFileError::Malformed;
-    let info = PrivateKeyInfoRef::from_der(der).map_err(malformed)?;
-    let pem = match encryption {
-        None => SecretDocument::encode_msg(&info)
-            .map_err(|_| KeyFileError::Malformed)?
-            .to_pem(PRIVATE, LineEnding::LF),
-        Some(encryption) => {
-            let encrypted = encryption.encrypt(&info).map_err(|_| KeyFileError::Malformed)?;
-            encrypted.to_pem(ENCRYPTED, LineEnding::LF)
-        }
-    };
-    pem.map_err(malformed)
+    private_pem(der, encryption).map_err(|_| KeyFileError::Malformed)
 }
 
 fn decrypt(der: &[u8], passphrase: Option<&str>) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
@@ -127,16 +113,9 @@ fn decrypt(der: &[u8], passphrase: Option<&str>) -> Result<Zeroizing<Vec<u8>>, K
 /// Encodes `key` as SPKI.
 #[must_use]
 pub fn encode_public(key: &VerifyingKey) -> String {
+    let pem = PublicKeyBytes(key.to_bytes()).to_public_key_pem(LineEnding::LF);
     #[expect(clippy::expect_used, reason = "the values have a fixed size")]
-    try_encode_public(&key.to_bytes()).expect("an Ed25519 key always encodes")
-}
-
-fn try_encode_public(bytes: &[u8; 32]) -> pkcs8::der::Result<String> {
-    let info = SubjectPublicKeyInfoRef {
-        algorithm: AlgorithmIdentifierRef { oid: ED25519, parameters: None },
-        subject_public_key: BitStringRef::from_bytes(bytes)?,
-    };
-    Document::encode_msg(&info)?.to_pem(PUBLIC, LineEnding::LF)
+    pem.expect("an Ed25519 key always encodes")
 }
 
 /// Decodes a public key.
@@ -146,9 +125,8 @@ fn try_encode_public(bytes: &[u8; 32]) -> pkcs8::der::Result<String> {
 /// [`KeyFileError::PublicKey`] if [`VerifyingKey::from_bytes`] rejects the key, and otherwise the
 /// first error in the file.
 pub fn decode_public(text: &str) -> Result<VerifyingKey, KeyFileError> {
-    let text = one_block(text)?;
     // This wipes a private key that is here by mistake.
-    let (label, der) = SecretDocument::from_pem(text).map_err(|_| KeyFileError::Pem)?;
+    let (label, der) = one_block(text)?;
     if label != PUBLIC {
         return Err(KeyFileError::Label { expected: PUBLIC, found: known_label(label) });
     }
@@ -176,12 +154,12 @@ fn private_from_der(der: &[u8]) -> Result<SigningKey, KeyFileError> {
     Ok(key)
 }
 
-/// Returns `text` without surrounding white space if it is one PEM block and nothing else, so that
-/// a second key is not ignored.
-fn one_block(text: &str) -> Result<&str, KeyFileError> {
+/// Returns the label and the content of `text` if it is one PEM block and nothing else but white
+/// space, so that a second key is not ignored.
+fn one_block(text: &str) -> Result<(&str, SecretDocument), KeyFileError> {
     let text = text.trim_ascii();
     let is_one = text.starts_with("-----BEGIN ") && text.matches("-----BEGIN ").count() == 1;
-    if is_one { Ok(text) } else { Err(KeyFileError::Pem) }
+    SecretDocument::from_pem(text).ok().filter(|_| is_one).ok_or(KeyFileError::Pem)
 }
 
 fn check_algorithm(algorithm: &AlgorithmIdentifierRef<'_>) -> Result<(), KeyFileError> {
@@ -232,6 +210,8 @@ fn whole_bytes(bits: BitStringRef<'_>) -> Result<&[u8; 32], KeyFileError> {
 
 #[cfg(test)]
 mod tests {
+    use pkcs8::der::Document;
+
     use super::*;
 
     const SEED: [u8; 32] = [0x5a; 32];
@@ -249,10 +229,7 @@ mod tests {
     }
 
     fn v2(public: [u8; 32]) -> String {
-        let pair = KeypairBytes {
-            secret_key: SEED,
-            public_key: Some(ed25519_dalek::pkcs8::PublicKeyBytes(public)),
-        };
+        let pair = KeypairBytes { secret_key: SEED, public_key: Some(PublicKeyBytes(public)) };
         pair.to_pkcs8_pem(LineEnding::LF).unwrap().to_string()
     }
 

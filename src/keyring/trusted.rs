@@ -1,7 +1,6 @@
 //! The public keys that verify tokens.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
 
 use crate::token::{KeyId, KeyPurpose, TrustedKey, TrustedKeys};
@@ -82,17 +81,12 @@ impl Keyring {
 
     /// Adds one key.
     pub(super) fn add(&mut self, path: PathBuf, key: TrustedKey) -> Result<(), KeyringError> {
-        match self.keys.entry(key.key.id()) {
-            Entry::Occupied(old) => Err(KeyringError::Duplicate {
-                id: key.key.id(),
-                first: old.get().0.clone(),
-                second: path,
-            }),
-            Entry::Vacant(new) => {
-                new.insert((path, key));
-                Ok(())
-            }
+        let id = key.key.id();
+        if let Some((first, _key)) = self.keys.get(&id) {
+            return Err(KeyringError::Duplicate { id, first: first.clone(), second: path });
         }
+        self.keys.insert(id, (path, key));
+        Ok(())
     }
 }
 
