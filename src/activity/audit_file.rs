@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{Access, access};
 use thiserror::Error;
 
-use crate::os::file_access;
+use crate::os::{durable, file_access};
 
 /// How much of the end of the file a starting node reads: more events than it keeps in memory.
 const READ_MAX: u64 = 4 << 20;
@@ -56,9 +56,7 @@ pub fn check_audit_log(path: &Path) -> Result<(), AuditError> {
 
 /// Checks that a file could be created at `path`.
 fn check_directory(path: &Path) -> Result<(), AuditError> {
-    // A bare file name has the empty path for its parent.
-    let named = path.parent().filter(|dir| !dir.as_os_str().is_empty());
-    let dir = named.unwrap_or_else(|| Path::new("."));
+    let dir = durable::parent(path);
     access(dir, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| io_error(dir, error.into()))
 }
 

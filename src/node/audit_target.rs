@@ -9,6 +9,7 @@ use std::path::Path;
 use crate::activity::{self, AuditError};
 use crate::config::Config;
 use crate::failure::Failure;
+use crate::os::durable;
 
 /// The first byte of every line of an audit log.
 const LINE_BEGIN: u8 = b'{';
@@ -61,10 +62,9 @@ fn is_same(one: &Path, other: &Path) -> bool {
 
 /// Returns `true` if `path` is below `dir`, or would be if it existed.
 fn has(dir: &Path, path: &Path) -> bool {
-    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    let parent = parent.unwrap_or_else(|| Path::new(".")).canonicalize();
-    let within = |path: io::Result<std::path::PathBuf>| matches!((dir.canonicalize(), path), (Ok(dir), Ok(path)) if path.starts_with(&dir));
-    within(parent) || within(path.canonicalize())
+    let Ok(dir) = dir.canonicalize() else { return false };
+    let is_within = |path: &Path| path.canonicalize().is_ok_and(|path| path.starts_with(&dir));
+    is_within(durable::parent(path)) || is_within(path)
 }
 
 /// Rejects an existing file that is not an audit log.

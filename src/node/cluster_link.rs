@@ -117,14 +117,6 @@ impl ClusterLink {
         let (peers, own) = (Arc::clone(&self.peers), self.identity.node_id);
         Arc::new(Issuers::new(peers, own, Arc::clone(ledger) as _))
     }
-
-    pub(super) fn inviter(&self) -> Arc<dyn Inviter> {
-        Arc::new(ClusterInviter {
-            address: self.address.clone(),
-            authority: Arc::clone(self.certificate.authority()),
-            invites: Arc::clone(&self.invites),
-        })
-    }
 }
 
 /// Returns the options for the ledger of a node that has `link`, or none.
@@ -177,19 +169,12 @@ pub(super) async fn transfer_leadership(ledger: &RaftLedger) {
     }
 }
 
-#[derive(Debug)]
-struct ClusterInviter {
-    address: NodeAddress,
-    authority: Arc<Authority>,
-    invites: Arc<Invites>,
-}
-
-impl Inviter for ClusterInviter {
+impl Inviter for ClusterLink {
     fn invite(&self, by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         let secret = Secret::new(random::bytes()?);
         self.invites.open(&secret, Box::new(by)).map_err(|_| NoInvitation::TooMany)?;
-        let (address, fingerprint) = (self.address.clone(), self.authority.fingerprint());
-        let line = JoinLine { address, fingerprint, secret };
+        let fingerprint = self.certificate.authority().fingerprint();
+        let line = JoinLine { address: self.address.clone(), fingerprint, secret };
         Ok((line.to_text(), Invites::LIFETIME.as_secs()))
     }
 }

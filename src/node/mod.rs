@@ -29,7 +29,7 @@ use std::time::Duration;
 
 use rustls::ServerConfig;
 use sd_notify::NotifyState;
-use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 use self::cluster_link::ClusterLink;
 use self::open_files::Connections;
@@ -83,7 +83,7 @@ struct Services {
     redeemer: Arc<Redeemer>,
     log: RedemptionLog,
     admin_door: Arc<AdminDoor>,
-    link: Option<ClusterLink>,
+    link: Option<Arc<ClusterLink>>,
 }
 
 impl Node {
@@ -107,14 +107,14 @@ impl Node {
             config.metrics.map(|address| opening::bind("metrics.listen", address)).transpose()?;
         let identity = Identity::read(&config.ledger.dir);
         let identity = identity.map_err(|error| opening::explain_ledger(&error.into()))?;
-        let link = ClusterLink::open(&config, identity)?;
+        let link = ClusterLink::open(&config, identity)?.map(Arc::new);
         let cluster = config.cluster.listener.as_ref();
         let cluster =
             cluster.map(|listener| opening::bind("cluster.listen", listener.listen)).transpose()?;
-        let options = cluster_link::options(&config.cluster, link.as_ref());
+        let options = cluster_link::options(&config.cluster, link.as_deref());
         let opened = RaftLedger::open(&config.ledger.dir, Arc::new(SystemClock), options).await;
         let ledger = Arc::new(opened.map_err(|error| opening::explain_ledger(&error))?);
-        cluster_link::check_members(&ledger, &config.ledger.dir, link.as_ref())?;
+        cluster_link::check_members(&ledger, &config.ledger.dir, link.as_deref())?;
         link.as_ref().map_or(Ok(()), |link| link.persist(&config))?;
         let socket = has_operators.then_some(&config.admin.socket);
         let socket = socket.map(|path| opening::admin_socket(path)).transpose()?;
@@ -135,7 +135,7 @@ impl Node {
             Arc::clone(&redeemer),
             Arc::clone(&timed),
             ledger.clone(),
-            link.as_ref().map(ClusterLink::inviter),
+            link.clone().map(|link| link as _),
             Arc::clone(&log.activity),
             Arc::clone(&log.metrics),
             certificate.clone().map(|served| served as _),
@@ -173,7 +173,8 @@ impl Node {
         let Self { public, operators, cluster, services } = self;
         let wanted = services.config.limits.public.connections;
         let connections = open_files::divide(wanted, cluster.is_some());
-        let (stopping, stopped) = watch::channel(false);
+        let stopped = CancellationToken::new();
+        let stopping = stopped.clone().drop_guard();
         let ledger = Arc::clone(&services.ledger);
         let end = tokio::spawn(async move {
             let end = tokio::select! {
@@ -182,12 +183,12 @@ impl Node {
             };
             tracing::info!("stopping: finishing the downloads that have begun");
             tell_systemd(NotifyState::Stopping);
-            // Fails only if both doors are closed already.
-            let _ = stopping.send(true);
+            drop(stopping);
             end
         });
         // The cluster door closes last: unfinished downloads may need the other nodes.
-        let (closing_cluster, cluster_closing) = watch::channel(false);
+        let cluster_closed = CancellationToken::new();
+        let closing_cluster = cluster_closed.clone().drop_guard();
         let doors = async {
             let open = Box::pin(services.open_doors(public, operators, connections, &stopped));
             let served = tokio::select! {
@@ -195,12 +196,11 @@ impl Node {
                 never = services.keep_up_to_date(reload) => never,
             };
             cluster_link::transfer_leadership(&services.ledger).await;
-            // Fails only if the cluster door is closed already.
-            let _ = closing_cluster.send(true);
+            drop(closing_cluster);
             served
         };
         let cluster_door =
-            services.cluster_door(cluster, connections.cluster, until(cluster_closing));
+            services.cluster_door(cluster, connections.cluster, cluster_closed.cancelled_owned());
         let (served, ()) = tokio::join!(doors, cluster_door);
         if served.is_err() {
             // Nothing has stopped the doors, so this still waits, and owns the ledger.
@@ -248,13 +248,14 @@ impl Services {
         public: TcpListener,
         AdminListeners { address, socket, metrics }: AdminListeners,
         connections: Connections,
-        stopped: &watch::Receiver<bool>,
+        stopped: &CancellationToken,
     ) -> io::Result<()> {
-        let public = self.public_door(public, connections.public, until(stopped.clone()));
+        let public =
+            self.public_door(public, connections.public, stopped.clone().cancelled_owned());
         let tls = self.admin_tls().map_err(io::Error::other)?;
         let address =
             address.map(|address| AdminListener::Address(address, connections.admin, tls));
-        let door = |listener| self.admin_door(listener, until(stopped.clone()));
+        let door = |listener| self.admin_door(listener, stopped.clone().cancelled_owned());
         let address = door(address);
         let socket = door(socket.map(AdminListener::Socket));
         let metrics = door(metrics.map(AdminListener::Metrics));
@@ -361,9 +362,4 @@ fn tell_systemd(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
         tracing::warn!(%error, "cannot report to systemd");
     }
-}
-
-async fn until(mut stopped: watch::Receiver<bool>) {
-    // An error means that the sender is gone, which is a reason to stop as well.
-    let _ = stopped.wait_for(|stopped| *stopped).await;
 }

@@ -104,7 +104,8 @@ pub(crate) fn sync_name(path: &Path) -> io::Result<()> {
     File::open(parent(path))?.sync_all()
 }
 
-fn parent(path: &Path) -> &Path {
+/// Returns the directory that holds the name of `path`.
+pub(crate) fn parent(path: &Path) -> &Path {
     // The parent of a bare name is the empty path.
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."))
 }
