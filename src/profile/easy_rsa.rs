@@ -273,10 +273,6 @@ impl EasyRsa {
         }
         Ok(key)
     }
-
-    fn is_listed(&self, user: &UserName, clients: &ClientList) -> bool {
-        self.certificate(user, ProfileKind::UserLocked, clients).is_ok()
-    }
 }
 
 impl ProfileSource for EasyRsa {
@@ -284,7 +280,7 @@ impl ProfileSource for EasyRsa {
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
         let clients = self.clients()?;
         let mut users = file::file_stems(&self.files.pki.join("issued"), ".crt")?;
-        users.retain(|user| self.is_listed(user, &clients));
+        users.retain(|user| self.certificate(user, ProfileKind::UserLocked, &clients).is_ok());
         users.sort();
         Ok(users)
     }

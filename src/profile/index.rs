@@ -20,12 +20,12 @@ use thiserror::Error;
 use super::serial::Serial;
 use crate::token::UserName;
 
-/// The status of a certificate.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+/// The status of a certificate, from the best to the worst.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum CertificateStatus {
+    Valid,
     Expired,
     Revoked,
-    Valid,
 }
 
 /// The status of all certificates of an authority.
@@ -42,7 +42,7 @@ impl Index {
     ///
     /// [`IndexFault`] for the first malformed line.
     pub(super) fn parse(text: &str) -> Result<Self, IndexFault> {
-        let mut index = Self { by_serial: HashMap::new(), revoked_names: Vec::new() };
+        let mut index = Self::default();
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             // OpenSSL ends every line with a line feed. Without it, the file is truncated.
             let entry = line.strip_suffix('\n').and_then(IndexEntry::parse);
@@ -58,13 +58,7 @@ impl Index {
         }
         // If a serial occurs twice, the worse status wins.
         let status = self.by_serial.entry(entry.serial).or_insert(entry.status);
-        match entry.status {
-            CertificateStatus::Revoked => *status = CertificateStatus::Revoked,
-            CertificateStatus::Expired if *status == CertificateStatus::Valid => {
-                *status = CertificateStatus::Expired;
-            }
-            CertificateStatus::Expired | CertificateStatus::Valid => {}
-        }
+        *status = entry.status.max(*status);
     }
 
     /// Returns the status of the certificate with this serial number; `None` if the index does not

@@ -34,7 +34,6 @@ mod revoked;
 mod serial;
 mod server;
 mod shared_files;
-mod template;
 mod tls_crypt_v2;
 mod tls_key;
 mod values;

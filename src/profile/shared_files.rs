@@ -6,9 +6,8 @@ use std::sync::Arc;
 use zeroize::Zeroizing;
 
 use super::document::OvpnDocument;
-use super::lint::linted_profile;
+use super::lint::{Subject, lint, linted_profile};
 use super::render::{Material, TLS_KEYS, render};
-use super::template::Template;
 use super::tls_crypt_v2::{self, ServerKey};
 use super::tls_key::{TlsKeyFile, TlsKeyKind};
 use super::{Passwords, Profile, ProfileError, file};
@@ -34,7 +33,7 @@ enum TlsKey {
 impl SharedFiles {
     /// Returns all problems of the files.
     pub(super) fn check(&self) -> impl Iterator<Item = ProfileError> {
-        Template::load(&self.template).err().into_iter().chain(self.read_tls_key().err())
+        self.read_template().err().into_iter().chain(self.read_tls_key().err())
     }
 
     /// Returns the paths of the files.
@@ -45,8 +44,7 @@ impl SharedFiles {
     /// Returns `true` if each download has a TLS key of its own.
     pub(super) fn has_download_keys(&self) -> bool {
         matches!(self.read_tls_key(), Ok(Some(TlsKey::OfServer(_))))
-            && !Template::load(&self.template)
-                .is_ok_and(|template| has_tls_key(&template.document()))
+            && !self.read_template().is_ok_and(|text| has_tls_key(&OvpnDocument::parse(&text)))
     }
 
     /// Renders and lints the profile of `kind` for `user`, with the blocks `own`.
@@ -62,9 +60,9 @@ impl SharedFiles {
         own: &[Material<'_>],
         not_after: Option<UnixSeconds>,
     ) -> Result<Profile, ProfileError> {
-        let template = Template::load(&self.template)?;
+        let template = self.read_template()?;
         let tls_key = self.read_tls_key()?;
-        let document = template.document();
+        let document = OvpnDocument::parse(&template);
         let host = document.first_remote();
         let shared = match &tls_key {
             Some(TlsKey::Shared(kind, key)) => Some(Material { name: kind.block(), body: key }),
@@ -77,6 +75,16 @@ impl SharedFiles {
             Some(TlsKey::OfServer(key)) if !has_tls_key(&document) => profile.with_server_key(key),
             _ => profile,
         })
+    }
+
+    /// Reads a template as installers write it (`client-template.txt` or `client-common.txt`).
+    /// Rejects it if clients would reject every profile rendered from it.
+    fn read_template(&self) -> Result<Zeroizing<String>, ProfileError> {
+        let text = file::read_text(&self.template)?;
+        lint(&text, Subject::Template)
+            .deny_fatal()
+            .map_err(|findings| ProfileError::Template { path: self.template.clone(), findings })?;
+        Ok(text)
     }
 
     fn read_tls_key(&self) -> Result<Option<TlsKey>, ProfileError> {
