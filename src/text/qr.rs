@@ -85,18 +85,12 @@ impl QrDrawing {
 }
 
 fn draw_row(path: &mut String, y: usize, modules: impl Iterator<Item = bool>) {
-    let mut start = None;
-    // A light module after the last one ends an open run.
-    for (x, is_dark) in modules.chain([false]).enumerate() {
-        match (is_dark, start) {
-            (true, None) => start = Some(x),
-            (false, Some(from)) => {
-                let width = x - from;
-                // Writing to a string cannot fail.
-                let _ = write!(path, "M{from} {y}h{width}v1h-{width}z");
-                start = None;
-            }
-            (true, Some(_)) | (false, None) => {}
+    let modules: Vec<_> = modules.enumerate().collect();
+    for run in modules.chunk_by(|(_, left), (_, right)| left == right) {
+        if let [(x, true), ..] = run {
+            let width = run.len();
+            // Writing to a string cannot fail.
+            let _ = write!(path, "M{x} {y}h{width}v1h-{width}z");
         }
     }
 }
