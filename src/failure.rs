@@ -2,7 +2,8 @@
 //! says what to do next.
 
 use std::error::Error;
-use std::fmt;
+use std::path::Path;
+use std::{fmt, io};
 
 use crate::os::disk_fault::DiskFault;
 use crate::os::random::NoRandomness;
@@ -33,6 +34,11 @@ impl Failure {
     /// Makes a failure from texts.
     pub fn say(error: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { error: one_line(&error.into()), hint: one_line(&hint.into()) }
+    }
+
+    /// Returns the function that makes `cannot ACTION PATH: ERROR` of an error of the system.
+    pub(crate) fn cannot(action: &str, path: &Path, hint: &str) -> impl Fn(io::Error) -> Self {
+        move |error| Self::say(format!("cannot {action} {}: {error}", path.display()), hint)
     }
 
     /// Makes a failure from `error`, which should be impossible.

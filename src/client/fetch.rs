@@ -1,7 +1,7 @@
 //! Downloads a profile for a key that is made here and never sent.
 
+use std::fs;
 use std::path::Path;
-use std::{fs, io};
 
 use zeroize::Zeroizing;
 
@@ -16,12 +16,9 @@ use crate::token::url::PublicUrl;
 pub(crate) fn fetch(url: &PublicUrl, token: &str, out: &Path) -> Result<(), Failure> {
     let (key, request) = certificate_request()
         .map_err(|error| Failure::new(&error, "the system gives no randomness; try again"))?;
-    let unwritable = |error: io::Error| {
-        let what = format!("cannot write {}: {error}", out.display());
-        Failure::say(what, "name another file with --out")
-    };
+    let unwritable = Failure::cannot("write", out, "name another file with --out");
     // Nothing is spent if the file cannot be written.
-    durable::write_new(out, 0o600, key.as_bytes()).map_err(unwritable)?;
+    durable::write_new(out, 0o600, key.as_bytes()).map_err(&unwritable)?;
     let profile = PublicClient::new(url).profile(token, &request).inspect_err(|_| {
         // The failure to report is that of the request.
         let _ = fs::remove_file(out);

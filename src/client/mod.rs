@@ -109,10 +109,8 @@ impl AdminClient {
     /// Creates a client of the node at `url`, with the admin token in `file`.
     pub(crate) fn with_token_file(url: NodeUrl, file: &Path) -> Result<Self, Failure> {
         let hint = "make it with `jeton admin-link --role viewer --format token`";
-        let read = fs::read_to_string(file).map(Zeroizing::new).map_err(|error| {
-            Failure::say(format!("cannot read {}: {error}", file.display()), hint)
-        });
-        let token = Zeroizing::new(read?.trim().to_owned());
+        let text = fs::read_to_string(file).map_err(Failure::cannot("read", file, hint));
+        let token = Zeroizing::new(Zeroizing::new(text?).trim().to_owned());
         let (endpoint, credential) = (Endpoint::Url(url), Credential::Token(token));
         Ok(Self { agent: endpoint.agent(), endpoint, credential })
     }

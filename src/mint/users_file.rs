@@ -37,9 +37,11 @@ struct UserEntry {
 /// Reads the users who may have autologin profiles.
 pub(crate) fn read(path: &Path) -> Result<BTreeSet<UserName>, Failure> {
     let hint = "`jeton user list --format toml` writes such a file";
-    let text = std::fs::read_to_string(path).map_err(|error| {
-        Failure::say(format!("cannot read the users file {}: {error}", path.display()), hint)
-    })?;
+    let text = std::fs::read_to_string(path).map_err(Failure::cannot(
+        "read the users file",
+        path,
+        hint,
+    ))?;
     parse(&text).map_err(|error| {
         Failure::say(format!("{} is not a users file: {error}", path.display()), hint)
     })

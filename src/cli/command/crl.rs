@@ -73,10 +73,11 @@ pub(crate) fn run(args: CrlArgs, global: &Global) -> Result<(), Failure> {
         && let Some(from) = &follow.from
     {
         return follow.keep(global, || {
-            fs::read_to_string(from).map_err(|error| {
-                let what = format!("cannot read {}: {error}", from.display());
-                Failure::say(what, "start the node that writes it; `gate.crl` names it there")
-            })
+            fs::read_to_string(from).map_err(Failure::cannot(
+                "read",
+                from,
+                "start the node that writes it; `gate.crl` names it there",
+            ))
         });
     }
     let url = match args.url {

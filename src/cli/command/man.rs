@@ -36,13 +36,12 @@ pub(crate) fn run(args: ManArgs, mut command_line: clap::Command) -> Result<(), 
     command_line.build();
     let written = write_pages(&command_line, &dir)
         .and_then(|()| write_page(&dir.join("jeton.toml.5"), &dir, &configuration_page()));
-    written.map_err(|error| {
-        Failure::say(
-            format!("cannot write manual pages to {}: {error}", dir.display()),
-            "name an existing directory that you may write to with --dir; only manual pages of jeton \
+    written.map_err(Failure::cannot(
+        "write manual pages to",
+        &dir,
+        "name an existing directory that you may write to with --dir; only manual pages of jeton \
              are replaced",
-        )
-    })
+    ))
 }
 
 fn write_pages(command: &clap::Command, dir: &Path) -> io::Result<()> {

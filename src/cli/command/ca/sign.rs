@@ -42,10 +42,11 @@ pub(super) struct SignArgs {
 
 pub(super) fn run(args: &SignArgs, passphrase: &PassphraseArgs) -> Result<(), Failure> {
     let now = SystemClock.now();
-    let request = fs::read_to_string(&args.request).map_err(|error| {
-        let what = format!("cannot read {}: {error}", args.request.display());
-        Failure::say(what, "name the ca.csr that `jeton ca new --request` wrote")
-    })?;
+    let request = fs::read_to_string(&args.request).map_err(Failure::cannot(
+        "read",
+        &args.request,
+        "name the ca.csr that `jeton ca new --request` wrote",
+    ))?;
     let parent = Parent::open(&args.parent, &passphrase.read()?, now)?;
     let signed = sign_request(&parent.authority, &request, now, args.lifetime.end(now));
     let signed = parent.complete(&signed?)?;

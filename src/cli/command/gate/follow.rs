@@ -59,11 +59,9 @@ fn update(node: &AdminClient, args: &FollowArgs) -> Result<(), Failure> {
     rules.parse::<DownloadRules>().map_err(|error| {
         Failure::new(&error, "install the node's version of jeton on this machine")
     })?;
-    write(&args.to, &rules).map_err(|error| {
-        let what = format!("cannot write {}: {error}", args.to.display());
-        Failure::say(
-            what,
-            "name another file with --to, and the same one with `jeton gate --rules`",
-        )
-    })
+    write(&args.to, &rules).map_err(Failure::cannot(
+        "write",
+        &args.to,
+        "name another file with --to, and the same one with `jeton gate --rules`",
+    ))
 }

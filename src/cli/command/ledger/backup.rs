@@ -42,10 +42,11 @@ pub(super) fn run(args: &BackupArgs, global: &Global) -> Result<(), Failure> {
         return Err(exists());
     }
     let backup = args.node.open(&global.load()?)?.backup()?;
-    durable::write_new(path, 0o600, &backup).map_err(|error| {
-        let what = format!("cannot write {}: {error}", path.display());
-        Failure::say(what, "name a new file on a disk with space")
-    })?;
+    durable::write_new(path, 0o600, &backup).map_err(Failure::cannot(
+        "write",
+        path,
+        "name a new file on a disk with space",
+    ))?;
     let copy = LedgerCopy::read(path).map_err(|error| {
         Failure::new(&error, "this backup is of no use: check the disk, and make another one")
     })?;
