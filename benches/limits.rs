@@ -21,10 +21,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use aws_lc_rs::digest::{SHA256, digest};
-use aws_lc_rs::signature::Ed25519KeyPair;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
-use ed25519_dalek::{Signature, VerifyingKey};
+use ed25519_dalek::{Signature, Signer as _, VerifyingKey};
 use jeton::cache::CacheSizes;
 use jeton::keyring::Keyring;
 use jeton::ledger::{Ledger, RequestId};
@@ -36,6 +34,7 @@ use jeton::token::{
     Batch, Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, Token,
     TrustedKey, UnixSeconds, UseLimit, UserName, sign, verify,
 };
+use sha2::{Digest as _, Sha256};
 
 use self::support::figures::{is_filtered, print_rates, report, size};
 use self::support::{lone_ledger, spend_for};
@@ -59,10 +58,10 @@ fn main() {
         || per_second(2_000, || drop(black_box(public.verify_strict(&message, &signature)))),
     );
     let minter = Minter::new(&key(), "https://vpn.example.com".parse().unwrap());
-    let raw_key = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
+    let raw_key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
     let claims = claims();
     pair(
-        "mint a token, in the program | aws-lc's sign",
+        "mint a token, in the program | dalek's sign",
         || per_second(2_000, || drop(black_box(minter.sign(black_box(&claims))))),
         || per_second(2_000, || _ = black_box(raw_key.sign(black_box(&message)))),
     );
@@ -73,7 +72,7 @@ fn main() {
         || per_second(20_000, || drop(black_box(redeemer.verify(black_box(token.as_str()))))),
         || {
             per_second(20_000, || {
-                black_box(digest(&SHA256, black_box(token.as_str().as_bytes())));
+                black_box(Sha256::digest(black_box(token.as_str().as_bytes())));
             })
         },
     );

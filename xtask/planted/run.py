@@ -29,7 +29,7 @@ SWITCH = Path(__file__).with_name("switch.rs")
 FIRST_SEEDS = [0, 100_000, 200_000]
 SIMULATION = "simulated_faults_never"
 
-# How many seeds must pass without a fault. `make test` runs more.
+# How many seeds must pass without a fault. `make test-ledger` runs more.
 CONTROL_SEEDS = 20
 
 # How long one search may take. A run that does not end fails.
