@@ -202,7 +202,7 @@ fn section(tag: u8, value: &impl Serialize) -> Vec<u8> {
 fn write_parts_section(parts: &Parts, sink: &mut dyn FnMut(&[u8])) {
     let encode = |sink: &mut dyn FnMut(&[u8])| {
         let mut to = postcard::Serializer { output: Pages { page: Vec::new(), sink } };
-        let written = parts.serialize(&mut to).and_then(|()| parts.verdicts.write(&mut to));
+        let written = parts.serialize(&mut to);
         #[expect(clippy::expect_used, reason = "the sink cannot fail")]
         written.and_then(|()| to.output.finalize()).expect("states always encode")
     };

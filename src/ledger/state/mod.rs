@@ -6,7 +6,6 @@
 
 pub(super) mod downloads;
 mod forgetting;
-mod random_set;
 mod shared_map;
 pub(super) mod token_table;
 pub(super) mod verdicts;
@@ -57,9 +56,7 @@ pub(super) struct Parts {
     log_time: UnixSeconds,
     revoked: Arc<Revoked>,
     autologin: Arc<BTreeSet<UserName>>,
-    /// The last part of its section, which [`Verdicts::write`] adds.
-    #[serde(skip_serializing)]
-    pub(super) verdicts: Verdicts,
+    verdicts: Verdicts,
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) settled: SettledTime,

@@ -61,11 +61,6 @@ impl Verdicts {
         }
     }
 
-    /// Serializes the verdicts.
-    pub(in crate::ledger) fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        self.serialize(to)
-    }
-
     /// Forgets the buckets that ended at least [`VERDICT_MEMORY`] before `now`.
     pub(in crate::ledger) fn forget(&mut self, now: UnixSeconds) {
         self.0.retain(|bucket, _| {
