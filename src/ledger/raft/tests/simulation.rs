@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::history::{ClientHistory, ResponseCounts};
 use super::link::CLIENTS;
+use super::network::NetworkFaults;
 use super::random_faults::{FaultInjector, FaultKind, Role};
 use super::seeds::{self, Faults, print_line};
 use super::world::{LogRetention, World, simulate};
@@ -199,6 +200,15 @@ fn with_the_shipped_sizes_nodes_catch_up_by_a_long_log_and_by_a_large_snapshot()
         assert_eq!(world.pieces(), 0, "the log was too short");
 
         ledger.compact().await.unwrap();
+        // Without a delay, no time would pass while pieces are sent.
+        world.set_network_faults(NetworkFaults { delay_max_ms: 20, ..NetworkFaults::default() });
+        let watched = world.clone();
+        tokio::spawn(async move {
+            while watched.pieces() < 5 {
+                sleep(Duration::from_millis(10)).await;
+            }
+            panic!("the snapshot is sent again and again");
+        });
         let learner = world.add_learner(4).await;
         world.converged().await;
         assert!(world.pieces() > 0, "the snapshot had one piece");
