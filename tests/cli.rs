@@ -177,7 +177,7 @@ Anyone who has it can sign in. To end it: jeton revoke [..]
         .assert()
         .code(1)
         .stdout_eq("")
-        .stderr_eq("error: the admin door is off\nhint: [..]\n");
+        .stderr_eq("error: the admin listener is off\nhint: [..]\n");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The options of every command, and the configuration that they select.
 
+use std::cell::OnceCell;
 use std::path::PathBuf;
 use std::sync::Once;
 
@@ -37,5 +38,26 @@ impl Global {
         let warn = |warning| output::remark(&format!("warning: {warning}"));
         WARNED.call_once(|| config.warnings.iter().for_each(warn));
         Ok(config)
+    }
+}
+
+/// The configuration, loaded on first use.
+pub(crate) struct LazyConfig<'a> {
+    global: &'a Global,
+    config: OnceCell<Config>,
+}
+
+impl<'a> LazyConfig<'a> {
+    pub(crate) const fn new(global: &'a Global) -> Self {
+        Self { global, config: OnceCell::new() }
+    }
+
+    /// Loads the configuration, once.
+    pub(crate) fn get(&self) -> Result<&Config, Failure> {
+        if let Some(config) = self.config.get() {
+            return Ok(config);
+        }
+        let config = self.global.load()?;
+        Ok(self.config.get_or_init(|| config))
     }
 }

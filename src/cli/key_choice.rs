@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use crate::cli::configured::LazyConfig;
+use crate::cli::global::LazyConfig;
 use crate::failure::Failure;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::mint::signing::signing_key::{load, load_file};

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::ValueHint;
 
-use crate::cli::configured::LazyConfig;
 use crate::cli::global::Global;
+use crate::cli::global::LazyConfig;
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;

@@ -5,7 +5,6 @@
 //! It fails with a [`Failure`](crate::failure::Failure).
 
 mod command;
-mod configured;
 mod error;
 mod follow;
 mod global;

@@ -1,5 +1,6 @@
 //! Asks the public listener of a node whether it is ready.
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,6 @@ use ureq::unversioned::transport::{
     ConnectionDetails, Connector, RustlsConnector, TcpConnector, Transport,
 };
 
-use crate::client::reachable::reachable;
 use crate::config::Public;
 use crate::net::http_server::TrustedProxies;
 
@@ -84,6 +84,17 @@ pub(crate) fn local(public: &Public) -> String {
     format!("{scheme}://{}/readyz", reachable(public.listen))
 }
 
+/// Returns the address to connect to for a listener at `listen`: the loopback address if it listens
+/// on all addresses.
+fn reachable(listen: SocketAddr) -> SocketAddr {
+    let ip = match listen.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+        IpAddr::V4(_) | IpAddr::V6(_) => listen.ip(),
+    };
+    SocketAddr::new(ip, listen.port())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -101,5 +112,14 @@ mod tests {
         assert_eq!(local(&public("0.0.0.0:443", false)), "https://127.0.0.1:443/readyz");
         assert_eq!(local(&public("[::]:8443", true)), "http://[::1]:8443/readyz");
         assert_eq!(local(&public("192.0.2.1:443", false)), "https://192.0.2.1:443/readyz");
+    }
+
+    #[test]
+    fn a_node_on_all_addresses_is_reached_on_loopback() {
+        for (listen, at) in
+            [("0.0.0.0:9", "127.0.0.1:9"), ("[::]:9", "[::1]:9"), ("192.0.2.1:9", "192.0.2.1:9")]
+        {
+            assert_eq!(reachable(listen.parse().unwrap()), at.parse().unwrap());
+        }
     }
 }

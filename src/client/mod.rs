@@ -18,7 +18,6 @@ pub(crate) mod login_name;
 pub(crate) mod members;
 pub(crate) mod public;
 pub(crate) mod query;
-mod reachable;
 pub(crate) mod recording;
 mod socket_transport;
 pub(crate) mod typos;

@@ -9,13 +9,14 @@ use clap::builder::PossibleValue;
 use clap::{ValueEnum, ValueHint};
 use serde_json::{Value, json};
 
-use crate::cli::configured::{AdminAddress, LazyConfig, admin_address};
 use crate::cli::global::Global;
+use crate::cli::global::LazyConfig;
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::cli::terminal::format::LinkFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
 use crate::client::login_name;
+use crate::config::Config;
 use crate::failure::Failure;
 use crate::humanize::local_time;
 use crate::mint;
@@ -124,6 +125,32 @@ pub(crate) fn run(args: AdminLinkArgs, global: &Global) -> Result<(), Failure> {
         output::remark(&sign_in.explanation(address.tunnel_to));
     }
     Ok(())
+}
+
+/// Where browsers find the admin listener.
+#[derive(Clone, Debug)]
+struct AdminAddress {
+    /// Such as `http://127.0.0.1:8444`.
+    origin: String,
+    /// What a tunnel from another machine has to lead to; `None` if it needs none.
+    tunnel_to: Option<SocketAddr>,
+}
+
+/// Returns the address of the admin listener.
+fn admin_address(config: &Config) -> Result<AdminAddress, Failure> {
+    let listen = config.admin.listen.ok_or_else(|| {
+        Failure::say(
+            "the admin listener is off",
+            "set `listen` in [admin], for instance to \"127.0.0.1:8444\", and restart `jeton serve`",
+        )
+    })?;
+    Ok(match config.public_url.as_ref().filter(|_| config.admin.is_exposed()) {
+        Some(url) => {
+            let origin = format!("https://{}:{}", url.host(), listen.port());
+            AdminAddress { origin, tunnel_to: None }
+        }
+        None => AdminAddress { origin: format!("http://{listen}"), tunnel_to: Some(listen) },
+    })
 }
 
 fn login_name() -> Result<NewUserName, Failure> {

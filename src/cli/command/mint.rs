@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
 
-use crate::cli::configured::LazyConfig;
 use crate::cli::global::Global;
+use crate::cli::global::LazyConfig;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::MintFormat;
