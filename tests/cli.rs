@@ -205,7 +205,8 @@ For more information, try '--help'.
 
 "#]],
     );
-    terminal.jeton(&["--version"]).assert().code(0);
+    let version = concat!("jeton ", env!("CARGO_PKG_VERSION"), " ([..])\n");
+    terminal.jeton(&["--version"]).assert().code(0).stdout_eq(version);
 }
 
 #[test]
@@ -429,4 +430,17 @@ hint: check that `jeton serve` runs with this configuration
         .code(1)
         .stdout_eq("{\"ready\":false,\"said\":null,\"status\":null,\"url\":\"https://127.0.0.1:1/readyz\",\"warnings\":[]}\n")
         .stderr_eq("error: [..]\nhint: [..]\n");
+}
+
+mod with_tools {
+    use std::process::Command;
+
+    #[test]
+    #[ignore = "needs git and a checkout"]
+    fn the_version_names_the_commit() {
+        let said = |command: &mut Command| String::from_utf8(command.output().unwrap().stdout);
+        let head = said(Command::new("git").args(["rev-parse", "HEAD"])).unwrap();
+        let version = said(Command::new(env!("CARGO_BIN_EXE_jeton")).arg("--version")).unwrap();
+        assert_eq!(version, format!("jeton {} ({})\n", env!("CARGO_PKG_VERSION"), &head[..7]));
+    }
 }

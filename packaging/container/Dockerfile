@@ -2,6 +2,8 @@
 #
 #   docker build -f packaging/container/Dockerfile -t jeton .
 #
+# With `--build-arg SOURCE_COMMIT=$(git rev-parse HEAD)`, `jeton --version` names the commit.
+#
 # docs/containers.md shows how to run it. It must build with Docker 20.10 (Debian 12).
 FROM rust:1.95-slim-trixie AS build
 # hadolint ignore=DL3008
@@ -11,6 +13,7 @@ RUN apt-get update && \
     rustup target add "$(uname -m)-unknown-linux-musl"
 WORKDIR /src
 COPY . .
+ARG SOURCE_COMMIT
 RUN packaging/static.sh && packaging/container/root.sh target/dist/jeton /image
 
 # The OpenVPN server of compose.yaml.

@@ -10,6 +10,9 @@ use crate::cli::terminal::output;
 use crate::config::{Config, LogFormat, LogLevel};
 use crate::failure::Failure;
 
+/// What `--version` prints: the release, and the commit that `build.rs` found.
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILT_FROM"), ")");
+
 /// The options of every command.
 #[derive(Args, Debug, Default)]
 #[command(next_help_heading = "Global options")]

@@ -20,7 +20,7 @@ use clap::{CommandFactory as _, Parser};
 
 use crate::node::core_dump;
 use command::{CliCommand, sacli};
-use global::Global;
+use global::{Global, VERSION};
 
 #[doc(hidden)]
 pub use crate::mint::bulk::fuzzing;
@@ -42,7 +42,7 @@ Each command has its own --help, with examples.";
 /// uses. There is no token database. Minting needs only a private key. The nodes that serve the
 /// links count the uses in a replicated log.
 #[derive(Parser)]
-#[command(name = "jeton", version, after_help = EXAMPLES, max_term_width = 100)]
+#[command(name = "jeton", version = VERSION, after_help = EXAMPLES, max_term_width = 100)]
 struct Root {
     #[command(flatten)]
     global: Global,

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::cli::error::CliError;
-use crate::cli::global::Global;
+use crate::cli::global::{Global, VERSION};
 use crate::cli::minting::MinterArgs;
 use crate::cli::minting::PermissionArgs;
 use crate::cli::terminal::format::ListFormat;
@@ -108,7 +108,7 @@ pub(crate) struct SacliArgs {
 
 /// Use the command line of OpenVPN Access Server
 #[derive(Parser)]
-#[command(name = NAME, version, max_term_width = 100)]
+#[command(name = NAME, version = VERSION, max_term_width = 100)]
 struct SacliCommand {
     #[command(flatten)]
     args: SacliArgs,
