@@ -4,11 +4,13 @@
 //! delivering a profile takes precedence over logging it.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, SyncSender, TryRecvError};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::audit_file::{AuditError, AuditFile};
 use super::event::Event;
@@ -81,8 +83,11 @@ impl AuditLog {
     /// Queues an event.
     pub(super) fn record(&self, event: Event) {
         let at = event.at;
-        let is_queued =
-            self.queue().as_ref().is_some_and(|queue| queue.try_send(Queued::Event(event)).is_ok());
+        let is_queued = self
+            .queue
+            .lock()
+            .as_ref()
+            .is_some_and(|queue| queue.try_send(Queued::Event(event)).is_ok());
         if is_queued {
             return;
         }
@@ -98,7 +103,7 @@ impl AuditLog {
     /// Reopens the file after it was moved away.
     pub(super) fn reopen(&self) {
         self.state.reopen.store(true, Ordering::Relaxed);
-        if let Some(queue) = &*self.queue() {
+        if let Some(queue) = &*self.queue.lock() {
             // The thread is awake if the queue is full.
             let _ = queue.try_send(Queued::Wake);
         }
@@ -106,30 +111,22 @@ impl AuditLog {
 
     /// Returns what was lost.
     pub(super) fn loss(&self) -> AuditLoss {
-        *self.state.loss()
+        *self.state.loss.lock()
     }
 
     /// Closes the queue and waits at most `timeout` until everything is written. Returns `true` if
     /// it was.
     pub(super) fn close(&self, timeout: Duration) -> bool {
-        *self.queue() = None;
-        let done = self.done.lock().unwrap_or_else(PoisonError::into_inner);
+        *self.queue.lock() = None;
+        let done = self.done.lock();
         done.recv_timeout(timeout) != Err(mpsc::RecvTimeoutError::Timeout)
-    }
-
-    fn queue(&self) -> MutexGuard<'_, Option<SyncSender<Queued>>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl AuditState {
-    fn loss(&self) -> MutexGuard<'_, AuditLoss> {
-        self.loss.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Counts a lost line of an event that happened `at` a time.
     fn lose(&self, at: UnixSeconds, fault: Option<DiskFault>) {
-        let mut loss = self.loss();
+        let mut loss = self.loss.lock();
         *loss = AuditLoss { lines: loss.lines + 1, last_at: at, fault };
     }
 }
@@ -165,7 +162,7 @@ impl AuditWriter {
             Ok(item) => Some(item),
             Err(TryRecvError::Empty) => {
                 if self.state.is_full.swap(false, Ordering::Relaxed) {
-                    let lost = self.state.loss().lines;
+                    let lost = self.state.loss.lock().lines;
                     tracing::warn!(target: "jeton::audit", lost, "the disk keeps up again: audit log lines were lost");
                 }
                 thread::sleep(PAUSE);
@@ -257,9 +254,9 @@ mod tests {
         assert!(log.close(TIMEOUT));
         let did: Vec<_> = lines(&path).iter().map(|line| line["did"].clone()).collect();
         assert_eq!(did, (0..500).map(|number| number.to_string()).collect::<Vec<_>>());
-        assert_eq!(log.loss().lines, 0);
+        assert_eq!(log.loss.lock().lines, 0);
         log.record(done("too late"));
-        assert_eq!(log.loss().lines, 1);
+        assert_eq!(log.loss.lock().lines, 1);
     }
 
     #[test]
@@ -290,7 +287,7 @@ mod tests {
         (0..5).for_each(|_| log.record(done("x")));
         assert!(log.close(TIMEOUT));
         let fault = Some(DiskFault::Full);
-        assert_eq!(log.loss(), AuditLoss { lines: 5, last_at: UnixSeconds::new(7), fault });
+        assert_eq!(log.loss.lock(), AuditLoss { lines: 5, last_at: UnixSeconds::new(7), fault });
     }
 
     /// A pipe whose reader never reads stands for a disk that hangs.
@@ -303,7 +300,7 @@ mod tests {
         let reader = fs::OpenOptions::new().read(true).write(true).open(&path).unwrap();
         let log = AuditLog::open(&path).unwrap();
         (0..2 * QUEUE_MAX).for_each(|_| log.record(done("x")));
-        assert!(log.loss().lines > 0);
+        assert!(log.loss.lock().lines > 0);
         assert!(!log.close(Duration::from_millis(1)));
         drop(reader);
     }

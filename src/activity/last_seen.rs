@@ -1,7 +1,8 @@
 //! When each download last connected, from the status file of an OpenVPN server. Pure.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::ledger::{DownloadIndex, DownloadRecord};
 use crate::token::UnixSeconds;
@@ -17,12 +18,12 @@ impl LastSeen {
     /// Returns when the download was last connected, if that is known.
     #[must_use]
     pub fn get(&self, download: &DownloadRecord) -> Option<UnixSeconds> {
-        self.times().get(&download.common_name()).copied()
+        self.0.lock().get(&download.common_name()).copied()
     }
 
     /// Notes the clients in a status file that the server wrote `at` this time.
     pub fn note(&self, status: &str, at: UnixSeconds) {
-        let mut times = self.times();
+        let mut times = self.0.lock();
         for name in common_names(status) {
             times.insert(name.to_owned(), at);
         }
@@ -32,11 +33,11 @@ impl LastSeen {
     /// [`restore`](Self::restore).
     #[must_use]
     pub fn save(&self, downloads: &DownloadIndex) -> String {
-        let mut times = self.times().clone();
+        let mut times = self.0.lock().clone();
         let known = downloads.iter().map(DownloadRecord::common_name);
         let kept: HashMap<_, _> = known.filter_map(|name| times.remove_entry(&name)).collect();
         let lines = kept.iter().map(|(name, at)| format!("{} {name}\n", at.get())).collect();
-        *self.times() = kept;
+        *self.0.lock() = kept;
         lines
     }
 
@@ -46,11 +47,7 @@ impl LastSeen {
             let (at, name) = line.split_once(' ')?;
             Some((name.to_owned(), UnixSeconds::new(at.parse().ok()?)))
         };
-        self.times().extend(text.lines().filter_map(line));
-    }
-
-    fn times(&self) -> MutexGuard<'_, HashMap<String, UnixSeconds>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().extend(text.lines().filter_map(line));
     }
 }
 

@@ -18,8 +18,9 @@ mod reason;
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use audit_log::AuditLog;
 use budget::Budget;
@@ -130,14 +131,14 @@ impl Activity {
         if let Some(audit) = &self.audit {
             audit.record(event.clone());
         }
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner).push(event);
+        self.recent.lock().push(event);
         Some(left_out)
     }
 
     /// Returns at most `max` of the events for which `wanted` is `true`, newest first.
     pub fn recent(&self, max: usize, wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
         // Requests wait for this lock, so only what is shown is copied.
-        let recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        let recent = self.recent.lock();
         let mut rings = recent.rings().map(|ring| ring.iter().rev().peekable());
         let newest_first = std::iter::from_fn(|| {
             let numbers = rings.each_mut().map(|ring| ring.peek().map(|(number, _)| *number));

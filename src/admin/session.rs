@@ -6,13 +6,14 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::cookie::{Cookie, SameSite};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use parking_lot::Mutex;
 use thiserror::Error;
 
 use crate::cache::digest::{DigestCache, KeyDigest};
@@ -84,7 +85,7 @@ impl Sessions {
     ) -> Result<Cookie<'static>, SessionError> {
         let none = || Ok::<_, Infallible>(Mutex::default());
         let Ok(opened) = self.opened.get_or_insert(KeyDigest::of(session.token.id()), none);
-        let mut opened = opened.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut opened = opened.lock();
         if opened.len() == PER_TOKEN_MAX
             && let Some((first, oldest)) = opened.front()
         {

@@ -1,10 +1,10 @@
 //! Records minted tokens at a node.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use indicatif::ProgressBar;
+use parking_lot::Mutex;
 
 use crate::api::tokens::RECORDS_MAX;
 use crate::client::AdminClient;
@@ -60,7 +60,7 @@ impl Recorder {
             while let Some(some) = requests.get(next.fetch_add(1, Ordering::Relaxed)) {
                 if let Err(error) = self.node.record(some, self.note.as_ref()) {
                     next.store(requests.len(), Ordering::Relaxed);
-                    let mut failed = failed.lock().unwrap_or_else(PoisonError::into_inner);
+                    let mut failed = failed.lock();
                     *failed = Some(error);
                     return;
                 }
@@ -70,7 +70,7 @@ impl Recorder {
         };
         let workers = (requests.len() / REQUESTS_PER_WORKER).clamp(1, WORKERS_MAX);
         thread::scope(|scope| (0..workers).for_each(|_| _ = scope.spawn(work)));
-        let failed = failed.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let failed = failed.into_inner();
         let (Some(error), Some(one)) = (failed, batch.first()) else { return Ok(()) };
         Err(Failure::say(
             format!(

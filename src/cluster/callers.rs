@@ -6,8 +6,9 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::num::{NonZeroU32, NonZeroUsize};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::net::rate_limit::{Rate, Subnet, SubnetRates};
 
@@ -42,7 +43,7 @@ impl Callers {
     /// has connected from that subnet recently.
     pub(super) fn admit(&self, address: IpAddr, now: Duration) -> Option<bool> {
         let subnet = Subnet::of(address);
-        let is_node = self.nodes_seen().get(&subnet).is_some_and(|seen| is_recent(*seen, now));
+        let is_node = self.nodes_seen.lock().get(&subnet).is_some_and(|seen| is_recent(*seen, now));
         (is_node || self.rate.admit(subnet, now).is_ok()).then_some(is_node)
     }
 
@@ -50,13 +51,9 @@ impl Callers {
     pub(super) fn authenticated(&self, address: IpAddr, now: Duration) {
         let subnet = Subnet::of(address);
         self.rate.refund(subnet);
-        let mut nodes_seen = self.nodes_seen();
+        let mut nodes_seen = self.nodes_seen.lock();
         nodes_seen.retain(|_, seen| is_recent(*seen, now));
         nodes_seen.insert(subnet, now);
-    }
-
-    fn nodes_seen(&self) -> MutexGuard<'_, HashMap<Subnet, Duration>> {
-        self.nodes_seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -95,7 +92,7 @@ mod tests {
         for number in 0..3_000_u32 {
             callers.admit(IpAddr::from(number.to_be_bytes()), NOW);
         }
-        let nodes = || callers.nodes_seen().keys().copied().collect::<Vec<_>>();
+        let nodes = || callers.nodes_seen.lock().keys().copied().collect::<Vec<_>>();
         assert_eq!(nodes(), [Subnet::of(address(1))]);
         callers.authenticated(address(2), NOW + NODE_RECENT + Duration::from_secs(1));
         assert_eq!(nodes(), [Subnet::of(address(2))]);

@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::str::FromStr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+use parking_lot::{Mutex, MutexGuard};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 use tokio::time::Instant;
@@ -108,7 +108,7 @@ impl Invites {
 
     /// Returns the invitations that are neither expired nor revoked.
     fn live(&self) -> MutexGuard<'_, HashMap<[u8; 32], OpenInvite>> {
-        let mut open = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.0.lock();
         let now = Instant::now();
         open.retain(|_, invite| now < invite.until && !invite.sponsor.is_revoked());
         open

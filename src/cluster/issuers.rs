@@ -2,11 +2,12 @@
 //! [`IssuingQuestion`] and an [`IssuingAnswer`] in postcard.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::door::ISSUING_PATH;
@@ -83,7 +84,7 @@ impl Issuers {
         while let Some((from, answer)) = answers.next().await {
             match answer {
                 Ok(IssuingAnswer::Ready) => {
-                    *self.last() =
+                    *self.last.lock() =
                         Some(ReadyIssuer { node: from.clone(), needs, at: Instant::now() });
                     return Ok(from.clone());
                 }
@@ -91,7 +92,7 @@ impl Issuers {
                 Ok(_) | Err(_) => {}
             }
         }
-        *self.last() = None;
+        *self.last.lock() = None;
         Err(error)
     }
 
@@ -103,7 +104,7 @@ impl Issuers {
         within: Duration,
     ) -> Result<PeerAddress, IssuingError> {
         let needs = question.needs();
-        let last = self.last().clone().filter(|last| last.at.elapsed() < within);
+        let last = self.last.lock().clone().filter(|last| last.at.elapsed() < within);
         match last.filter(|last| needs == IssuerNeeds::default() || last.needs == needs) {
             Some(last) => Ok(last.node),
             None => self.find(needs).await,
@@ -118,13 +119,9 @@ impl Issuers {
             if !matches!(result, Err(_) | Ok(IssuingAnswer::NotAnIssuer)) {
                 break;
             }
-            *self.last() = None;
+            *self.last.lock() = None;
         }
         result
-    }
-
-    fn last(&self) -> MutexGuard<'_, Option<ReadyIssuer>> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -11,11 +11,12 @@
 
 use std::collections::HashMap;
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hyper::StatusCode;
+use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -148,7 +149,7 @@ impl PeerNetwork {
     }
 
     fn pool(&self, to: &PeerAddress) -> Arc<Pool> {
-        let mut pools = lock(&self.pools);
+        let mut pools = self.pools.lock();
         let known = pools.get(&to.node_id).filter(|pool| pool.address == to.address);
         if let Some(pool) = known {
             return Arc::clone(pool);
@@ -200,14 +201,14 @@ impl Pool {
 
     /// Takes the most recently used connection.
     fn take(&self) -> Option<PeerConnection> {
-        let mut idle = lock(&self.idle);
+        let mut idle = self.idle.lock();
         idle.retain(|idle| idle.since.elapsed() < IDLE_TIME && !idle.connection.is_closed());
         idle.pop().map(|idle| idle.connection)
     }
 
     /// Keeps an idle connection.
     fn keep(&self, connection: PeerConnection) {
-        let mut idle = lock(&self.idle);
+        let mut idle = self.idle.lock();
         if idle.len() < IDLE_MAX {
             idle.push(Idle { connection, since: Instant::now() });
         }
@@ -241,7 +242,7 @@ impl Pool {
         if matches!(answered, Err(CallFailure::Unknown(_)))
             && self.is_silent.load(Ordering::Relaxed)
         {
-            lock(&self.idle).clear();
+            self.idle.lock().clear();
         }
         answered
     }
@@ -260,10 +261,6 @@ fn outcome(
         Err(CallFailure::NotSent(_, why)) => Err(TransportError::NotDelivered(why)),
         Err(CallFailure::Unknown(why)) => Err(TransportError::Unknown(why)),
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl fmt::Debug for PeerNetwork {

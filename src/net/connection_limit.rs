@@ -15,9 +15,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 /// How many slots a network may hold before it counts as busier than others.
@@ -103,7 +104,7 @@ impl ConnectionLimit {
     pub(crate) fn admit(self: &Arc<Self>, address: IpAddr, is_spared: bool) -> (Slot, Eviction) {
         let network = Network { address: network_of(address), is_spared };
         let (evict, evicted) = oneshot::channel();
-        let mut slots = lock(&self.slots);
+        let mut slots = self.slots.lock();
         slots.make_room(1, self.slots_max);
         let rank = Rank { taken: Reverse(1), event: slots.next_event() };
         slots.insert(network, rank, evict);
@@ -190,7 +191,7 @@ impl Slot {
     /// Counts received bytes. The connection takes more slots if it sends many without completing a
     /// request.
     pub(crate) fn received(&self, len: usize) {
-        let mut usage = lock(&self.usage);
+        let mut usage = self.usage.lock();
         usage.input += len;
         let taken = Reverse(1 + usage.input / INPUT_PER_SLOT);
         if taken != usage.rank.taken {
@@ -205,7 +206,7 @@ impl Slot {
     /// Until the door accepts another connection, only the first request changes the rank. The others
     /// do not take the lock that all workers share.
     pub(crate) fn request_began(&self, head_len: usize) {
-        let mut usage = lock(&self.usage);
+        let mut usage = self.usage.lock();
         let unused = usage.input.saturating_sub(head_len);
         usage.input = if unused < INPUT_IGNORED { 0 } else { unused };
         let taken = Reverse(1 + usage.input / INPUT_PER_SLOT);
@@ -217,14 +218,14 @@ impl Slot {
 
     /// Records that a step of the handshake is complete.
     pub(crate) fn step_completed(&self) {
-        let mut usage = lock(&self.usage);
+        let mut usage = self.usage.lock();
         let rank = usage.rank;
         self.change_rank(&mut usage, |slots| Rank { event: slots.next_event(), ..rank });
     }
 
     /// Counts the connection as one from `address`, which a proxy has announced for it.
     pub(crate) fn move_to(&self, address: IpAddr, is_spared: bool) {
-        let (mut usage, mut slots) = (lock(&self.usage), lock(&self.limit.slots));
+        let (mut usage, mut slots) = (self.usage.lock(), self.limit.slots.lock());
         if let Some(evict) = slots.remove(usage.network, usage.rank) {
             usage.network = Network { address: network_of(address), is_spared };
             slots.insert(usage.network, usage.rank, evict);
@@ -232,7 +233,7 @@ impl Slot {
     }
 
     fn change_rank(&self, usage: &mut Usage, rank: impl FnOnce(&mut Slots) -> Rank) {
-        let mut slots = lock(&self.limit.slots);
+        let mut slots = self.limit.slots.lock();
         if let Some(evict) = slots.remove(usage.network, usage.rank) {
             usage.rank = rank(&mut slots);
             slots.insert(usage.network, usage.rank, evict);
@@ -242,8 +243,8 @@ impl Slot {
 
     /// Exempts the connection from being closed for others, and frees its slots.
     pub(crate) fn release(&self) {
-        let usage = lock(&self.usage);
-        lock(&self.limit.slots).remove(usage.network, usage.rank);
+        let usage = self.usage.lock();
+        self.limit.slots.lock().remove(usage.network, usage.rank);
     }
 }
 
@@ -260,10 +261,6 @@ impl Eviction {
             std::future::pending::<()>().await;
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -386,19 +383,19 @@ mod tests {
         // The connection with the most slots goes first.
         connections[3].slot.received(INPUT_PER_SLOT);
         assert_eq!(open(&mut connections), (0..16).filter(|at| *at != 9).collect::<Vec<_>>());
-        assert_eq!(lock(&limit.slots).taken, 16);
+        assert_eq!(limit.slots.lock().taken, 16);
         // One that takes all slots closes the others, and then itself.
         connections[3].slot.received(INPUT_PER_SLOT * 40);
         assert_eq!(open(&mut connections), [0, 1, 2, 4, 5, 6, 7, 8, 10, 11, 12, 13, 14, 15]);
         drop(connections);
-        assert_eq!(lock(&limit.slots).taken, 0);
+        assert_eq!(limit.slots.lock().taken, 0);
     }
 
     #[test]
     fn a_complete_request_frees_the_slots_of_its_own_head_only() {
         let limit = limit(20);
         let connection = connect(&limit, "192.0.2.1");
-        let taken = || lock(&limit.slots).taken;
+        let taken = || limit.slots.lock().taken;
         connection.slot.received(INPUT_PER_SLOT * 4 + 1_000);
         assert_eq!(taken(), 5);
         // Three heads, the first of which has begun.
@@ -422,7 +419,7 @@ mod tests {
         released.slot.release();
         released.slot.received(INPUT_PER_SLOT * 9);
         released.slot.request_began(1);
-        assert_eq!(lock(&limit.slots).taken, 0);
+        assert_eq!(limit.slots.lock().taken, 0);
         let _others = [(); 9].map(|()| connect(&limit, "192.0.2.1"));
         assert!(released.is_open());
     }

@@ -6,8 +6,9 @@
 use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::net::{IpAddr, Ipv6Addr};
 use std::num::{NonZeroU32, NonZeroUsize};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 /// At most `burst` requests at once, and `per_second` a second in the long run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -109,7 +110,7 @@ impl SubnetRates {
         subnet: Subnet,
         change: impl FnOnce([Option<&mut u128>; ROWS], Duration) -> T,
     ) -> T {
-        let (mut hash, mut rows) = (self.hasher.hash_one(subnet), lock(&self.rows));
+        let (mut hash, mut rows) = (self.hasher.hash_one(subnet), self.rows.lock());
         let cells = rows.each_mut().map(|row| {
             // A step of SplitMix64 gives each row a hash of its own.
             hash = (hash ^ hash >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -132,7 +133,7 @@ impl RateLimiter {
     /// can be admitted.
     pub(crate) fn admit(&self, key: impl Hash, now: Duration) -> Result<(), Duration> {
         let hash = self.hasher.hash_one(key);
-        let mut sets = lock(&self.sets);
+        let mut sets = self.sets.lock();
         let set = at_hash(&mut sets, hash).into_iter().flatten();
         if let Some((owner, due)) = set.min_by_key(|(owner, due)| (*owner != hash, *due)) {
             *due = self.gcra.admit(if *owner == hash { *due } else { now }, now)?;
@@ -163,10 +164,6 @@ impl Gcra {
 fn at_hash<T>(items: &mut [T], hash: u64) -> Option<&mut T> {
     let at = hash.checked_rem(items.len() as u64)?;
     items.get_mut(usize::try_from(at).ok()?)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -9,11 +9,12 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use memchr::memmem;
+use parking_lot::Mutex;
 use rustls::client::verify_server_name;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::pem::{self, PemObject as _};
@@ -296,7 +297,7 @@ impl ReloadingCertificate {
     /// Reloads if a file changed or the last attempt failed. Returns `None` if there is nothing new
     /// to report.
     fn reload_if_changed(&self) -> Option<Result<(), TlsError>> {
-        let mut watched = self.watched.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut watched = self.watched.lock();
         let files = [FileVersion::of(&self.chain_path), FileVersion::of(&self.key_path)];
         let changed = watched.files != files;
         if !changed && !watched.rejected {

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 /// Why such files cannot be written, by their paths.
 #[derive(Debug, Default)]
@@ -12,7 +13,7 @@ impl GateFaults {
     /// Notes the error of the last attempt to write `path`, or that it had none. Returns `true` if the
     /// attempt before had one.
     pub(crate) fn note(&self, path: &Path, error: Option<&String>) -> bool {
-        let mut faults = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut faults = self.0.lock();
         match error {
             Some(error) => faults.insert(path.to_owned(), error.clone()).is_some(),
             None => faults.remove(path).is_some(),
@@ -23,6 +24,6 @@ impl GateFaults {
         let alarm = |(path, error): (&PathBuf, _)| {
             format!("cannot write {} for the VPN server: {error}", path.display())
         };
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().map(alarm).collect()
+        self.0.lock().iter().map(alarm).collect()
     }
 }

@@ -7,9 +7,9 @@
 //! the node's own message, whenever the confirmation arrives.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::NodeId;
@@ -57,7 +57,7 @@ struct SentTimes {
 impl Echoes {
     /// Returns the number of the next message, which is sent at `now`.
     pub(crate) fn next_number(&self, now: ClockReading) -> u64 {
-        let mut sent = lock(&self.sent);
+        let mut sent = self.sent.lock();
         let number = sent.count;
         sent.count += 1;
         if sent.times.back().is_none_or(|(_, last)| last.age(now) >= RESOLUTION) {
@@ -71,14 +71,14 @@ impl Echoes {
 
     /// Returns when message `number` was sent, or a time before that; `None` if it is too old.
     pub(crate) fn sent_at(&self, number: u64) -> Option<ClockReading> {
-        let sent = lock(&self.sent);
+        let sent = self.sent.lock();
         let later = sent.times.partition_point(|(first, _)| *first <= number);
         sent.times.get(later.checked_sub(1)?).map(|(_, at)| *at)
     }
 
     /// Records a message of the running incarnation of `from`.
     pub(crate) fn receive(&self, from: NodeId, message: MessageId) {
-        let mut received = lock(&self.received);
+        let mut received = self.received.lock();
         let last = received.entry(from).or_insert(message);
         if last.incarnation != message.incarnation || last.number < message.number {
             *last = message;
@@ -87,12 +87,12 @@ impl Echoes {
 
     /// Returns the last message received from each node.
     pub(crate) fn received(&self) -> LastReceived {
-        lock(&self.received).clone()
+        self.received.lock().clone()
     }
 
     /// Records that an entry is committed that this node proposed after it had received `received`.
     pub(crate) fn confirm(&self, index: u64, received: LastReceived) {
-        let mut confirmed = lock(&self.confirmed);
+        let mut confirmed = self.confirmed.lock();
         if index > confirmed.0 {
             *confirmed = (index, received);
         }
@@ -100,14 +100,10 @@ impl Echoes {
 
     /// Returns the latest confirmation for `to`.
     pub(crate) fn confirmation(&self, to: NodeId) -> Option<Confirmation> {
-        let confirmed = lock(&self.confirmed);
+        let confirmed = self.confirmed.lock();
         let message = confirmed.1.get(&to).copied()?;
         Some(Confirmation { index: confirmed.0, message })
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

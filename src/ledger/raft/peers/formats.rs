@@ -7,7 +7,8 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::ledger::NodeId;
 
@@ -36,12 +37,12 @@ impl Formats {
 
     /// Returns the format for a message to `to`.
     pub(crate) fn of(&self, to: NodeId) -> u16 {
-        self.older().get(&to).copied().unwrap_or_else(|| self.newest())
+        self.older.lock().get(&to).copied().unwrap_or_else(|| self.newest())
     }
 
     /// Notes that `peer` sent a message in `format`.
     pub(crate) fn receive(&self, peer: NodeId, format: u16) {
-        let mut older = self.older();
+        let mut older = self.older.lock();
         if older.get(&peer).is_some_and(|known| *known < format) {
             older.insert(peer, format);
         }
@@ -52,13 +53,9 @@ impl Formats {
     pub(crate) fn refuse(&self, peer: NodeId, sent: u16, newest: u16) -> bool {
         let is_older = newest < sent && self.spoken.contains(&newest);
         if is_older {
-            self.older().insert(peer, newest);
+            self.older.lock().insert(peer, newest);
         }
         is_older
-    }
-
-    fn older(&self) -> MutexGuard<'_, BTreeMap<NodeId, u16>> {
-        self.older.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -8,9 +8,8 @@
 //! Source: "CheckQuorum" in Ongaro's dissertation, section 6.2. openraft's form of it
 //! (`quorum_loss_probe_interval`) looks only at heartbeats, and begins after 450 ms.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use openraft::ServerState;
+use parking_lot::Mutex;
 
 use super::election_timeout::ElectionTimeout;
 use crate::ledger::raft::runtime::Instant;
@@ -43,7 +42,7 @@ impl Pauses {
 
     /// Notes that a request of another node has arrived.
     pub(crate) fn note_request(&self) {
-        if let Some(leadership) = self.leadership().as_mut() {
+        if let Some(leadership) = self.leadership.lock().as_mut() {
             leadership.reached_at = Instant::now();
         }
     }
@@ -54,12 +53,12 @@ impl Pauses {
         if metrics.state == ServerState::Leader && has_other_voters {
             return self.is_pause_of(metrics.vote, metrics.last_applied);
         }
-        *self.leadership() = None;
+        *self.leadership.lock() = None;
         false
     }
 
     fn is_pause_of(&self, vote: Vote, applied: Option<LogId>) -> bool {
-        let (mut leadership, now) = (self.leadership(), Instant::now());
+        let (mut leadership, now) = (self.leadership.lock(), Instant::now());
         leadership.take_if(|earlier| earlier.vote != vote);
         let new = Leadership { vote, applied, applied_at: now, reached_at: now, is_logged: false };
         let leadership = leadership.get_or_insert(new);
@@ -77,10 +76,6 @@ impl Pauses {
             );
         }
         is_pause
-    }
-
-    fn leadership(&self) -> MutexGuard<'_, Option<Leadership>> {
-        self.leadership.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

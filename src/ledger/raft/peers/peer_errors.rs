@@ -2,8 +2,9 @@
 //! for as long as it lasts.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::ledger::NodeId;
 use crate::ledger::raft::runtime::Instant;
@@ -25,7 +26,7 @@ struct PeerError {
 impl PeerErrors {
     /// Notes an error with `node_id`. Returns `true` if it is new.
     pub(crate) fn note(&self, node_id: NodeId, why: String) -> bool {
-        let mut all = self.all();
+        let mut all = self.0.lock();
         let is_new = all.get(&node_id).is_none_or(|known| known.is_over() || known.why != why);
         all.insert(node_id, PeerError { why, at: Instant::now() });
         is_new
@@ -33,18 +34,14 @@ impl PeerErrors {
 
     /// Notes that `node_id` and this node exchange messages.
     pub(crate) fn end(&self, node_id: NodeId) {
-        self.all().remove(&node_id);
+        self.0.lock().remove(&node_id);
     }
 
     /// Returns the present error of each node that has one.
     pub(crate) fn list(&self) -> Vec<(NodeId, String)> {
-        let all = self.all();
+        let all = self.0.lock();
         let present = all.iter().filter(|(_, error)| !error.is_over());
         present.map(|(node_id, error)| (*node_id, error.why.clone())).collect()
-    }
-
-    fn all(&self) -> MutexGuard<'_, BTreeMap<NodeId, PeerError>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

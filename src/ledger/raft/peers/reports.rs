@@ -1,8 +1,9 @@
 //! The clocks and versions that the other nodes report, and when each was last heard from.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::message::Envelope;
 use crate::ledger::raft::runtime::Instant;
@@ -57,12 +58,12 @@ impl PeerReports {
     pub(crate) fn note(&self, head: Envelope, own: UnixSeconds) {
         let Envelope { from, clock, version, newest_version, .. } = head;
         let report = PeerReport { at: Instant::now(), clock, own, version, newest_version };
-        self.all().insert(from, report);
+        self.last.lock().insert(from, report);
     }
 
     /// Returns the last report of `node_id`.
     pub(crate) fn of(&self, node_id: NodeId) -> Option<PeerReport> {
-        self.all().get(&node_id).cloned()
+        self.last.lock().get(&node_id).cloned()
     }
 
     /// Returns how far the clock of `node_id` is ahead of this node's, which shows `own`, in
@@ -81,26 +82,22 @@ impl PeerReports {
     /// Returns how far the clocks with a fresh report are ahead of this node's, which shows `own`,
     /// in seconds.
     pub(crate) fn offsets(&self, own: UnixSeconds) -> Vec<i64> {
-        let all = self.all();
+        let all = self.last.lock();
         let fresh = all.values().filter(|one| one.at.elapsed() <= FRESH);
         fresh.map(|one| one.offset(own)).collect()
     }
 
     /// Notes that `node_id` has moved. Committing its new address may need that node's own copy.
     pub(crate) fn note_move(&self, node_id: NodeId, address: String) {
-        let mut moves = self.moves.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut moves = self.moves.lock();
         moves.insert(node_id, (address, Instant::now()));
     }
 
     /// Returns where `node_id` has moved to, if there is a fresh report.
     pub(super) fn moved_to(&self, node_id: NodeId) -> Option<String> {
-        let moves = self.moves.lock().unwrap_or_else(PoisonError::into_inner);
+        let moves = self.moves.lock();
         let (address, at) = moves.get(&node_id)?;
         (at.elapsed() <= FRESH).then(|| address.clone())
-    }
-
-    fn all(&self) -> MutexGuard<'_, BTreeMap<NodeId, PeerReport>> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,8 +4,7 @@
 //! messages can be sent in between. The receiver asks for the byte that it wants next, so a piece
 //! that is lost or arrives twice does no harm.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::raft::types::{SnapshotMeta, Vote};
@@ -65,7 +64,7 @@ pub(crate) struct IncomingSnapshot(Mutex<Option<(SnapshotPiece, Vec<u8>)>>);
 impl IncomingSnapshot {
     /// Takes a piece. Returns the snapshot once it is complete, else the byte that is wanted next.
     pub(crate) fn take(&self, piece: &SnapshotPiece) -> Result<WholeSnapshot, u64> {
-        let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.0.lock();
         let (first, mut bytes) = match held.take() {
             Some((first, bytes)) if first.is_of(piece) => (first, bytes),
             Some(_) | None => (SnapshotPiece { bytes: Vec::new(), ..piece.clone() }, Vec::new()),

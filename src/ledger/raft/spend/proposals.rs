@@ -1,7 +1,8 @@
 //! The timestamps of the entries that this node has proposed, and that may yet be applied.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::token::UnixSeconds;
 
@@ -18,7 +19,7 @@ struct Inner {
 impl Proposals {
     /// Adds a proposal, and returns its number.
     pub(super) fn add(&self, timestamp: UnixSeconds) -> u64 {
-        let Inner { count, open } = &mut *self.inner();
+        let Inner { count, open } = &mut *self.0.lock();
         *count += 1;
         open.insert(*count, timestamp);
         *count
@@ -26,21 +27,17 @@ impl Proposals {
 
     /// Removes a proposal that was applied, and all before it.
     pub(super) fn applied(&self, number: u64) {
-        self.inner().open.retain(|other, _| *other > number);
+        self.0.lock().open.retain(|other, _| *other > number);
     }
 
     /// Removes a proposal that is not in this leader's log.
     pub(super) fn failed(&self, number: u64) {
-        self.inner().open.remove(&number);
+        self.0.lock().open.remove(&number);
     }
 
     /// Returns the latest timestamp; 0 if there is none.
     pub(super) fn latest(&self) -> UnixSeconds {
-        self.inner().open.values().copied().max().unwrap_or_default()
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().open.values().copied().max().unwrap_or_default()
     }
 }
 

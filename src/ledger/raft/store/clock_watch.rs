@@ -11,9 +11,10 @@
 //! ```
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
@@ -94,7 +95,7 @@ impl ClockWatch {
         let unchanged_since = clock.uptime();
         let inner = Inner { believed, written: believed, unchanged_since, ..Inner::default() };
         let watch = Self { clock, boot_id, disk: Mutex::new(disk), inner: Mutex::new(inner) };
-        watch.inner().current = watch.boot_time();
+        watch.inner.lock().current = watch.boot_time();
         Ok(watch)
     }
 
@@ -111,7 +112,7 @@ impl ClockWatch {
         let (current, uptime) = (self.boot_time(), self.clock.uptime());
         let now = self.clock.now().get();
         let agrees = shared.is_some_and(|time| time.get().abs_diff(now) <= CLOCK_OFFSET_MAX);
-        let mut inner = self.inner();
+        let mut inner = self.inner.lock();
         if is_far(current, inner.current) {
             inner.unchanged_since = uptime;
         }
@@ -126,14 +127,14 @@ impl ClockWatch {
 
     /// Believes the clock as it is now.
     pub(crate) fn believe(&self) {
-        self.inner().believed = Some(self.boot_time());
+        self.inner.lock().believed = Some(self.boot_time());
     }
 
     /// Writes what is believed, if that has changed. Blocks.
     pub(crate) fn persist(&self) -> io::Result<()> {
         // A panic leaves the file whole.
-        let disk = self.disk.lock().unwrap_or_else(PoisonError::into_inner);
-        let Inner { believed, written, .. } = *self.inner();
+        let disk = self.disk.lock();
+        let Inner { believed, written, .. } = *self.inner.lock();
         let Some(at) = believed.filter(|at| {
             !self.boot_id.is_empty() && written.is_none_or(|w| at.abs_diff(w) > WRITTEN_AGAIN)
         }) else {
@@ -142,21 +143,21 @@ impl ClockWatch {
         let boot_time = BootTime { boot_id: self.boot_id.clone(), at };
         let bytes = checksummed::encode(FIRST_LINE, &boot_time).map_err(io::Error::other)?;
         disk.replace(FILE, UNFINISHED, &bytes)?;
-        self.inner().written = Some(at);
+        self.inner.lock().written = Some(at);
         Ok(())
     }
 
     /// Returns `true` if the clock is believed and nothing on this machine contradicts it.
     pub(crate) fn is_believed(&self) -> bool {
         let current = self.boot_time();
-        self.inner().believed.is_some_and(|believed| !is_far(current, believed))
+        self.inner.lock().believed.is_some_and(|believed| !is_far(current, believed))
     }
 
     /// Returns the times between which the current time lies. `ledger` is the time that the ledger
     /// has reached.
     pub(crate) fn time(&self, ledger: UnixSeconds) -> TimeRange {
         let now = self.clock.now();
-        let Inner { believed, by_others, .. } = *self.inner();
+        let Inner { believed, by_others, .. } = *self.inner.lock();
         let by_uptime = match believed {
             Some(booted) => self.since_boot(booted),
             // After a boot, the machine may have been off for long, or its clock may be ahead.
@@ -174,7 +175,7 @@ impl ClockWatch {
     /// has reached.
     pub(crate) fn fault(&self, ledger: UnixSeconds) -> Option<ClockFault> {
         let now = self.clock.now();
-        let Inner { believed, by_others, .. } = *self.inner();
+        let Inner { believed, by_others, .. } = *self.inner.lock();
         let ahead_of = |other: UnixSeconds| {
             let ahead = now.get().cast_signed().saturating_sub(other.get().cast_signed());
             Some(ahead).filter(|ahead| ahead.unsigned_abs() > CLOCK_OFFSET_MAX)
@@ -195,11 +196,6 @@ impl ClockWatch {
     /// Returns the time now if the machine booted at `booted`.
     fn since_boot(&self, booted: i64) -> UnixSeconds {
         UnixSeconds::new(self.clock.uptime().as_secs().saturating_add_signed(booted))
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        // A panic leaves nothing half changed.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

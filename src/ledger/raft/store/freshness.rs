@@ -1,8 +1,9 @@
 //! Until when the applied state is known to be up to date.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::ledger::raft::runtime::Instant;
 use crate::token::UnixSeconds;
@@ -45,18 +46,18 @@ struct Inner {
 impl Freshness {
     /// Records that a leader's message was accepted at `at`.
     pub(crate) fn leader_heard(&self, at: Instant) {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         inner.leader_heard_at = inner.leader_heard_at.max(Some(at));
     }
 
     /// Returns when the last message of a leader was accepted.
     pub(crate) fn leader_heard_at(&self) -> Option<Instant> {
-        self.inner().leader_heard_at
+        self.0.lock().leader_heard_at
     }
 
     /// Records that the committed entry `index` was proposed after `before`.
     pub(crate) fn confirm(&self, index: u64, before: ClockReading) {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         if inner.pending.len() == PENDING_MAX {
             inner.pending.pop_first();
         }
@@ -69,18 +70,14 @@ impl Freshness {
 
     /// Records that all entries up to `index` are applied.
     pub(crate) fn set_applied(&self, index: u64) {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         inner.applied = inner.applied.max(Some(index));
         inner.settle();
     }
 
     /// Returns the last time at which this node is known to have had everything that was committed.
     pub(crate) fn fresh_at(&self) -> Option<ClockReading> {
-        self.inner().fresh_at
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().fresh_at
     }
 }
 
@@ -136,7 +133,7 @@ mod tests {
         freshness.set_applied(42);
         assert_eq!(freshness.fresh_at(), Some(at(7)));
         (100..1_000).for_each(|index| freshness.confirm(index, at(8)));
-        assert_eq!(freshness.inner().pending.len(), PENDING_MAX);
+        assert_eq!(freshness.0.lock().pending.len(), PENDING_MAX);
     }
 
     #[test]

@@ -24,9 +24,9 @@
 //! back to the jeton that wrote it. That one ignores the last part.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{io, mem};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::acknowledged::Acknowledged;
@@ -151,9 +151,9 @@ impl Incarnations {
 
     /// Returns the current incarnation, and stores it first. A lone node never calls this.
     pub(crate) fn current(&self) -> io::Result<u64> {
-        let is_stored = || self.inner().known.own.last() == Some(&self.current);
+        let is_stored = || self.inner.lock().known.own.last() == Some(&self.current);
         if !is_stored() {
-            let disk = self.disk();
+            let disk = self.disk.lock();
             // Another thread may have stored it meanwhile.
             if !is_stored() {
                 self.change(&**disk, |known| {
@@ -171,7 +171,7 @@ impl Incarnations {
     /// Returns this directory's history for a peer whose record of it is `recorded`.
     pub(crate) fn history(&self, recorded: Option<PeerRecord>) -> io::Result<History> {
         self.current()?;
-        let IncarnationFile { own, left, is_old, .. } = &self.inner().known;
+        let IncarnationFile { own, left, is_old, .. } = &self.inner.lock().known;
         let is_recorded = |one: &u64| recorded.is_some_and(|recorded| recorded.incarnation == *one);
         let earlier = own.iter().position(is_recorded).unwrap_or(0);
         let incarnations: Vec<_> = own.iter().skip(earlier).copied().collect();
@@ -182,19 +182,19 @@ impl Incarnations {
 
     /// Returns `true` if this directory was marked as old, in this incarnation or in an earlier one.
     pub(crate) fn is_old(&self) -> bool {
-        self.inner().known.is_old
+        self.inner.lock().known.is_old
     }
 
     /// Marks this directory as old. If that cannot be written, [`Incarnations::persist`] does it.
     pub(crate) fn mark_old(&self) -> io::Result<()> {
-        let mut inner = self.inner();
+        let mut inner = self.inner.lock();
         (inner.known.is_old, inner.is_ahead) = (true, true);
         drop(inner);
         self.persist()
     }
 
     pub(crate) fn peer(&self, node_id: NodeId) -> Option<PeerRecord> {
-        self.inner().known.peers.get(&node_id).copied()
+        self.inner.lock().known.peers.get(&node_id).copied()
     }
 
     /// Checks what a peer sent of itself, and stores it if it is [`Verdict::Known`].
@@ -205,14 +205,14 @@ impl Incarnations {
         history: Option<&History>,
     ) -> io::Result<Verdict> {
         let without_write = || {
-            let verdict = self.inner().known.judge(node_id, sent, history);
+            let verdict = self.inner.lock().known.judge(node_id, sent, history);
             (verdict != Verdict::Known || self.update(node_id, sent)).then_some(verdict)
         };
         if let Some(verdict) = without_write() {
             return Ok(verdict);
         }
         // Other messages may arrive while this one waits for the disk, and during the write.
-        let disk = self.disk();
+        let disk = self.disk.lock();
         let write = || self.change(&**disk, |known| known.admit(node_id, sent, history));
         without_write().map_or_else(write, Ok)
     }
@@ -238,14 +238,14 @@ impl Incarnations {
         if recorded.incarnation == self.current {
             return now < recorded.acknowledged;
         }
-        let held = self.inner().known.left.get(&recorded.incarnation).copied();
+        let held = self.inner.lock().known.left.get(&recorded.incarnation).copied();
         held.is_none_or(|held| held < recorded.acknowledged)
     }
 
     /// Updates what a peer has acknowledged. Returns `false` if `sent` has another incarnation than
     /// the stored one.
     pub(crate) fn update(&self, node_id: NodeId, sent: PeerRecord) -> bool {
-        let Inner { known, is_ahead } = &mut *self.inner();
+        let Inner { known, is_ahead } = &mut *self.inner.lock();
         let stored = known.peers.get_mut(&node_id);
         let Some(stored) = stored.filter(|stored| stored.incarnation == sent.incarnation) else {
             return false;
@@ -258,18 +258,18 @@ impl Incarnations {
     /// Lets the file have the newest format, once no node can go back to a jeton of the first state
     /// version.
     pub(crate) fn follow(&self, version: StateVersion) {
-        let Inner { known, is_ahead } = &mut *self.inner();
+        let Inner { known, is_ahead } = &mut *self.inner.lock();
         *is_ahead |= known.format_2.take_if(|_| version > StateVersion::FIRST).is_some();
     }
 
     /// Writes what is only in memory, such as what the peers have acknowledged.
     pub(crate) fn persist(&self) -> io::Result<()> {
-        let disk = self.disk();
-        if !mem::take(&mut self.inner().is_ahead) {
+        let disk = self.disk.lock();
+        if !mem::take(&mut self.inner.lock().is_ahead) {
             return Ok(());
         }
         let persisted = self.change(&**disk, |_| ());
-        self.inner().is_ahead |= persisted.is_err();
+        self.inner.lock().is_ahead |= persisted.is_err();
         persisted
     }
 
@@ -279,22 +279,12 @@ impl Incarnations {
         disk: &dyn Disk,
         change: impl Fn(&mut IncarnationFile) -> T,
     ) -> io::Result<T> {
-        let mut known = self.inner().known.clone();
+        let mut known = self.inner.lock().known.clone();
         change(&mut known);
         let bytes = known.encode().map_err(io::Error::other)?;
         disk.replace(FILE, UNFINISHED, &bytes)?;
         // Peers may have acknowledged more meanwhile.
-        Ok(change(&mut self.inner().known))
-    }
-
-    fn disk(&self) -> MutexGuard<'_, Box<dyn Disk>> {
-        // A panic leaves the file whole.
-        self.disk.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        // A panic leaves nothing half changed.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        Ok(change(&mut self.inner.lock().known))
     }
 }
 
@@ -574,7 +564,7 @@ mod tests {
         let history = open_at(dir.path(), 2, 10).history(None).unwrap();
         let introduce = || peer.check(NodeId(1), record(2, 11), Some(&history)).unwrap();
         std::thread::scope(|scope| {
-            let disk = peer.disk();
+            let disk = peer.disk.lock();
             let threads = [scope.spawn(introduce), scope.spawn(introduce)];
             // Both wait for the disk by then.
             std::thread::sleep(std::time::Duration::from_millis(100));
@@ -641,9 +631,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let stored = STORED_MAX as u64;
         let node = open(dir.path(), stored);
-        node.inner().known.own = (0..stored).collect();
-        node.inner().known.left = [(0, up_to(0)), (1, up_to(0))].into();
+        node.inner.lock().known.own = (0..stored).collect();
+        node.inner.lock().known.left = [(0, up_to(0)), (1, up_to(0))].into();
         assert!(node.history(None).unwrap().incarnations.into_iter().eq(1..=stored));
-        assert!(node.inner().known.left.keys().eq(&[1]));
+        assert!(node.inner.lock().known.left.keys().eq(&[1]));
     }
 }

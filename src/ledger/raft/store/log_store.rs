@@ -5,11 +5,12 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
@@ -54,7 +55,7 @@ struct Inner {
 
 impl Progress {
     fn begin(&self) {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         if inner.pending == 0 {
             inner.since = Some(Instant::now());
         }
@@ -62,12 +63,8 @@ impl Progress {
     }
 
     fn end(&self) {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         *inner = Inner { pending: inner.pending.saturating_sub(1), since: Some(Instant::now()) };
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -88,7 +85,7 @@ impl LogStore {
 
     /// Returns how far this node has acknowledged votes and entries.
     pub(crate) fn acknowledged(&self) -> Acknowledged {
-        *lock(&self.acknowledged)
+        *self.acknowledged.lock()
     }
 
     /// Returns what is wrong with the disk of the log, if anything is.
@@ -103,7 +100,7 @@ impl LogStore {
     /// Returns `true` if the log has not answered for [`ANSWER_MAX`]. What is submitted now may
     /// still be written, long after its caller has given up.
     pub(crate) fn is_hung(&self) -> bool {
-        let inner = self.progress.inner();
+        let inner = self.progress.0.lock();
         inner.pending > 0 && inner.since.is_some_and(|since| since.elapsed() > ANSWER_MAX)
     }
 
@@ -161,7 +158,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         self.write(vec![Record::Vote(encode(vote)?)]).await?;
-        lock(&self.acknowledged).add_vote(vote);
+        self.acknowledged.lock().add_vote(vote);
         report(|| Step::Vote(*vote));
         Ok(())
     }
@@ -188,7 +185,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         });
         self.submit(records, move |result| {
             if let Some(last) = last.filter(|_| result.is_ok()) {
-                lock(&acknowledged).add_entry(&last);
+                acknowledged.lock().add_entry(&last);
                 report(|| Step::Sync(last));
             }
             callback.io_completed(result);
@@ -204,7 +201,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
         self.write(vec![Record::Purge { index: upto.index(), bytes: encode(&upto)? }]).await?;
         // A snapshot may replace entries that this log never held.
-        lock(&self.acknowledged).add_entry(&upto);
+        self.acknowledged.lock().add_entry(&upto);
         report(|| Step::Purge(upto));
         Ok(())
     }
@@ -250,10 +247,6 @@ fn last_log_id(state: &log::LogState) -> io::Result<Option<LogId>> {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn encode(value: &impl Serialize) -> io::Result<Arc<[u8]>> {
     postcard::to_stdvec(value).map(Arc::from).map_err(io::Error::other)
 }
@@ -272,7 +265,7 @@ mod tests {
         let (progress, first) = (Progress::default(), Instant::now());
         for _ in 0..2 {
             progress.begin();
-            assert_eq!(progress.inner().since, Some(first));
+            assert_eq!(progress.0.lock().since, Some(first));
             tokio::time::advance(ANSWER_MAX).await;
         }
     }

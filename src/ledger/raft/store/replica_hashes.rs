@@ -5,8 +5,8 @@
 //! the sender's last hash, and the receiver compares it with its own.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::{NodeId, State, snapshot};
@@ -62,12 +62,12 @@ struct Comparison {
 impl ReplicaHashes {
     /// Returns this node's last hash.
     pub(crate) fn last(&self) -> Option<ReplicaHash> {
-        self.inner().own.back().copied()
+        self.0.lock().own.back().copied()
     }
 
     /// Adds a hash of this node's state.
     pub(crate) fn add(&self, hash: ReplicaHash) {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         let Inner { own, peers } = &mut *inner;
         if own.len() == KEPT {
             own.pop_front();
@@ -78,7 +78,7 @@ impl ReplicaHashes {
 
     /// Notes the last hash of `peer`. Returns `true` if this shows that its state differs now.
     pub(crate) fn receive(&self, peer: NodeId, hash: ReplicaHash) -> bool {
-        let mut inner = self.inner();
+        let mut inner = self.0.lock();
         let Inner { own, peers } = &mut *inner;
         let new = Comparison { last: hash, equal_at: None, differs_since: None };
         let peer = peers.entry(peer).or_insert(new);
@@ -90,7 +90,7 @@ impl ReplicaHashes {
 
     /// Returns the nodes whose state differs from this node's.
     pub(crate) fn differing(&self) -> Vec<NodeId> {
-        let inner = self.inner();
+        let inner = self.0.lock();
         let differing = inner.peers.iter().filter(|(_, peer)| peer.differs_since.is_some());
         differing.map(|(id, _)| *id).collect()
     }
@@ -98,7 +98,7 @@ impl ReplicaHashes {
     /// Returns `true` if the state of a voter differs from that of this node, `own`, and no majority
     /// of the voters is known to agree with `own` since.
     pub(crate) fn is_doubtful(&self, own: NodeId, voters: &BTreeSet<NodeId>) -> bool {
-        let inner = self.inner();
+        let inner = self.0.lock();
         let compared = || inner.peers.iter().filter(|(id, _)| voters.contains(id));
         let Some(since) = compared().filter_map(|(_, peer)| peer.differs_since).min() else {
             return false;
@@ -108,10 +108,6 @@ impl ReplicaHashes {
         let agree = compared().filter(|(_, peer)| agrees(peer)).count();
         let agree = agree + usize::from(voters.contains(&own));
         agree * 2 <= voters.len()
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -13,10 +13,11 @@
 
 use std::io::{self, BufReader, Read as _};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use thiserror::Error;
 
 use crate::ledger::log::{Disk, DiskFile};
@@ -142,7 +143,7 @@ impl SnapshotFiles {
         &self,
         copy: &dyn Fn() -> io::Result<(SnapshotMeta, State)>,
     ) -> io::Result<SnapshotMeta> {
-        let disk = self.disk();
+        let disk = self.0.disk.lock();
         let write = || {
             let file = disk.create(UNFINISHED)?;
             let (meta, state) = copy()?;
@@ -162,7 +163,7 @@ impl SnapshotFiles {
 
     /// Notes a durable snapshot. One that was built while a later one was installed does not count.
     fn note_newest(&self, meta: &SnapshotMeta, len: u64) {
-        let mut newest = lock(&self.0.newest_meta);
+        let mut newest = self.0.newest_meta.lock();
         if newest.as_ref().is_none_or(|newest| newest.last_log_id <= meta.last_log_id) {
             *newest = Some(meta.clone());
             self.0.newest_len.store(len, Ordering::Relaxed);
@@ -171,7 +172,7 @@ impl SnapshotFiles {
 
     /// Returns why the last snapshot was not written or cannot be read, and when the next is due.
     pub(crate) fn failure(&self) -> MutexGuard<'_, Option<(Arc<io::Error>, Instant)>> {
-        lock(&self.0.failure)
+        self.0.failure.lock()
     }
 
     /// Returns what is wrong with the disk, if the last snapshot could not be written or read.
@@ -194,7 +195,7 @@ impl SnapshotFiles {
         &self,
         decode: impl FnOnce(NextBytes<'_>) -> T,
     ) -> Result<Option<(SnapshotMeta, T)>, SnapshotFileError> {
-        let disk = self.disk();
+        let disk = self.0.disk.lock();
         let io = |path: PathBuf| move |source| SnapshotFileError::Io { path, source };
         let names = names(&**disk).map_err(io(disk.path("")))?;
         let Some(name) = names.last() else { return Ok(None) };
@@ -222,7 +223,7 @@ impl SnapshotFiles {
 
     /// Returns the metadata of the newest snapshot, without waiting for the disk.
     pub(crate) fn newest_meta(&self) -> Option<SnapshotMeta> {
-        lock(&self.0.newest_meta).clone()
+        self.0.newest_meta.lock().clone()
     }
 
     /// Reads the newest snapshot, which has at least the entries of `meta`, and checks it: a damaged
@@ -244,15 +245,6 @@ impl SnapshotFiles {
         });
         Err(io::Error::other(why))
     }
-
-    fn disk(&self) -> MutexGuard<'_, Box<dyn Disk>> {
-        lock(&self.0.disk)
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // A panic leaves nothing half changed in memory.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn name(meta: &SnapshotMeta) -> String {

@@ -1,9 +1,9 @@
 //! Calls: sends a request to another node, and decides whether its answer counts.
 
 use std::io;
-use std::sync::PoisonError;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use thiserror::Error;
 
 use super::Peers;
@@ -182,7 +182,7 @@ impl Peers {
             }
             return;
         }
-        let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut refused = self.refused.lock();
         if refused.as_ref() != Some(refusal) {
             tracing::error!(%by, "the cluster refuses this node: {refusal}");
             *refused = Some(refusal.clone());

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
+
+use parking_lot::Mutex;
 
 use super::Peers;
 use super::calls::NotDone;
@@ -93,7 +94,7 @@ impl Peers {
     /// Returns `true` if a forward arrives for the first time. An answer to one copy of a
     /// duplicated message would not hold for the other.
     pub(crate) fn is_first(&self, from: NodeId, incarnation: u64, number: u64) -> bool {
-        let mut forwards = self.forwards.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut forwards = self.forwards.lock();
         let (of, numbers) = forwards.entry(from).or_insert_with(|| (incarnation, BTreeSet::new()));
         if *of != incarnation {
             (*of, *numbers) = (incarnation, BTreeSet::new());

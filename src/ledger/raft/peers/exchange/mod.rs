@@ -8,10 +8,11 @@ mod headers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use openraft::type_config::async_runtime::watch::WatchReceiver as _;
+use parking_lot::Mutex;
 
 use super::echoes::Echoes;
 use super::election_timeout::ElectionTimeout;
@@ -150,13 +151,13 @@ impl Peers {
 
     /// Returns why the cluster refuses this node, if it does.
     pub(crate) fn refusal(&self) -> Option<PeerRefusal> {
-        let other = || self.refused.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let other = || self.refused.lock().clone();
         self.is_old().then_some(PeerRefusal::OldDirectory).or_else(other)
     }
 
     /// Notes that this node is a member (again): a leader replicates to it, or it commits as one.
     pub(crate) fn note_membership(&self) {
-        let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut refused = self.refused.lock();
         if refused.as_ref() == Some(&PeerRefusal::NotMember) {
             *refused = None;
         }
