@@ -53,6 +53,9 @@ type Rejection = (StatusCode, JoinRefusal);
 /// The body of a response.
 pub(super) type ResponseBody = BoxBody<Bytes, io::Error>;
 
+/// A response, or the status of one without a body.
+type Handled = Result<Response<ResponseBody>, StatusCode>;
+
 /// Handles the messages of other nodes.
 pub trait Receive: Send + Sync {
     /// Carries out a message of the node `from` and returns the answer. An empty answer stands for
@@ -103,76 +106,51 @@ impl ClusterDoor {
         slot: Arc<Slot>,
     ) -> Result<Response<ResponseBody>, Infallible> {
         let path = request.uri().path();
-        Ok(match (request.method(), path, caller) {
+        let response = match (request.method(), path, caller) {
             (&Method::POST, MESSAGE_PATH, Some(caller)) => self.receive(caller, request).await,
             (&Method::POST, ISSUING_PATH, Some(caller)) => self.answer(caller, request).await,
             // Answered without reading the body.
-            (&Method::POST, MESSAGE_PATH | ISSUING_PATH, None) => empty(StatusCode::FORBIDDEN),
+            (&Method::POST, MESSAGE_PATH | ISSUING_PATH, None) => Err(StatusCode::FORBIDDEN),
             (&Method::POST, welcome::JOIN_PATH, _) => self.join(request, slot).await,
-            _ => empty(StatusCode::NOT_FOUND),
-        })
+            _ => Err(StatusCode::NOT_FOUND),
+        };
+        Ok(response.unwrap_or_else(empty))
     }
 
     /// Passes a message to the ledger. A message that was received completely is carried out even
     /// if the caller disconnects.
-    async fn receive(
-        self: Arc<Self>,
-        caller: NodeId,
-        request: Request<Incoming>,
-    ) -> Response<ResponseBody> {
-        let message = match read(request.into_body(), MESSAGE_LEN_MAX, MESSAGE_TIME).await {
-            Ok(message) => message,
-            Err(status) => return empty(status),
-        };
+    async fn receive(self: Arc<Self>, caller: NodeId, request: Request<Incoming>) -> Handled {
+        let message = read(request.into_body(), MESSAGE_LEN_MAX, MESSAGE_TIME).await?;
         let received = tokio::spawn(async move { self.receiver.receive(caller, &message).await });
         match received.await {
-            Ok(answer) if !answer.is_empty() => Response::new(whole(answer)),
+            Ok(answer) if !answer.is_empty() => Ok(Response::new(whole(answer))),
             // The message may have been carried out, so the response breaks off: the caller must
             // not take it for an answer.
-            Ok(_) | Err(_) => Response::new(broken()),
+            Ok(_) | Err(_) => Ok(Response::new(broken())),
         }
     }
 
     /// Answers a question about certificates.
-    async fn answer(
-        self: Arc<Self>,
-        caller: NodeId,
-        request: Request<Incoming>,
-    ) -> Response<ResponseBody> {
-        let question = match read(request.into_body(), QUESTION_LEN_MAX, MESSAGE_TIME).await {
-            Ok(question) => question,
-            Err(status) => return empty(status),
-        };
+    async fn answer(self: Arc<Self>, caller: NodeId, request: Request<Incoming>) -> Handled {
+        let question = read(request.into_body(), QUESTION_LEN_MAX, MESSAGE_TIME).await?;
         let members = self.membership.members_known_here().members;
         if !members.iter().any(|member| member.node_id == caller) {
-            return empty(StatusCode::FORBIDDEN);
+            return Err(StatusCode::FORBIDDEN);
         }
-        let Ok(question) = postcard::from_bytes(&question) else {
-            return empty(StatusCode::BAD_REQUEST);
-        };
+        let question = postcard::from_bytes(&question).map_err(|_| StatusCode::BAD_REQUEST)?;
         let answer = self.issuing.ask(None, question).await.unwrap_or_else(Into::into);
-        match postcard::to_stdvec(&answer) {
-            Ok(answer) => Response::new(whole(answer)),
-            Err(_) => empty(StatusCode::INTERNAL_SERVER_ERROR),
-        }
+        let answer = postcard::to_stdvec(&answer).map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+        Ok(Response::new(whole(answer)))
     }
 
-    async fn join(
-        self: Arc<Self>,
-        request: Request<Incoming>,
-        slot: Arc<Slot>,
-    ) -> Response<ResponseBody> {
-        let body =
-            match read(request.into_body(), welcome::REQUEST_LEN_MAX, JOIN_REQUEST_TIME).await {
-                Ok(body) => body,
-                Err(status) => return empty(status),
-            };
+    async fn join(self: Arc<Self>, request: Request<Incoming>, slot: Arc<Slot>) -> Handled {
+        let body = read(request.into_body(), welcome::REQUEST_LEN_MAX, JOIN_REQUEST_TIME).await?;
         // In a task, so that an invitation is returned even if the caller disconnects.
         let joined = tokio::spawn(async move { self.admit(&body, &slot).await });
         match joined.await {
             Ok(Ok(welcome)) => json(StatusCode::OK, &welcome),
             Ok(Err((status, refused))) => json(status, &refused),
-            Err(_) => empty(StatusCode::INTERNAL_SERVER_ERROR),
+            Err(_) => Err(StatusCode::INTERNAL_SERVER_ERROR),
         }
     }
 
@@ -285,14 +263,12 @@ fn empty(status: StatusCode) -> Response<ResponseBody> {
     response
 }
 
-fn json(status: StatusCode, value: &impl Serialize) -> Response<ResponseBody> {
-    let Ok(text) = serde_json::to_vec(value) else {
-        return empty(StatusCode::INTERNAL_SERVER_ERROR);
-    };
+fn json(status: StatusCode, value: &impl Serialize) -> Handled {
+    let text = serde_json::to_vec(value).map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
     let mut response = empty(status);
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     *response.body_mut() = whole(text);
-    response
+    Ok(response)
 }
 
 fn whole(bytes: Vec<u8>) -> ResponseBody {

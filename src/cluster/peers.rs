@@ -51,6 +51,7 @@ pub struct PeerNetwork {
 }
 
 /// The idle connections to one node.
+#[derive(Default)]
 struct Pool {
     address: String,
     idle: Mutex<Vec<Idle>>,
@@ -154,12 +155,7 @@ impl PeerNetwork {
         if let Some(pool) = known {
             return Arc::clone(pool);
         }
-        let pool = Arc::new(Pool {
-            address: to.address.clone(),
-            idle: Mutex::default(),
-            is_reached: AtomicBool::new(false),
-            is_silent: AtomicBool::new(false),
-        });
+        let pool = Arc::new(Pool { address: to.address.clone(), ..Pool::default() });
         pools.insert(to.node_id, Arc::clone(&pool));
         pool
     }
