@@ -21,6 +21,7 @@ mod client_key;
 mod creation;
 mod crl_file;
 mod error;
+pub(crate) mod params;
 mod signer;
 
 pub use authority::CertificateAuthority;

@@ -13,11 +13,10 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::time::Duration;
 
 use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose, PublicKeyData as _, date_time_ymd,
+    BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
+    PublicKeyData as _, SanType,
 };
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
@@ -27,6 +26,7 @@ use x509_cert::der::{Decode as _, Encode as _};
 use zeroize::Zeroizing;
 
 use super::name;
+use crate::ca::params::certificate_params;
 use crate::ledger::NodeId;
 use crate::ledger::log::FileDisk;
 use crate::os::durable;
@@ -102,10 +102,8 @@ impl Authority {
     ///
     /// Returns [`AuthorityError::Make`] if there is no randomness.
     pub fn make(ledger_id: [u8; 16], now: UnixSeconds) -> Result<Self, AuthorityError> {
-        let mut params = authority_params(ledger_id);
-        set_validity(&mut params, UnixSeconds::new(0), now.plus(AUTHORITY_LIFETIME));
         let key = KeyPair::generate()?;
-        let certificate = params.self_signed(&key)?;
+        let certificate = authority_params(ledger_id, now).self_signed(&key)?;
         let pem = certificate.pem();
         Ok(Self { ledger_id, certificate: certificate.into(), pem, key })
     }
@@ -207,17 +205,15 @@ impl Authority {
         node_id: NodeId,
         now: UnixSeconds,
     ) -> Result<Issued, AuthorityError> {
-        let mut params = CertificateParams::new([name::of(node_id, self.ledger_id)])?;
-        params.distinguished_name.remove(DnType::CommonName);
-        params.distinguished_name.push(DnType::CommonName, node_id.to_string());
-        params.is_ca = IsCa::ExplicitNoCa;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        let valid = now.minus(BACKDATED)..now.plus(NODE_LIFETIME);
+        let mut params = certificate_params(&node_id.to_string(), IsCa::ExplicitNoCa, valid);
+        params.subject_alt_names =
+            vec![SanType::DnsName(name::of(node_id, self.ledger_id).try_into()?)];
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
-        set_validity(&mut params, now.minus(BACKDATED), now.plus(NODE_LIFETIME));
         let key = KeyPair::generate()?;
-        let issuer = authority_params(self.ledger_id);
+        let issuer = authority_params(self.ledger_id, now);
         let certificate = params.signed_by(&key, &Issuer::from_params(&issuer, &self.key))?;
         Ok(Issued {
             chain: vec![certificate.into(), self.certificate.clone()],
@@ -265,24 +261,14 @@ impl FromStr for AuthorityFingerprint {
     }
 }
 
-/// Returns the authority's certificate without validity and key.
-fn authority_params(ledger_id: [u8; 16]) -> CertificateParams {
-    let mut params = CertificateParams::default();
-    params.distinguished_name.remove(DnType::CommonName);
-    params.distinguished_name.push(DnType::CommonName, common_name(ledger_id));
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    params
+/// Returns the certificate of an authority that is created `now`, without its key.
+fn authority_params(ledger_id: [u8; 16], now: UnixSeconds) -> CertificateParams {
+    let valid = UnixSeconds::new(0)..now.plus(AUTHORITY_LIFETIME);
+    certificate_params(&common_name(ledger_id), IsCa::Ca(BasicConstraints::Constrained(0)), valid)
 }
 
 fn common_name(ledger_id: [u8; 16]) -> String {
     format!("jeton cluster {:032x}", u128::from_be_bytes(ledger_id))
-}
-
-fn set_validity(params: &mut CertificateParams, from: UnixSeconds, until: UnixSeconds) {
-    let date = |at: UnixSeconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(at.get());
-    params.not_before = date(from);
-    params.not_after = date(until);
 }
 
 fn io_error(path: &Path) -> impl FnOnce(io::Error) -> AuthorityError {

@@ -1,15 +1,12 @@
 //! Creates the initial, self-signed certificate.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::time::Duration;
 
-use rcgen::{
-    CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, SanType,
-    date_time_ymd,
-};
+use rcgen::{ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
 use zeroize::Zeroizing;
 
 use super::staging::Staging;
+use crate::ca::params::certificate_params;
 use crate::failure::Failure;
 use crate::token::UnixSeconds;
 use crate::token::url::PublicUrl;
@@ -31,13 +28,9 @@ pub(crate) fn write(staging: &Staging, url: &PublicUrl, now: UnixSeconds) -> Res
 /// one of them, and its private key; both PEM.
 fn self_signed(host: &str, now: UnixSeconds) -> Result<(String, Zeroizing<String>), Failure> {
     let create = || -> Result<_, rcgen::Error> {
-        let mut params = CertificateParams::default();
-        set_validity(&mut params, now.minus(BACKDATED), now.plus(LIFETIME));
+        let valid = now.minus(BACKDATED)..now.plus(LIFETIME);
+        let mut params = certificate_params("jeton, self-signed", IsCa::ExplicitNoCa, valid);
         params.subject_alt_names = names(host)?;
-        params.distinguished_name.remove(DnType::CommonName);
-        params.distinguished_name.push(DnType::CommonName, "jeton, self-signed");
-        params.is_ca = IsCa::ExplicitNoCa;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         let key = KeyPair::generate()?;
         Ok((params.self_signed(&key)?.pem(), Zeroizing::new(key.serialize_pem())))
@@ -63,11 +56,4 @@ fn names(host: &str) -> Result<Vec<SanType>, rcgen::Error> {
         Some(address) => SanType::IpAddress(address),
         None => SanType::DnsName(host.try_into()?),
     }])
-}
-
-/// Sets the validity to `from <= now < until`.
-pub(super) fn set_validity(params: &mut CertificateParams, from: UnixSeconds, until: UnixSeconds) {
-    let date_time = |at: UnixSeconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(at.get());
-    params.not_before = date_time(from);
-    params.not_after = date_time(until);
 }

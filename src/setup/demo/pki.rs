@@ -3,18 +3,16 @@
 //!
 //! The keys are P-256, because generating RSA keys takes seconds.
 
-use std::fmt::Write as _;
 use std::time::Duration;
 
 use rcgen::{
-    BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType,
-    ExtendedKeyUsagePurpose, IsCa, KeyIdMethod, KeyPair, KeyUsagePurpose, RevokedCertParams,
-    SerialNumber, date_time_ymd,
+    BasicConstraints, CertificateRevocationListParams, CertifiedIssuer, ExtendedKeyUsagePurpose,
+    IsCa, KeyIdMethod, KeyPair, KeyUsagePurpose, RevokedCertParams, SerialNumber, date_time_ymd,
 };
 
+use crate::ca::params::certificate_params;
 use crate::failure::Failure;
 use crate::os::random;
-use crate::setup::certificate::set_validity;
 use crate::setup::staging::Staging;
 use crate::token::UnixSeconds;
 
@@ -80,9 +78,9 @@ pub(in crate::setup) fn write(
 }
 
 fn ca(now: UnixSeconds) -> Result<Ca, rcgen::Error> {
-    let mut params = params("jeton demo CA", now, CA_LIFETIME);
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    let valid = now.minus(BACKDATED)..now.plus(CA_LIFETIME);
+    let params =
+        certificate_params("jeton demo CA", IsCa::Ca(BasicConstraints::Unconstrained), valid);
     CertifiedIssuer::self_signed(params, KeyPair::generate()?)
 }
 
@@ -94,25 +92,16 @@ fn issue(
     serial: &[u8; 16],
     now: UnixSeconds,
 ) -> Result<(String, String), rcgen::Error> {
-    let mut params = params(name, now, CERTIFICATE_LIFETIME);
+    let valid = now.minus(BACKDATED)..now.plus(CERTIFICATE_LIFETIME);
+    let mut params = certificate_params(name, IsCa::ExplicitNoCa, valid);
     params.serial_number = Some(SerialNumber::from_slice(serial));
-    params.is_ca = IsCa::ExplicitNoCa;
     params.use_authority_key_identifier_extension = true;
-    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     if usage == ExtendedKeyUsagePurpose::ServerAuth {
         params.key_usages.push(KeyUsagePurpose::KeyEncipherment);
     }
     params.extended_key_usages = vec![usage];
     let key = KeyPair::generate()?;
     Ok((params.signed_by(&key, ca)?.pem(), key.serialize_pem()))
-}
-
-fn params(name: &str, now: UnixSeconds, lifetime: u64) -> CertificateParams {
-    let mut params = CertificateParams::default();
-    set_validity(&mut params, now.minus(BACKDATED), now.plus(lifetime));
-    params.distinguished_name.remove(DnType::CommonName);
-    params.distinguished_name.push(DnType::CommonName, name);
-    params
 }
 
 fn crl(ca: &Ca, revoked: &[[u8; 16]], now: UnixSeconds) -> Result<String, rcgen::Error> {
@@ -153,18 +142,12 @@ fn utc_time(at: UnixSeconds) -> String {
 /// positive and with all 16 bytes.
 fn serial() -> Result<[u8; 16], Failure> {
     let mut serial: [u8; 16] = random::bytes()?;
-    if let Some(first) = serial.first_mut() {
-        *first = (*first & 0x3f) | 0x40;
-    }
+    serial[0] = (serial[0] & 0x3f) | 0x40;
     Ok(serial)
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        // Writing to a string cannot fail.
-        let _ = write!(text, "{byte:02X}");
-        text
-    })
+fn hex(serial: &[u8; 16]) -> String {
+    format!("{:032X}", u128::from_be_bytes(*serial))
 }
 
 fn bug(error: &rcgen::Error) -> Failure {

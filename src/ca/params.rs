@@ -1,0 +1,28 @@
+//! The start of each certificate that rcgen makes: those of listeners, of nodes and of the demo.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use rcgen::{CertificateParams, DnType, IsCa, KeyUsagePurpose, date_time_ymd};
+
+use crate::token::UnixSeconds;
+
+/// Returns the parameters of a certificate with this common name. An authority may sign certificates
+/// and lists of revoked ones; any other holder, handshakes.
+pub(crate) fn certificate_params(
+    name: &str,
+    is_ca: IsCa,
+    valid: Range<UnixSeconds>,
+) -> CertificateParams {
+    let date = |at: UnixSeconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(at.get());
+    let mut params = CertificateParams::default();
+    // This replaces rcgen's own name.
+    params.distinguished_name.push(DnType::CommonName, name);
+    params.key_usages = match is_ca {
+        IsCa::Ca(_) => vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign],
+        IsCa::NoCa | IsCa::ExplicitNoCa => vec![KeyUsagePurpose::DigitalSignature],
+    };
+    (params.is_ca, params.not_before, params.not_after) =
+        (is_ca, date(valid.start), date(valid.end));
+    params
+}
