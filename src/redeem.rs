@@ -174,19 +174,19 @@ impl Redeemer {
     ///
     /// [`ProfileError`] if the source cannot be read.
     pub fn users(&self) -> Result<Vec<UserName>, ProfileError> {
-        self.profiles.load().users()
+        self.profiles.load().source.users()
     }
 
     /// Returns `true` if every user can have a profile.
     #[must_use]
     pub fn serves_any_user(&self) -> bool {
-        self.profiles.load().serves_any_user()
+        self.profiles.load().source.serves_any_user()
     }
 
     /// Returns whether the VPN server asks for passwords.
     #[must_use]
     pub fn passwords(&self) -> Passwords {
-        self.profiles.load().passwords()
+        self.profiles.load().source.passwords()
     }
 
     /// Loads the profile of `kind` for `user`, as a download now would.
@@ -205,7 +205,7 @@ impl Redeemer {
     /// Returns `true` if one download can be ended without the others.
     #[must_use]
     pub fn has_download_keys(&self) -> bool {
-        self.profiles.load().has_download_keys()
+        self.profiles.load().source.has_download_keys()
     }
 
     /// Redeems a token, or decides without spending a use.

@@ -254,9 +254,9 @@ mod tests {
         assert!(log.close(TIMEOUT));
         let did: Vec<_> = lines(&path).iter().map(|line| line["did"].clone()).collect();
         assert_eq!(did, (0..500).map(|number| number.to_string()).collect::<Vec<_>>());
-        assert_eq!(log.loss.lock().lines, 0);
+        assert_eq!(log.loss().lines, 0);
         log.record(done("too late"));
-        assert_eq!(log.loss.lock().lines, 1);
+        assert_eq!(log.loss().lines, 1);
     }
 
     #[test]
@@ -287,7 +287,7 @@ mod tests {
         (0..5).for_each(|_| log.record(done("x")));
         assert!(log.close(TIMEOUT));
         let fault = Some(DiskFault::Full);
-        assert_eq!(log.loss.lock(), AuditLoss { lines: 5, last_at: UnixSeconds::new(7), fault });
+        assert_eq!(log.loss(), AuditLoss { lines: 5, last_at: UnixSeconds::new(7), fault });
     }
 
     /// A pipe whose reader never reads stands for a disk that hangs.
@@ -300,7 +300,7 @@ mod tests {
         let reader = fs::OpenOptions::new().read(true).write(true).open(&path).unwrap();
         let log = AuditLog::open(&path).unwrap();
         (0..2 * QUEUE_MAX).for_each(|_| log.record(done("x")));
-        assert!(log.loss.lock().lines > 0);
+        assert!(log.loss().lines > 0);
         assert!(!log.close(Duration::from_millis(1)));
         drop(reader);
     }

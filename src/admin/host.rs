@@ -6,14 +6,13 @@
 
 use std::net::IpAddr;
 
-use actix_web::Error;
-use actix_web::ResponseError as _;
 use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::{HOST, HeaderMap};
 use actix_web::http::uri::Authority;
 use actix_web::middleware::Next;
 use actix_web::web::Data;
+use actix_web::{Error, ResponseError as _};
 
 use super::error::AdminError;
 use crate::net::web_security::values;

@@ -2,11 +2,9 @@
 //! of several authorities, such as that of the PKI above this one.
 
 use std::collections::HashSet;
-use std::fs;
-use std::io;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
+use std::{fs, io, thread};
 
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateRevocationListDer;

@@ -4,8 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use thiserror::Error;
-use x509_cert::builder;
-use x509_cert::der;
+use x509_cert::{builder, der};
 
 use crate::keyring::KeyringError;
 use crate::token::UnixSeconds;

@@ -15,7 +15,7 @@ use zeroize::Zeroizing;
 
 use self::digest::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
-use crate::profile::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource};
+use crate::profile::{Fingerprint, Profile, ProfileError, ProfileSource};
 use crate::text::qr::QrDrawing;
 use crate::token::{
     self, Claims, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
@@ -132,7 +132,7 @@ impl Verified {
 /// A source of profiles with a cache of the rendered ones.
 #[derive(Debug)]
 pub(crate) struct RenderedProfiles {
-    source: Box<dyn ProfileSource>,
+    pub(crate) source: Box<dyn ProfileSource>,
     rendered: DigestCache<Rendered>,
 }
 
@@ -147,18 +147,6 @@ pub(crate) struct Rendered {
 impl RenderedProfiles {
     pub(crate) fn new(source: Box<dyn ProfileSource>, sizes: CacheSizes) -> Self {
         Self { source, rendered: DigestCache::new(sizes.profiles) }
-    }
-
-    pub(crate) fn passwords(&self) -> Passwords {
-        self.source.passwords()
-    }
-
-    pub(crate) fn serves_any_user(&self) -> bool {
-        self.source.serves_any_user()
-    }
-
-    pub(crate) fn has_download_keys(&self) -> bool {
-        self.source.has_download_keys()
     }
 
     /// Loads a profile, as [`ProfileSource::load`] does. An entry is valid while the files are
@@ -188,11 +176,6 @@ impl RenderedProfiles {
         let rendered = Arc::new(Rendered { profile, files, seen_at });
         self.rendered.insert(key, Arc::clone(&rendered));
         Ok(rendered)
-    }
-
-    /// Returns the users of the source, sorted.
-    pub(crate) fn users(&self) -> Result<Vec<UserName>, ProfileError> {
-        self.source.users()
     }
 }
 

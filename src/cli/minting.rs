@@ -4,8 +4,7 @@ use std::path::PathBuf;
 
 use clap::ValueHint;
 
-use crate::cli::global::Global;
-use crate::cli::global::LazyConfig;
+use crate::cli::global::{Global, LazyConfig};
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
@@ -13,10 +12,9 @@ use crate::client::recording::Recorder;
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::ledger::Note;
-use crate::mint::Minter;
 use crate::mint::permission::Permissions;
 use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::users_file;
+use crate::mint::{Minter, users_file};
 use crate::profile::Passwords;
 use crate::token::KeyPurpose;
 use crate::token::url::PublicUrl;

@@ -12,8 +12,7 @@ use crate::client::AdminClient;
 use crate::client::query::{DownloadFilter, TokenFilter};
 use crate::keyring::Keyring;
 use crate::ledger::StateFilter;
-use crate::token::look_alike;
-use crate::token::{Batch, KeyId, Nonce, UserName};
+use crate::token::{Batch, KeyId, Nonce, UserName, look_alike};
 
 /// Returns a warning if people may mistake `user` for another one. Nothing changed for that one.
 pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<String> {

@@ -7,19 +7,21 @@
 //! DIR/cluster/ca-key.pem  its key, accessible by the owner only
 //! ```
 
-use std::fmt;
 use std::fs::{self, DirBuilder};
-use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::sync::Arc;
+use std::{fmt, io};
 
 use rcgen::{
     BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     PublicKeyData as _, SanType,
 };
+use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
+use rustls::sign::CertifiedKey;
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 use x509_cert::der::{Decode as _, Encode as _};
@@ -29,8 +31,7 @@ use super::name;
 use crate::ca::params::certificate_params;
 use crate::ledger::NodeId;
 use crate::ledger::log::FileDisk;
-use crate::os::durable;
-use crate::os::file_access;
+use crate::os::{durable, file_access};
 use crate::token::UnixSeconds;
 
 /// The directory within the ledger's.
@@ -62,8 +63,8 @@ pub struct Authority {
 /// A node's certificate and its key.
 pub(super) struct Issued {
     /// The node's certificate, then the authority's.
-    pub(super) chain: Vec<CertificateDer<'static>>,
-    pub(super) key: PrivateKeyDer<'static>,
+    pub(super) certified: Arc<CertifiedKey>,
+    pub(super) issued_at: UnixSeconds,
     /// When it expires.
     pub(super) not_after: UnixSeconds,
 }
@@ -215,11 +216,11 @@ impl Authority {
         let key = KeyPair::generate()?;
         let issuer = authority_params(self.ledger_id, now);
         let certificate = params.signed_by(&key, &Issuer::from_params(&issuer, &self.key))?;
-        Ok(Issued {
-            chain: vec![certificate.into(), self.certificate.clone()],
-            key: PrivatePkcs8KeyDer::from(key.serialize_der()).into(),
-            not_after: now.plus(NODE_LIFETIME),
-        })
+        let chain = vec![certificate.into(), self.certificate.clone()];
+        let key = PrivatePkcs8KeyDer::from(key.serialize_der()).into();
+        let certified = CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider());
+        let certified = Arc::new(certified.map_err(|_| AuthorityError::Damaged)?);
+        Ok(Issued { certified, issued_at: now, not_after: now.plus(NODE_LIFETIME) })
     }
 }
 
@@ -306,7 +307,7 @@ mod tests {
     fn a_certificate_names_one_node_of_one_ledger() {
         let authority = Authority::make([7; 16], NOW).unwrap();
         let issued = authority.issue(NodeId(0xabc), NOW).unwrap();
-        let [leaf, ca] = issued.chain.as_slice() else { panic!() };
+        let [leaf, ca] = issued.certified.cert.as_slice() else { panic!() };
         assert_eq!(name::node_of(leaf, [7; 16]), Some(NodeId(0xabc)));
         assert_eq!(name::node_of(leaf, [8; 16]), None);
         assert_eq!(name::node_of(ca, [7; 16]), None);

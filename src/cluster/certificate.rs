@@ -15,7 +15,7 @@ use rustls::sign::CertifiedKey;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::authority::{Authority, AuthorityError};
+use super::authority::{Authority, AuthorityError, Issued};
 use crate::ledger::NodeId;
 use crate::net::tls::TlsError;
 use crate::os::clock::Clock;
@@ -32,13 +32,7 @@ pub struct NodeCertificate {
     authority: Arc<Authority>,
     node_id: NodeId,
     provider: Arc<CryptoProvider>,
-    current: ArcSwap<CurrentCertificate>,
-}
-
-struct CurrentCertificate {
-    certified: Arc<CertifiedKey>,
-    issued_at: UnixSeconds,
-    not_after: UnixSeconds,
+    current: ArcSwap<Issued>,
 }
 
 impl NodeCertificate {
@@ -53,8 +47,7 @@ impl NodeCertificate {
         now: UnixSeconds,
     ) -> Result<Self, AuthorityError> {
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let current =
-            ArcSwap::from_pointee(CurrentCertificate::issue(&authority, node_id, now, &provider)?);
+        let current = ArcSwap::from_pointee(authority.issue(node_id, now)?);
         Ok(Self { authority, node_id, provider, current })
     }
 
@@ -126,9 +119,7 @@ impl NodeCertificate {
         if current.issued_at <= now && now.plus(RENEWED_BEFORE) < current.not_after {
             return Ok(false);
         }
-        let renewed =
-            CurrentCertificate::issue(&self.authority, self.node_id, now, &self.provider)?;
-        self.current.store(Arc::new(renewed));
+        self.current.store(Arc::new(self.authority.issue(self.node_id, now)?));
         Ok(true)
     }
 
@@ -136,20 +127,6 @@ impl NodeCertificate {
         let mut roots = RootCertStore::empty();
         roots.add(self.authority.certificate().clone())?;
         Ok(roots)
-    }
-}
-
-impl CurrentCertificate {
-    fn issue(
-        authority: &Authority,
-        node_id: NodeId,
-        now: UnixSeconds,
-        provider: &CryptoProvider,
-    ) -> Result<Self, AuthorityError> {
-        let issued = authority.issue(node_id, now)?;
-        let certified = CertifiedKey::from_der(issued.chain, issued.key, provider);
-        let certified = certified.map_err(|_| AuthorityError::Damaged)?;
-        Ok(Self { certified: Arc::new(certified), issued_at: now, not_after: issued.not_after })
     }
 }
 

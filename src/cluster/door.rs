@@ -4,12 +4,11 @@
 //! The door only authenticates the sender of a message. The ledger knows who is a member.
 
 use std::convert::Infallible;
-use std::fmt;
 use std::future::Future;
-use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, io};
 
 use futures_util::stream;
 use http_body_util::combinators::BoxBody;

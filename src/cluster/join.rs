@@ -209,7 +209,7 @@ mod tests {
             let issued = issuer.issue(NodeId(1), now).unwrap();
             let (name, shown) = ("cluster.jeton".try_into().unwrap(), authority.certificate());
             let now = UnixTime::since_unix_epoch(Duration::from_secs(now.get()));
-            let [own, _authority] = issued.chain.as_slice() else { panic!() };
+            let [own, _authority] = issued.certified.cert.as_slice() else { panic!() };
             verifier.verify_server_cert(own, std::slice::from_ref(shown), &name, &[], now).is_ok()
         };
         assert!(is_trusted(&authority));

@@ -5,7 +5,7 @@
 //! would spend a use, no key log, and no application protocol but HTTP/1.1.
 
 use std::fmt;
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -15,6 +15,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use memchr::memmem;
 use parking_lot::Mutex;
+use rustls::ServerConfig;
 use rustls::client::verify_server_name;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::pem::{self, PemObject as _};
@@ -22,7 +23,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::{ClientHello, NoServerSessionStorage, ParsedCertificate, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
-use rustls::{ServerConfig, SupportedProtocolVersion};
 use thiserror::Error;
 use x509_cert::der::Decode as _;
 use zeroize::Zeroizing;
@@ -31,8 +31,6 @@ use crate::keyring;
 use crate::os::clock::Clock;
 use crate::os::file_version::FileVersion;
 use crate::token::UnixSeconds;
-
-const VERSIONS: [&SupportedProtocolVersion; 2] = [&TLS13, &TLS12];
 
 /// How often [`ReloadingCertificate::watch`] checks the files.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -224,7 +222,7 @@ impl ReloadingCertificate {
     /// [`TlsError::Setup`] if the provider lacks what TLS 1.2 or 1.3 needs.
     pub fn server_config(self: &Arc<Self>) -> Result<ServerConfig, TlsError> {
         let builder = ServerConfig::builder_with_provider(Arc::clone(&self.provider))
-            .with_protocol_versions(&VERSIONS)
+            .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(TlsError::Setup)?;
         let mut config = builder.with_no_client_auth().with_cert_resolver(self.clone());
         // Who downloads a profile does not soon come again. To resume a session would save nothing, and
@@ -425,7 +423,10 @@ pub(crate) fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, Tl
 fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
     let error = |source| io_error(path, source);
     let mut file = File::open(path).map_err(error)?;
-    reject_shared_key(path, &file.metadata().map_err(error)?)?;
+    let metadata = file.metadata().map_err(error)?;
+    if !keyring::is_private(&metadata) {
+        return Err(TlsError::KeyMode { path: path.to_owned(), mode: metadata.mode() & 0o777 });
+    }
     let mut pem = Zeroizing::new(Vec::new());
     file.read_to_end(&mut pem).map_err(error)?;
     parse_key(path, &pem)
@@ -456,15 +457,6 @@ fn damage(path: &Path, text: &[u8], error: &pem::Error) -> Option<TlsError> {
         "a PEM block lacks a whole BEGIN or END line"
     };
     Some(TlsError::Pem { path: path.to_owned(), cause })
-}
-
-/// Rejects a key that group or others may read or write.
-fn reject_shared_key(path: &Path, file: &Metadata) -> Result<(), TlsError> {
-    if !keyring::is_private(file) {
-        let mode = file.mode() & 0o777;
-        return Err(TlsError::KeyMode { path: path.to_owned(), mode });
-    }
-    Ok(())
 }
 
 fn io_error(path: &Path, source: io::Error) -> TlsError {

@@ -11,8 +11,7 @@ use listenfd::ListenFd;
 use socket2::SockRef;
 
 use crate::ca::CertificateAuthority;
-use crate::config::source;
-use crate::config::{Config, ProfilesConfig, Public};
+use crate::config::{Config, ProfilesConfig, Public, source};
 use crate::failure::{Failure, NEWER};
 use crate::issuing::Issuer;
 use crate::keyring::{Keyring, KeyringError, SigningKeys};

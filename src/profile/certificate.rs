@@ -26,16 +26,19 @@ const CLIENT_AUTH: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.
 /// The fields of a certificate that decide whether its profile is delivered.
 #[derive(Debug)]
 pub(super) struct Certificate {
-    serial: Serial,
+    pub(super) serial: Serial,
     /// The subject's common name, if it has exactly one.
     common_name: Option<String>,
     not_before: UnixSeconds,
-    not_after: UnixSeconds,
+    /// The first moment at which it is no longer valid.
+    pub(super) not_after: UnixSeconds,
     is_for_clients: bool,
-    is_root: bool,
+    /// Whether it names no other authority as its issuer.
+    pub(super) is_root: bool,
     /// As its algorithm encodes it.
-    public_key: Vec<u8>,
-    fingerprint: String,
+    pub(super) public_key: Vec<u8>,
+    /// Its SHA-256 as `openssl x509 -fingerprint` prints it: upper-case hex, with colons.
+    pub(super) fingerprint: String,
 }
 
 impl Certificate {
@@ -75,36 +78,10 @@ impl Certificate {
         })
     }
 
-    /// Returns the serial number.
-    pub(super) const fn serial(&self) -> &Serial {
-        &self.serial
-    }
-
-    /// Returns the public key, as its algorithm encodes it.
-    pub(super) fn public_key(&self) -> &[u8] {
-        &self.public_key
-    }
-
-    /// Returns its SHA-256 as `openssl x509 -fingerprint` prints it: bytes in upper-case hex, with
-    /// colons between them.
-    pub(super) fn fingerprint(&self) -> &str {
-        &self.fingerprint
-    }
-
-    /// Returns the first moment at which it is no longer valid.
-    pub(super) const fn not_after(&self) -> UnixSeconds {
-        self.not_after
-    }
-
     /// Returns `true` if its common name is `user` and it is for clients: an extended key usage, if
     /// present, includes client authentication.
     pub(super) fn belongs_to(&self, user: &UserName) -> bool {
         self.is_for_clients && self.common_name.as_deref() == Some(user.as_str())
-    }
-
-    /// Returns `true` if it names no other authority as its issuer.
-    pub(super) const fn is_root(&self) -> bool {
-        self.is_root
     }
 
     /// Returns its common name if it is for clients.

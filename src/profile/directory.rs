@@ -77,7 +77,7 @@ impl Directory {
         let certificate = Certificate::first_in(body, path)?;
         certificate.validate_time(user, now)?;
         if let Some(crl) = &self.crl
-            && revoked::is_revoked(crl, certificate.serial())?
+            && revoked::is_revoked(crl, &certificate.serial)?
         {
             return Err(ProfileError::CertificateRevoked { user: user.clone() });
         }
@@ -91,7 +91,7 @@ impl Directory {
         if !certificate.may_be_of(document.block("key").unwrap_or_default()) {
             return Err(ProfileError::WrongKey { user: user.clone(), path: path.to_owned() });
         }
-        Ok(Some(certificate.not_after()))
+        Ok(Some(certificate.not_after))
     }
 
     /// Renders the file for all kinds as `kind`.

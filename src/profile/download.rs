@@ -7,8 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
-use crate::token::text_form;
-use crate::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
+use crate::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName, text_form};
 
 /// The name of a download: `TOKENID/2` for the second use of a token, and `TOKENID/x9f31c2aa` if
 /// its uses are not counted. It is no secret.

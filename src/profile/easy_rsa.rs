@@ -105,11 +105,11 @@ impl EasyRsaFiles {
             ClientList::OfAuthority(_) => ServerBlock {
                 name: "ca",
                 body: pem::matching(&text, is_certificate),
-                not_after: Some(certificate.not_after()),
+                not_after: Some(certificate.not_after),
             },
             ClientList::OfServer(_) => ServerBlock {
                 name: "peer-fingerprint",
-                body: certificate.fingerprint().to_owned().into(),
+                body: certificate.fingerprint.clone().into(),
                 not_after: None,
             },
         })
@@ -137,8 +137,8 @@ impl ClientList {
     /// Returns `None` for a certificate that the authority did not issue.
     fn status(&self, certificate: &Certificate) -> Option<CertificateStatus> {
         match self {
-            Self::OfAuthority(index) => index.status(certificate.serial()),
-            Self::OfServer(server) if server.accepts(certificate.fingerprint()) => {
+            Self::OfAuthority(index) => index.status(&certificate.serial),
+            Self::OfServer(server) if server.accepts(&certificate.fingerprint) => {
                 Some(CertificateStatus::Valid)
             }
             // The files of a removed user may be kept.
@@ -234,11 +234,11 @@ impl EasyRsa {
             }
             Some(CertificateStatus::Expired) => Err(ProfileError::CertificateExpired {
                 user: user.clone(),
-                at: certificate.not_after(),
+                at: certificate.not_after,
             }),
             None => Err(ProfileError::CertificateUnlisted {
                 user: user.clone(),
-                serial: certificate.serial().to_string(),
+                serial: certificate.serial.to_string(),
                 index: self.files.clients(),
             }),
         }
@@ -262,7 +262,7 @@ impl EasyRsa {
         if key.as_ref().is_some_and(|key| !certificate.may_be_of(key)) {
             return Err(ProfileError::WrongKey { user: user.clone(), path: self.files.key(user) });
         }
-        Ok(Some(ClientIdentity { certificate: text, key, not_after: certificate.not_after() }))
+        Ok(Some(ClientIdentity { certificate: text, key, not_after: certificate.not_after }))
     }
 
     fn read_key(&self, user: &UserName) -> Result<Zeroizing<String>, ProfileError> {

@@ -7,10 +7,9 @@ use pkcs8::der::pem::{LineEnding, encode_string};
 
 use super::certificate::Certificate;
 use super::download::{AuthorityId, CertificateTerms};
-use super::pem;
 use super::render::Material;
 use super::shared_files::SharedFiles;
-use super::{Passwords, Profile, ProfileError, ProfileSource, file, kind};
+use super::{Passwords, Profile, ProfileError, ProfileSource, file, kind, pem};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most bytes of a user's name. A common name has at most 64 (`TLS_USERNAME_LEN` of OpenVPN),
@@ -52,7 +51,7 @@ impl IssuedProfiles {
         passwords: Passwords,
     ) -> Result<Self, ProfileError> {
         let own = Certificate::first_in(&file::read_text(&authority)?, &authority)?;
-        let id = AuthorityId::of(own.public_key());
+        let id = AuthorityId::of(&own.public_key);
         let source = Self { shared, authority, id, lifetime, passwords };
         source.check().into_iter().next().map_or(Ok(source), Err)
     }
@@ -66,14 +65,14 @@ impl IssuedProfiles {
         let text = file::read_text(path)?;
         let (mut roots, mut between) = (String::new(), String::new());
         let own = Certificate::first_in(&text, path)?;
-        if AuthorityId::of(own.public_key()) != self.id {
+        if AuthorityId::of(&own.public_key) != self.id {
             return Err(ProfileError::AuthorityReplaced { path: path.clone() });
         }
-        let mut until = own.not_after();
+        let mut until = own.not_after;
         for pem in pem::blocks(&text).iter().filter(|pem| pem.label == "CERTIFICATE") {
             let certificate = Certificate::first_in(pem.text, path)?;
-            until = until.min(certificate.not_after());
-            let list = if certificate.is_root() { &mut roots } else { &mut between };
+            until = until.min(certificate.not_after);
+            let list = if certificate.is_root { &mut roots } else { &mut between };
             list.extend([pem.text, "\n"]);
         }
         if roots.is_empty() {

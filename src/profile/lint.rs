@@ -13,10 +13,9 @@ use super::clients::Clients;
 use super::document::{Directive, Item, ItemKind, META_PREFIX, OvpnDocument, SyntaxFault};
 use super::file::PROFILE_LEN_MAX;
 use super::finding::{Finding, Findings, Rule};
-use super::options;
 use super::pem::{self, Pem};
 use super::render::TLS_KEYS;
-use super::{Passwords, Profile, ProfileError, kind, values};
+use super::{Passwords, Profile, ProfileError, kind, options, values};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most bytes in a line, comments included: OpenVPN 2 stops at the 255th (measured with

@@ -1,14 +1,13 @@
 //! The response that is a profile: a file to save, or only its headers for `HEAD`.
 
 use std::convert::Infallible;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 
-use actix_web::body::{BodySize, MessageBody};
+use actix_web::body::SizedStream;
 use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
+use futures_util::stream;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::door::PublicDoor;
@@ -56,10 +55,11 @@ pub(super) fn respond(
 
 /// Returns the response without the profile, with the uses that are left and the expiry.
 fn head(delivery: &Delivery) -> HttpResponse {
+    let len = delivery.profile.text().len() as u64;
     profile_head(delivery)
         .append_header((USES_LEFT, delivery.uses_left_text()))
         .append_header((EXPIRES, delivery.token.claims().expires_at().to_string()))
-        .body(OmittedBody(delivery.profile.text().len()))
+        .body(SizedStream::new(len, stream::empty::<Result<Bytes, Infallible>>()))
 }
 
 fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {
@@ -98,24 +98,6 @@ struct ProfileBytes(Profile);
 impl AsRef<[u8]> for ProfileBytes {
     fn as_ref(&self) -> &[u8] {
         self.0.text().as_bytes()
-    }
-}
-
-/// The body that `HEAD` leaves out. Only its length is known.
-struct OmittedBody(usize);
-
-impl MessageBody for OmittedBody {
-    type Error = Infallible;
-
-    fn size(&self) -> BodySize {
-        BodySize::Sized(self.0.try_into().unwrap_or(u64::MAX))
-    }
-
-    fn poll_next(
-        self: Pin<&mut Self>,
-        _: &mut Context<'_>,
-    ) -> Poll<Option<Result<Bytes, Infallible>>> {
-        Poll::Ready(None)
     }
 }
 

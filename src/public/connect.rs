@@ -40,7 +40,7 @@ pub(super) async fn find(request: &HttpRequest, body: Payload, door: &PublicDoor
 fn answer(door: &PublicDoor, is_wrong: bool) -> HttpResponse {
     let url = door.public_url();
     let action = door.public_path(Route::Connect.pattern());
-    let mut response = page::connect(&ConnectPage { site: url.host(), action: &action, is_wrong });
+    let mut response = page::ok(&ConnectPage { site: url.host(), action: &action, is_wrong });
     if let Ok(value) = format!("{},external", url.host()).parse() {
         response.headers_mut().insert(WEB_AUTH, value);
     }

@@ -85,13 +85,8 @@ struct NoticePage<'a> {
     notice: &'a Notice,
 }
 
-/// Returns the page of a valid link.
-pub(super) fn share(page: &SharePage<'_>) -> HttpResponse {
-    render(HttpResponse::Ok(), page)
-}
-
-/// Returns the page where a person pastes a link.
-pub(super) fn connect(page: &ConnectPage<'_>) -> HttpResponse {
+/// Returns a page with the status 200.
+pub(super) fn ok(page: &impl Template) -> HttpResponse {
     render(HttpResponse::Ok(), page)
 }
 

@@ -168,7 +168,7 @@ fn render(
     let import = door.public_url().import_by_path_of(token).map_err(Denial::Link)?;
     let claims = delivery.token.claims();
     let import = Some(&*import).filter(|_| delivery.profile.clients().contain(Clients::CONNECT));
-    Ok(page::share(&SharePage {
+    Ok(page::ok(&SharePage {
         site: door.public_url().host(),
         user: claims.user.as_str(),
         kind: KindWords::at(delivery.kind, door.passwords()),

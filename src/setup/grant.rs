@@ -1,14 +1,12 @@
 //! Lets the node's user read what the configuration names.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{fs, io};
 
-use crate::config::source;
-use crate::config::{Config, ProfilesConfig};
+use crate::config::{Config, ProfilesConfig, source};
 use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::keyring::Keyring;

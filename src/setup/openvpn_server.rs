@@ -1,9 +1,8 @@
 //! `jeton init --openvpn`: sets up `[profiles]` for the OpenVPN server of this machine, from its
 //! configuration and the files beside it.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;

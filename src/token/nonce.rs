@@ -8,10 +8,9 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::KeyId;
-use super::KeyIdError;
 use super::key::hex4;
 use super::text_form::text_form;
+use super::{KeyId, KeyIdError};
 
 /// The first four bytes of a nonce. All tokens of a mint run share them, so that one revocation
 /// covers the whole run. Written as 8 hex digits.

@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use super::envelope;
-use super::{Claims, ClaimsError, KeyId, SigningKey, TokenId};
+use super::{Claims, ClaimsError, SigningKey, TokenId, envelope};
 
 /// A signed token. Its text is a bearer secret, so `Debug` leaves it out and there is no `Display`.
 #[derive(Clone, Eq, PartialEq)]
@@ -41,18 +40,10 @@ impl fmt::Debug for Token {
 /// [`ClaimsError::Time`] if the token would expire after the year 9999, because
 /// [`verify`](super::verify()) would refuse it.
 pub fn sign(claims: &Claims, key: &SigningKey) -> Result<Token, ClaimsError> {
-    sign_with(claims, key.verifying_key().id(), |message| key.sign(message))
-}
-
-/// Signs as [`sign`] does. `signature` signs a message with the Ed25519 key whose id is `key_id`.
-pub(crate) fn sign_with(
-    claims: &Claims,
-    key_id: KeyId,
-    signature: impl FnOnce(&[u8]) -> [u8; 64],
-) -> Result<Token, ClaimsError> {
     claims.check_expiry()?;
+    let key_id = key.verifying_key().id();
     let signed = envelope::signed_part(key_id, claims);
-    let signature = signature(&envelope::message(&signed));
+    let signature = key.sign(&envelope::message(&signed));
     let text = envelope::encode(signed, &signature);
     Ok(Token { text, id: TokenId { key_id, nonce: claims.nonce } })
 }

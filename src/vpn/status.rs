@@ -1,11 +1,10 @@
 //! The status file of the OpenVPN server on this machine, which says which downloads are connected.
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
 use tokio::time::{Instant, sleep};
 

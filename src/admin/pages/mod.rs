@@ -25,8 +25,7 @@ mod users;
 mod tests;
 
 use actix_web::guard::{self, GuardContext};
-use actix_web::http::Method;
-use actix_web::http::header;
+use actix_web::http::{Method, header};
 use actix_web::web::{self, ServiceConfig};
 use actix_web::{FromRequest, Handler, HttpResponse, Resource};
 

@@ -9,8 +9,7 @@ use clap::builder::PossibleValue;
 use clap::{ValueEnum, ValueHint};
 use serde_json::{Value, json};
 
-use crate::cli::global::Global;
-use crate::cli::global::LazyConfig;
+use crate::cli::global::{Global, LazyConfig};
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::cli::terminal::format::LinkFormat;
 use crate::cli::terminal::output;

@@ -13,10 +13,8 @@ use crate::cli::terminal::{output, progress};
 use crate::client::query::TokenFilter;
 use crate::client::{AdminClient, ClientError};
 use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::humanize::local_time;
-use crate::ledger::StateFilter;
-use crate::ledger::TokenState;
+use crate::humanize::{counted, local_time};
+use crate::ledger::{StateFilter, TokenState};
 use crate::os::processors;
 use crate::token::{Batch, ProfileKind, UserName};
 

@@ -4,10 +4,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::error::lacks_space;
-use super::frame;
 use super::replay::{self, Replay, SegmentStart};
 use super::segment::{self, Active};
-use super::{Cut, Disk, Head, LedgerId, LogError, LogState, Record, SegmentLen};
+use super::{Cut, Disk, Head, LedgerId, LogError, LogState, Record, SegmentLen, frame};
 
 /// A log that is open for appending. It locks its directory until it is dropped.
 #[derive(Debug)]

@@ -1,9 +1,8 @@
 //! Segments: one file each. Their names, and how they are created and read. The bytes are in
 //! `mod.rs`.
 
-use std::fmt;
-use std::io;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use super::error::{damage, lacks_space};
 use super::frame::{self, ALIGN, Found, Link, Mismatch, SECTOR};

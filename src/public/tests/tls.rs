@@ -1,14 +1,13 @@
 //! TLS, also while the certificate is replaced.
 
-use std::fs;
 use std::io::Write as _;
 use std::net::TcpStream;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;

@@ -15,8 +15,7 @@ use zeroize::Zeroizing;
 
 use crate::ca::{CaError, CertificateAuthority};
 use crate::cluster::Authority;
-use crate::config::source;
-use crate::config::{Config, ConfigFault, ProfilesConfig, Public};
+use crate::config::{Config, ConfigFault, ProfilesConfig, Public, source};
 use crate::keyring::{self, KeyFileError, Keyring, KeyringError, SigningKeys};
 use crate::ledger::raft::{self, Identity, OpenError};
 use crate::node::{audit_target, opening};

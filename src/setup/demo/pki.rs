@@ -196,7 +196,7 @@ mod tests {
             let certificate =
                 Certificate::from_pem(fs::read(staging.path(&file)).unwrap()).unwrap();
             let tbs = certificate.tbs_certificate();
-            assert_eq!(hex(tbs.serial_number().as_bytes()), serial);
+            assert_eq!(hex(tbs.serial_number().as_bytes().try_into().unwrap()), serial);
             assert_eq!(tbs.subject().to_string(), format!("CN={name}"));
             assert!(!staging.path("pki/issued/carol.crt").exists());
         }

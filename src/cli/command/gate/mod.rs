@@ -2,9 +2,8 @@
 
 mod follow;
 
-use std::env;
-use std::fs;
 use std::path::PathBuf;
+use std::{env, fs};
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 

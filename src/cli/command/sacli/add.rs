@@ -7,19 +7,16 @@ use std::{io, slice};
 
 use crate::api::inspection::Would;
 use crate::cli::global::Global;
-use crate::cli::minting::PermissionArgs;
-use crate::cli::minting::{self, MinterArgs};
+use crate::cli::minting::{self, MinterArgs, PermissionArgs};
 use crate::cli::terminal::output;
 use crate::client::{AdminClient, ClientError};
-use crate::config::Config;
-use crate::config::source;
+use crate::config::{Config, source};
 use crate::failure::Failure;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
 use crate::mint::{Links, Minted, Order};
 use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::local_socket;
-use crate::os::random;
+use crate::os::{local_socket, random};
 
 /// The time limit for a connection that only tests whether a node listens.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -15,8 +15,7 @@ use serde_json::json;
 
 use crate::cli::error::CliError;
 use crate::cli::global::{Global, VERSION};
-use crate::cli::minting::MinterArgs;
-use crate::cli::minting::PermissionArgs;
+use crate::cli::minting::{MinterArgs, PermissionArgs};
 use crate::cli::terminal::format::ListFormat;
 use crate::client::AdminClient;
 use crate::failure::Failure;

@@ -32,8 +32,7 @@ use crate::ledger::raft::types::{LogId, Member, SnapshotMeta};
 use crate::ledger::snapshot::SnapshotError;
 use crate::ledger::{Command, State, StateVersion, snapshot};
 use crate::os::clock::Clock;
-use crate::os::file_access;
-use crate::os::random;
+use crate::os::{file_access, random};
 
 /// The file that marks a directory made by joining, until its node is a member.
 pub const JOINED: &str = "joined";

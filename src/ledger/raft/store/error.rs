@@ -1,9 +1,8 @@
 //! The error of a ledger that cannot be created or opened.
 
-use std::fmt;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::{fmt, io};
 
 use thiserror::Error;
 

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::spend;
 use super::world::{World, simulate};
-use super::*;
+use super::{spend, *};
 use crate::ledger::{Command, Entry, Membership as _, Unready};
 
 /// How long the nodes may take to notice a difference.

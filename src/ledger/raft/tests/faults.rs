@@ -10,9 +10,8 @@ use super::super::peers::{Request, Response};
 use super::messages::deliver;
 use super::network::NetworkFaults;
 use super::sim_disk::DiskFailure;
-use super::spend;
 use super::world::simulate;
-use super::*;
+use super::{spend, *};
 use crate::ledger::{Command, Membership as _};
 
 #[test]

@@ -10,9 +10,8 @@ use super::super::types::Vote;
 use super::messages::deliver;
 use super::network::NetworkFaults;
 use super::sim_disk::Survivors;
-use super::spend;
 use super::world::{World, simulate};
-use super::*;
+use super::{spend, *};
 use crate::ledger::{Entry, Membership as _, NodeId, Unavailable, Unready};
 
 async fn granted(world: &World, node: u64, request: u32) -> u32 {

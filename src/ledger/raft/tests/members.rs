@@ -12,8 +12,7 @@ use super::super::peers::{
 use super::super::types::{Vote, VoteRequest};
 use super::network::NetworkFaults;
 use super::world::{World, simulate};
-use super::*;
-use super::{nodes, spend, token_of};
+use super::{nodes, spend, token_of, *};
 use crate::ledger::{MemberRole, Membership as _, MembershipError, NodeId, Revocation};
 
 /// Spends once; returns the count if the spend is granted.

@@ -12,8 +12,7 @@ use super::super::peers::{
 use super::super::store::{History, PeerRecord};
 use super::super::types::{Vote, VoteRequest};
 use super::world::{World, simulate};
-use super::*;
-use super::{nodes, spend, token_of};
+use super::{nodes, spend, token_of, *};
 use crate::ledger::{Command, Membership as _, NodeId, Revocation};
 
 /// Has a message arrive, and returns the answer.

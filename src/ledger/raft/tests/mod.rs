@@ -37,12 +37,11 @@ mod upgrade;
 mod world;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};

@@ -11,8 +11,7 @@ use super::super::store::log_store;
 use super::super::types::RaftEntry;
 use super::super::{MESSAGE_FORMAT, MESSAGE_FORMATS};
 use super::world::{World, simulate};
-use super::*;
-use super::{nodes, spend};
+use super::{nodes, spend, *};
 use crate::ledger::{
     Command, DownloadId, DownloadRule, Entry, Issuance, Membership as _, PublicKeyHash,
     TokenRecord, Unavailable, Unready,

@@ -28,8 +28,7 @@ use super::trace::{self, Tracing};
 use super::*;
 use crate::ledger::log::{LedgerId, Log, SegmentLen, Turn, Writer};
 use crate::ledger::size::IS_SHIPPED;
-use crate::ledger::snapshot;
-use crate::ledger::{Membership as _, NodeId, StateVersion};
+use crate::ledger::{Membership as _, NodeId, StateVersion, snapshot};
 use crate::os::clock::Clock;
 
 pub(super) const NOW: u64 = 1_790_000_000;

@@ -3,7 +3,6 @@
 use std::io;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use thiserror::Error;
 
 use super::Peers;

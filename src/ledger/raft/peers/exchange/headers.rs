@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::Ordering;
 
-use parking_lot::Mutex;
-
 use super::Peers;
 use super::calls::NotDone;
 use crate::ledger::NodeId;

@@ -145,7 +145,7 @@ impl Node {
     fn run<T>(&mut self, work: impl FnOnce(&Incarnations) -> io::Result<T>) -> T {
         let file = OneFile(Arc::new(Mutex::new(self.directory.runs.take())));
         let (at_start, inner) = std::mem::take(&mut self.memory);
-        let (disk, inner) = (Mutex::new(Box::new(file.clone()) as _), Mutex::new(inner));
+        let (disk, inner) = (parking_lot::Mutex::new(Box::new(file.clone()) as _), inner.into());
         let incarnations = Incarnations { current: self.starts.into(), at_start, disk, inner };
         let result = work(&incarnations).unwrap();
         self.keep(incarnations, &file);
@@ -153,7 +153,7 @@ impl Node {
     }
 
     fn keep(&mut self, incarnations: Incarnations, file: &OneFile) {
-        self.memory = (incarnations.at_start, incarnations.inner.into_inner().unwrap());
+        self.memory = (incarnations.at_start, incarnations.inner.into_inner());
         self.directory.runs = file.0.lock().unwrap().take();
     }
 
