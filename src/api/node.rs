@@ -52,7 +52,7 @@ pub(crate) struct StatusReport {
     pub(crate) applied: u64,
     /// The keys whose tokens this node accepts.
     pub(crate) keys: Vec<KeyInfo>,
-    /// When the certificate of the public door expires; `null` if it has none.
+    /// When the certificate of the public listener expires; `null` if it has none.
     #[schema(required = true)]
     pub(crate) certificate_expires_at: Option<UnixSeconds>,
     /// Whether this node mints.

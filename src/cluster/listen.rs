@@ -118,7 +118,7 @@ pub async fn run(
                 }
             }
             Err(error) => {
-                tracing::warn!(%error, "the cluster door cannot accept a connection");
+                tracing::warn!(%error, "the cluster listener cannot accept a connection");
                 sleep(ACCEPT_RETRY).await;
             }
         }

@@ -288,7 +288,7 @@ impl Admin {
         };
         if admin.is_exposed() && public.tls_cert.is_none() {
             let what = "`admin.listen` must be a loopback address, unless `public.tls_cert` and \
-                        `public.tls_key` are set, which the admin door then uses, too";
+                        `public.tls_key` are set, which the admin listener then uses, too";
             settings.fault("admin.listen", origin, what);
         }
         admin

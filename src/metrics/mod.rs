@@ -116,7 +116,7 @@ impl Default for Metrics {
         registry.register_with_unit("ledger_commit", help, Unit::Seconds, commits.clone());
         let help = "Changes of the ledger that failed or may have failed";
         registry.register("ledger_commit_failures", help, failed_commits.clone());
-        let help = "TLS handshakes completed at the public door";
+        let help = "TLS handshakes completed at the public listener";
         registry.register("tls_handshakes", help, handshakes.clone());
         let help = "Users whose certificate has expired or expires within 21 days";
         registry.register("user_certificates_expiring", help, expiring_users.clone());
@@ -214,11 +214,11 @@ impl Readings {
         let help = "Valid certificates of downloads that expire within 21 days";
         show("download_certificates_expiring", help, self.download_certificates_expiring);
         if let Some(is_refused) = self.certificate_refused {
-            let help = "Whether clients refuse the public door's certificate: 1 or 0";
+            let help = "Whether clients refuse the public listener's certificate: 1 or 0";
             show("certificate_refused", help, is_refused.into());
         }
         if let Some(expires_at) = self.certificate_expires_at {
-            let help = "When the public door's certificate expires, in Unix time";
+            let help = "When the public listener's certificate expires, in Unix time";
             let expires_at = ConstGauge::new(expires_at.get());
             let name = "certificate_expiry_timestamp";
             registry.register_with_unit(name, help, Unit::Seconds, expires_at);

@@ -216,11 +216,11 @@ impl Node {
     fn announce(&self) {
         let tls = if self.services.certificate.is_some() { "https" } else { "plain http" };
         if let Ok(address) = self.public.local_addr() {
-            tracing::info!(%address, tls, "public door open");
+            tracing::info!(%address, tls, "public listener open");
         }
         match self.operators.address.as_ref().and_then(|listener| listener.local_addr().ok()) {
-            Some(address) => tracing::info!(%address, "admin door open"),
-            None => tracing::info!("admin door closed: no admin key is trusted, or it is off"),
+            Some(address) => tracing::info!(%address, "admin listener open"),
+            None => tracing::info!("admin listener closed: no admin key is trusted, or it is off"),
         }
         if let Some(address) =
             self.operators.metrics.as_ref().and_then(|listener| listener.local_addr().ok())
@@ -229,10 +229,10 @@ impl Node {
         }
         if self.operators.socket.is_some() {
             let socket = self.services.config.admin.socket.display();
-            tracing::info!(%socket, "admin door open to the command line");
+            tracing::info!(%socket, "admin listener open to the command line");
         }
         if let Some(link) = &self.services.link {
-            tracing::info!(address = %link.address(), "cluster door open");
+            tracing::info!(address = %link.address(), "cluster listener open");
         }
         let status = self.services.ledger.status();
         if let Some(key_id) = self.services.admin_door.mints_with() {
@@ -316,7 +316,7 @@ impl Services {
         let (Some(listener), Some(link)) = (listener, &self.link) else { return };
         let door = link.door(&self.ledger, &self.redeemer, &self.public_url);
         if let Err(error) = cluster::run(listener, link.tls(), door, slots, stop).await {
-            tracing::error!(%error, "the cluster door has closed");
+            tracing::error!(%error, "the cluster listener has closed");
         }
     }
 

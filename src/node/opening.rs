@@ -157,7 +157,7 @@ pub(super) fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failur
 /// Returns the listener of the public door: that of a socket unit of systemd, or else a new one.
 pub(super) fn public_listener(config: &Config) -> Result<TcpListener, Failure> {
     let given = ListenFd::from_env().take_tcp_listener(0).map_err(|error| {
-        Failure::new(&error, "let the socket unit have one ListenStream: the public door")
+        Failure::new(&error, "let the socket unit have one ListenStream: the public listener")
     })?;
     given.map_or_else(|| bind("public.listen", config.public.listen), Ok)
 }

@@ -249,7 +249,7 @@ fn cluster(config: &Config) -> Option<String> {
     let listen = config.cluster.listener.as_ref()?.listen;
     let others = [Some(config.public.listen), config.admin.listen, config.metrics];
     if others.into_iter().flatten().any(|other| other.port() == listen.port()) {
-        return Some(format!("`cluster.listen`: another door uses port {}", listen.port()));
+        return Some(format!("`cluster.listen`: another listener uses port {}", listen.port()));
     }
     // `ledger` reports faults of the identity.
     let identity = Identity::read(&config.ledger.dir).ok()?;

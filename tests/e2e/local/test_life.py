@@ -389,7 +389,7 @@ class RefusedCertificate(Case):
             )
             status = world.jeton("cluster", "status", "--check")
             self.assertEqual(status.returncode, 1)
-            self.assertIn(f"alarm: the certificate of the public door {fault}", status.stderr)
+            self.assertIn(f"alarm: the certificate of the public listener {fault}", status.stderr)
             health = world.jeton("healthcheck")
             self.assertEqual(health.returncode, 0, health)
             self.assertIn("warning: the certificate in ", health.stderr)
