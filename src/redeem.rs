@@ -1,6 +1,6 @@
 //! Redemption: from the text of a token to a profile.
 //!
-//! [`Redeemer::redeem`] makes the checks of `docs/token.md`, section *Redemption*, in that order. A
+//! [`Redeemer::redeem`] makes the checks of `docs/reference/token.md`, section *Redemption*, in that order. A
 //! use is spent only after all other checks have passed. A counted profile is delivered only for a
 //! [`Grant`](crate::ledger::Grant). This room does not know HTTP: a request is an [`Attempt`].
 

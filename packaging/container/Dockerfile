@@ -4,7 +4,7 @@
 #
 # With `--build-arg SOURCE_COMMIT=$(git rev-parse HEAD)`, `jeton --version` names the commit.
 #
-# docs/containers.md shows how to run it. It must build with Docker 20.10 (Debian 12).
+# docs/guide/containers.md shows how to run it. It must build with Docker 20.10 (Debian 12).
 FROM rust:1.95-slim-trixie AS build
 # hadolint ignore=DL3008
 RUN apt-get update && \

@@ -4,7 +4,7 @@
 #   docker compose -f packaging/container/compose.yaml up --detach --build
 #   docker compose -f packaging/container/compose.yaml exec jeton jeton mint --user alice
 #
-# docs/containers.md says what is next: a certificate for that host.
+# docs/guide/containers.md says what is next: a certificate for that host.
 name: jeton
 services:
   openvpn:

@@ -2,7 +2,7 @@
 //!
 //! [`Metrics`] counts most of them as events happen. The caller supplies the rest as [`Readings`]
 //! at each scrape, and `process` what the system knows. No metric names a user, a token or an
-//! address; those of members carry node ids. `docs/metrics.md` describes each.
+//! address; those of members carry node ids. `docs/reference/metrics.md` describes each.
 
 mod cluster;
 mod process;

@@ -74,7 +74,7 @@ impl FoundServer {
             ),
             (Some(_), None) => {
                 "\nThe server has no `crl-verify FILE`, so it refuses no certificate that is ended:\n\
-                 docs/certificates.md says how to change that.\n"
+                 docs/guide/authority.md says how to change that.\n"
                     .to_owned()
             }
             (None, _) | (Some(_), Some(_)) => String::new(),

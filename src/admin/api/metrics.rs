@@ -13,7 +13,7 @@ use crate::token::KeyPurpose;
 
 /// Show the metrics of this node
 ///
-/// The format is OpenMetrics text. `docs/metrics.md` explains each metric.
+/// The format is OpenMetrics text. `docs/reference/metrics.md` explains each metric.
 #[utoipa::path(
     get,
     path = "/metrics",

@@ -41,7 +41,7 @@ async fn metrics_are_open_documented_and_free_of_personal_data() {
     // A line `# TYPE` names a counter without its `_total`.
     let samples: Vec<_> = text.lines().filter(|line| !line.starts_with('#')).collect();
     let samples = samples.join("\n");
-    let documented = metric_names(include_str!("../../../docs/metrics.md"));
+    let documented = metric_names(include_str!("../../../docs/reference/metrics.md"));
     assert_eq!(documented, metric_names(&samples));
     let in_dashboard = metric_names(include_str!("../../../docs/grafana.json"));
     assert_eq!(in_dashboard.difference(&documented).count(), 0, "{in_dashboard:?}");

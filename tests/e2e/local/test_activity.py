@@ -242,7 +242,7 @@ class Metrics(Case):
         self.assertTrue(queried)
         families, samples = self.scraped()
         known = {key[0] for key in samples} | set(families)
-        documented = (REPOSITORY / "docs" / "metrics.md").read_text()
+        documented = (REPOSITORY / "docs" / "reference" / "metrics.md").read_text()
         for name in sorted(queried):
             with self.subTest(name):
                 suffixes = ("", "_total", "_bucket", "_sum", "_count")

@@ -1,4 +1,4 @@
-"""A real Prometheus, configured as docs/metrics.md says, answers each query of the dashboard and of
+"""A real Prometheus, configured as docs/reference/metrics.md says, answers each query of the dashboard and of
 the alerts. Grafana itself is in no package registry, but its types are: they know each field."""
 
 import json
@@ -29,7 +29,7 @@ class Prometheus:
     """A server that scrapes the metrics of a world's node each second."""
 
     def __init__(self, world):
-        config, rules = re.findall(r"(?ms)^```yaml\n(.*?)^```$", (DOCS / "metrics.md").read_text())
+        config, rules = re.findall(r"(?ms)^```yaml\n(.*?)^```$", (DOCS / "reference" / "metrics.md").read_text())
         config = config.replace("127.0.0.1:8444", f"127.0.0.1:{world.admin_port}")
         config = config.replace("scrape_interval: 15s", "scrape_interval: 1s")
         intervals = "global: {evaluation_interval: 1s}\nrule_files: [rules.yml]\n"

@@ -28,7 +28,7 @@ TLS_SECRET = {"tls_crt": "cert.pem", "tls_key": "key.pem"}
 
 
 def documented(start):
-    """Returns the words after `start` of each command in docs/containers.md that begins with it."""
+    """Returns the words after `start` of each command in docs/guide/containers.md that begins with it."""
     page = (PACKAGING.parents[1] / "docs" / "guide" / "containers.md").read_text().replace("\\\n", " ")
     found = re.findall(rf"(?m)^\$ {re.escape(start)} (.*)$", page)
     assert found, f"no command begins with {start}"

@@ -27,7 +27,7 @@ If the key of the VPN's authority is on another machine:
                                      there
   jeton ca install answer.crt        here
 
-docs/certificates.md explains what the VPN server needs, and what to do after a theft.";
+docs/guide/authority.md explains what the VPN server needs, and what to do after a theft.";
 
 /// Create, renew and show the authority that gives each download its own certificate
 #[derive(Args)]

@@ -26,7 +26,7 @@ Three voters tolerate the loss of one, five the loss of two. Further nodes stay 
 they serve links as well, but do not count for the majority. Two voters would be no better
 than one, so every change leaves an odd number.
 
-All nodes need correct clocks: run NTP. docs/cluster.md explains upgrades, lost nodes,
+All nodes need correct clocks: run NTP. docs/guide/ explains upgrades, lost nodes,
 backups and stolen keys.";
 
 /// Run several nodes that share one ledger

@@ -170,7 +170,7 @@ fn api_order(args: &SacliArgs) -> Result<Order, Failure> {
     if path != "api/token-url" || !method.eq_ignore_ascii_case("POST") {
         return Err(Failure::say(
             format!("apicall does not support {method} {path}"),
-            "it supports POST api/token-url; docs/access-server.md lists jeton's own API",
+            "it supports POST api/token-url; docs/guide/access-server.md lists jeton's own API",
         ));
     }
     let wrong = |error: &dyn fmt::Display| {
