@@ -1,8 +1,9 @@
 //! Redemption: from the text of a token to a profile.
 //!
-//! [`Redeemer::redeem`] makes the checks of `docs/reference/token.md`, section *Redemption*, in that order. A
-//! use is spent only after all other checks have passed. A counted profile is delivered only for a
-//! [`Grant`](crate::ledger::Grant). This room does not know HTTP: a request is an [`Attempt`].
+//! [`Redeemer::redeem`] makes the checks of `docs/reference/token.md`, section *Redemption*, in
+//! that order. A use is spent only after all other checks have passed. A counted profile is delivered
+//! only for a [`Grant`](crate::ledger::Grant). This module does not know HTTP: a request is an
+//! [`Attempt`].
 
 mod refusal;
 
@@ -287,16 +288,9 @@ impl Redeemer {
             Intent::Look => Spent::next(standing.used, uses_left, certificate.is_some()),
             Intent::Spend(id) if let Some((issuer, until)) = certificate => {
                 let record = TokenRecord::of(token.id(), kind, claims);
-                let issuing =
-                    self.spend_and_issue(attempt, token, record, id, (issuer, now, until));
+                let terms = (issuer, now, until);
                 // Boxed, because every redemption would have the size of this future.
-                let mut spent = Box::pin(issuing).await?;
-                // Only a TLS key has the date, which a repetition must get again.
-                if attempt.is_repeatable() && profile.has_tls_keys() {
-                    let id = DownloadId { token: token.id(), number: spent.number.get() };
-                    spent.begun_at = self.issuing.applied(id).await.map(|record| record.made_at);
-                }
-                spent
+                Box::pin(self.spend_and_issue(attempt, token, record, id, profile, terms)).await?
             }
             Intent::Spend(id) => self.spend(token, id.for_content(profile.text())).await?,
         };
@@ -364,6 +358,7 @@ impl Redeemer {
         token: &VerifiedToken,
         record: TokenRecord,
         request_id: RequestId,
+        profile: &Profile,
         (authority, made_at, not_after): (AuthorityId, UnixSeconds, UnixSeconds),
     ) -> Result<Spent, Refusal> {
         self.issuing.ready(token.id().key_id, authority).await.map_err(Refusal::NoIssuer)?;
@@ -378,7 +373,12 @@ impl Redeemer {
             self.issuing.certify((attempt.token, token), request_id, grant.used(), key, authority);
         let issued = certifying.await.map_err(Refusal::NotIssued)?;
         let number = UseNumber::Counted(grant.used());
-        Ok(Spent { uses_left: grant.left(), number, begun_at: None, issued: Some(issued) })
+        // Only a TLS key has the date, which a repetition must get again.
+        let is_dated = attempt.is_repeatable() && profile.has_tls_keys();
+        let id = DownloadId { token: token.id(), number: grant.used() };
+        let record = if is_dated { self.issuing.applied(id).await } else { None };
+        let begun_at = record.map(|record| record.made_at);
+        Ok(Spent { uses_left: grant.left(), number, begun_at, issued: Some(issued) })
     }
 }
 

@@ -1,8 +1,8 @@
 //! The token: a signed statement of who may download which profile, how often, and until when.
 //!
-//! `docs/reference/token.md` is the specification of the format. This room is pure: it reads no clock, draws
-//! no randomness and does no I/O. It does not know files, ledgers or HTTP. Time, random bytes and
-//! keys are arguments.
+//! `docs/reference/token.md` is the specification of the format. This module is pure: it reads no
+//! clock, draws no randomness and does no I/O. It does not know files, ledgers or HTTP. Time, random
+//! bytes and keys are arguments.
 //!
 //! # The bytes, version 1
 //!

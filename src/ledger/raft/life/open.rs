@@ -185,8 +185,7 @@ impl RaftLedger {
         // Nothing is written until every file is known to have a format that this jeton reads.
         Incarnations::check_format(&*home[0])?;
         ClockWatch::check_format(&*home[1])?;
-        let disks = (log, snapshots);
-        let first = (opening.first, opening.newest_version);
+        let (disks, first) = ((log, snapshots), (opening.first, opening.newest_version));
         let Recovered { log, log_state, snapshots, applied } =
             Recovered::read(&dir, identity, first, disks, opening.segment_len)?;
         let writer = (opening.start_writer)(log, log_state).map_err(OpenError::log(&dir))?;
@@ -213,11 +212,9 @@ impl RaftLedger {
         let forwarder = Forwarder::new(raft.clone(), view.clone(), Arc::clone(&peers), log.clone());
         let forwarder = Arc::new(forwarder);
         let reachability = Reachability::new(view.clone(), Arc::clone(&peers), address.clone());
-        let changes =
-            Arc::new(Changes::new(raft.clone(), view.clone(), Arc::clone(&peers), address));
+        let changes = Arc::new(Changes::new(raft.clone(), view.clone(), peers.clone(), address));
         let every = opening.snapshot_every;
-        let compactor = Compactor::new(raft.clone(), snapshots.clone(), Arc::clone(&writer), every);
-        let compactor = Arc::new(compactor);
+        let compactor = Arc::new(Compactor::new(raft.clone(), snapshots, writer.clone(), every));
         let batcher =
             Batcher::start(&panics, view.clone(), Arc::clone(&forwarder), Arc::clone(&compactor));
         let maintenance = Maintenance::start(MaintenanceContext {
