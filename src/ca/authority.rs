@@ -108,7 +108,9 @@ impl CertificateAuthority {
         common_name: &str,
         key: &ClientPublicKey,
     ) -> Result<String, CaError> {
-        check_name(common_name)?;
+        if common_name.len() > COMMON_NAME_LEN_MAX {
+            return Err(CaError::NameTooLong(common_name.to_owned(), COMMON_NAME_LEN_MAX));
+        }
         let content = self.content(builder::common_name(common_name)?, CertificateUsage::Client)?;
         let validity = (download.made_at.minus(BACKDATED), download.not_after);
         let key = SubjectPublicKeyInfoOwned::from_der(key.der())?;
@@ -142,21 +144,15 @@ impl CertificateAuthority {
         downloads: impl Iterator<Item = &'a DownloadRecord>,
         now: TimeRange,
     ) -> Result<String, CaError> {
-        let revoked =
-            downloads.filter(|download| now.earliest < download.not_after).filter_map(|download| {
-                let at = download.ended_at?;
-                Some(SerialNumber::new(&download.id.serial()).map_err(CaError::from).and_then(
-                    |serial| {
-                        let revocation_date = builder::time(at)?;
-                        Ok(RevokedCert {
-                            serial_number: serial,
-                            revocation_date,
-                            crl_entry_extensions: None,
-                        })
-                    },
-                ))
+        let mut revoked = Vec::new();
+        for download in downloads.filter(|download| now.earliest < download.not_after) {
+            let Some(at) = download.ended_at else { continue };
+            revoked.push(RevokedCert {
+                serial_number: SerialNumber::new(&download.id.serial())?,
+                revocation_date: builder::time(at)?,
+                crl_entry_extensions: None,
             });
-        let revoked = revoked.collect::<Result<Vec<_>, CaError>>()?;
+        }
         let issuer = self.certificate.tbs_certificate().subject();
         let authority = AuthorityKeyIdentifier {
             key_identifier: Some(builder::key_identifier(&self.certificate)?.0),
@@ -181,14 +177,6 @@ impl CertificateAuthority {
         let crl = CertificateList { tbs_cert_list: list, signature_algorithm, signature };
         Ok(crl.to_pem(LineEnding::LF)?)
     }
-}
-
-/// Rejects a common name that OpenVPN would not read.
-fn check_name(common_name: &str) -> Result<(), CaError> {
-    if common_name.len() > COMMON_NAME_LEN_MAX {
-        return Err(CaError::NameTooLong(common_name.to_owned(), COMMON_NAME_LEN_MAX));
-    }
-    Ok(())
 }
 
 /// Reads the first certificate in `path`. Text around it is ignored.

@@ -69,10 +69,8 @@ impl NewAuthority {
         now: UnixSeconds,
         until: UnixSeconds,
     ) -> Result<Self, CaError> {
-        let signer = Signer::generate()?;
-        let request = request(&signer, builder::common_name(name)?)?;
-        let certificates = sign_request(parent, &request, now, until)?;
-        Ok(Self { certificates, key: signer.to_der() })
+        let Self { certificates: request, key } = Self::requested(name)?;
+        Ok(Self { certificates: sign_request(parent, &request, now, until)?, key })
     }
 
     /// Creates the key of an authority, and a request for its certificate, which [`sign_request`]

@@ -9,7 +9,8 @@ use rcgen::{
     PublicKeyData as _, SigningKey as _,
 };
 use x509_cert::builder::Builder;
-use x509_cert::der::asn1::{Any, BitString, Null, ObjectIdentifier};
+use x509_cert::der::asn1::{Any, BitString, Null};
+use x509_cert::der::oid::db::{rfc5912, rfc8410};
 use x509_cert::der::{Decode as _, Document};
 use x509_cert::spki::{
     self, AlgorithmIdentifierOwned, DynSignatureAlgorithmIdentifier, EncodePublicKey,
@@ -19,15 +20,6 @@ use zeroize::{Zeroize as _, Zeroizing};
 
 use super::CaError;
 use crate::keyring;
-
-/// The algorithms of signatures: RFC 5758, section 3.2, and RFC 8410, section 3.
-const ECDSA_SHA256: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.4.3.2");
-const ECDSA_SHA384: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.4.3.3");
-const ECDSA_SHA512: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.4.3.4");
-const ED25519: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
-
-/// RFC 4055, section 5. Its parameters are NULL.
-const RSA_SHA256: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.11");
 
 /// The private key of an authority. It is wiped when dropped.
 pub(super) struct Signer {
@@ -57,15 +49,16 @@ impl Signer {
     fn of(key: KeyPair) -> Result<Self, CaError> {
         let is = |algorithm| key.algorithm() == algorithm;
         let (oid, parameters) = if is(&PKCS_ECDSA_P256_SHA256) {
-            (ECDSA_SHA256, None)
+            (rfc5912::ECDSA_WITH_SHA_256, None)
         } else if is(&PKCS_ECDSA_P384_SHA384) {
-            (ECDSA_SHA384, None)
+            (rfc5912::ECDSA_WITH_SHA_384, None)
         } else if is(&PKCS_ECDSA_P521_SHA512) {
-            (ECDSA_SHA512, None)
+            (rfc5912::ECDSA_WITH_SHA_512, None)
         } else if is(&PKCS_ED25519) {
-            (ED25519, None)
+            (rfc8410::ID_ED_25519, None)
         } else {
-            (RSA_SHA256, Some(Any::from(Null)))
+            // Its parameters are NULL (RFC 4055, section 5).
+            (rfc5912::SHA_256_WITH_RSA_ENCRYPTION, Some(Any::from(Null)))
         };
         let public = SignerPublicKey(key.subject_public_key_info());
         Ok(Self { key, algorithm: AlgorithmIdentifierOwned { oid, parameters }, public })

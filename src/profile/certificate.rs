@@ -8,7 +8,8 @@ use ed25519_dalek::SigningKey;
 use sha2::{Digest as _, Sha256};
 use x509_cert::Certificate as X509;
 use x509_cert::der::Decode as _;
-use x509_cert::der::asn1::ObjectIdentifier;
+use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
+use x509_cert::der::oid::db::rfc5280::ID_KP_CLIENT_AUTH;
 use x509_cert::ext::pkix::ExtendedKeyUsage;
 use x509_cert::ext::pkix::name::DirectoryString;
 
@@ -16,12 +17,6 @@ use super::ProfileError;
 use super::pem::{self, Pem};
 use super::serial::Serial;
 use crate::token::{UnixSeconds, UserName};
-
-/// `id-at-commonName`.
-const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
-
-/// `id-kp-clientAuth`, RFC 5280, section 4.2.1.12.
-const CLIENT_AUTH: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.7.3.2");
 
 /// The fields of a certificate that decide whether its profile is delivered.
 #[derive(Debug)]
@@ -71,7 +66,7 @@ impl Certificate {
             common_name: name.filter(|_| names.next().is_none()).map(|name| name.value().into()),
             not_before: UnixSeconds::new(seconds(tbs.validity().not_before)),
             not_after: UnixSeconds::new(seconds(tbs.validity().not_after)),
-            is_for_clients: usage.is_none_or(|(_, usage)| usage.0.contains(&CLIENT_AUTH)),
+            is_for_clients: usage.is_none_or(|(_, usage)| usage.0.contains(&ID_KP_CLIENT_AUTH)),
             is_root: tbs.issuer() == tbs.subject(),
             public_key: tbs.subject_public_key_info().subject_public_key.raw_bytes().to_vec(),
             fingerprint: digits.join(":"),
