@@ -15,7 +15,6 @@ use rustls::{CertificateError, ClientConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::ledger::raft::TransportError;
 use crate::text::plain_text::error_chain;
 
 /// A connection to an authenticated node.
@@ -37,12 +36,6 @@ pub(super) struct ConnectError {
     pub(super) why: String,
     /// Whether the certificate of another node was found.
     pub(super) is_other_node: bool,
-}
-
-impl From<ConnectError> for TransportError {
-    fn from(ConnectError { why, .. }: ConnectError) -> Self {
-        Self::NotDelivered(why)
-    }
 }
 
 /// Why there is no response.

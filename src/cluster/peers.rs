@@ -22,7 +22,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::certificate::NodeCertificate;
-use super::connection::{CallFailure, ConnectError, PeerConnection};
+use super::connection::{CallFailure, ConnectError, PeerConnection, PeerResponse};
 use super::{door, name};
 use crate::ledger::NodeId;
 use crate::ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
@@ -146,7 +146,9 @@ impl PeerNetwork {
         });
         let opened = timeout_at(deadline, opened).await;
         let opened = opened.ok().and_then(Result::ok);
-        Ok(opened.unwrap_or_else(|| Err(not_accepted(&to.address)))?)
+        opened
+            .unwrap_or_else(|| Err(not_accepted(&to.address)))
+            .map_err(TransportError::NotDelivered)
     }
 
     fn pool(&self, to: &PeerAddress) -> Arc<Pool> {
@@ -168,9 +170,8 @@ impl Transport for PeerNetwork {
     }
 }
 
-fn not_accepted(address: &str) -> ConnectError {
-    let why = format!("{address} does not accept a connection");
-    ConnectError { why, is_other_node: false }
+fn not_accepted(address: &str) -> String {
+    format!("{address} does not accept a connection")
 }
 
 impl Pool {
@@ -180,13 +181,13 @@ impl Pool {
     fn judge(
         &self,
         opened: Result<PeerConnection, ConnectError>,
-    ) -> Result<PeerConnection, ConnectError> {
+    ) -> Result<PeerConnection, String> {
         if opened.is_ok() {
             self.is_reached.store(true, Ordering::Relaxed);
         }
         opened.map_err(|ConnectError { why, is_other_node }| {
             if is_other_node || self.is_reached.load(Ordering::Relaxed) {
-                return ConnectError { why, is_other_node };
+                return why;
             }
             if !self.is_silent.load(Ordering::Relaxed) {
                 tracing::warn!(address = self.address, why, "cannot connect to a node");
@@ -216,17 +217,14 @@ impl Pool {
         mut connection: PeerConnection,
         (path, message): (&'static str, Vec<u8>),
         deadline: Instant,
-    ) -> Result<(StatusCode, Vec<u8>), CallFailure> {
+    ) -> Result<PeerResponse, CallFailure> {
         let pool = Arc::clone(self);
         let asked = tokio::spawn(async move {
             let len_max = if path == door::ISSUING_PATH { CRL_LEN_MAX } else { MESSAGE_LEN_MAX };
             let asked = connection.post(path, message, len_max);
             let answered = timeout_at(deadline + LATE, asked).await;
             let answered = answered.unwrap_or_else(|_| Err(CallFailure::timed_out()));
-            answered.map(|answer| {
-                pool.keep(connection);
-                (answer.status, answer.body)
-            })
+            answered.inspect(|_| pool.keep(connection))
         });
         let answered = match timeout_at(deadline, asked).await {
             Ok(Ok(answered)) => answered,
@@ -245,13 +243,11 @@ impl Pool {
 }
 
 /// Returns the answer, or what is known of the message without one.
-fn outcome(
-    answered: Result<(StatusCode, Vec<u8>), CallFailure>,
-) -> Result<Vec<u8>, TransportError> {
+fn outcome(answered: Result<PeerResponse, CallFailure>) -> Result<Vec<u8>, TransportError> {
     match answered {
-        Ok((StatusCode::OK, body)) => Ok(body),
+        Ok(PeerResponse { status: StatusCode::OK, body }) => Ok(body),
         // The door rejected the message unread.
-        Ok((status, _)) => {
+        Ok(PeerResponse { status, .. }) => {
             Err(TransportError::NotDelivered(format!("the node returns status {status}")))
         }
         Err(CallFailure::NotSent(_, why)) => Err(TransportError::NotDelivered(why)),

@@ -109,7 +109,7 @@ impl EasyRsaFiles {
             },
             ClientList::OfServer(_) => ServerBlock {
                 name: "peer-fingerprint",
-                body: certificate.fingerprint.clone().into(),
+                body: certificate.fingerprint.into(),
                 not_after: None,
             },
         })

@@ -15,7 +15,6 @@
 //! response, page   everything that is not a profile; platform is what a browser runs on
 //! request_log      one log line for each request; request_id names it
 //! redemption_log   one log line, metric and event for each decision
-//! tls_connection   counts handshakes
 //! ```
 
 mod admission;
@@ -40,7 +39,6 @@ mod route;
 mod share;
 #[cfg(test)]
 mod tests;
-mod tls_connection;
 
 use std::future::Future;
 use std::io;
@@ -50,13 +48,14 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 
 use actix_web::web;
-use rustls::ServerConfig;
+use rustls::{ProtocolVersion, ServerConfig};
 
 pub use door::PublicDoor;
 pub use limits::PublicLimits;
 pub use redemption_log::RedemptionLog;
 pub use request_id::{RandomRequestIds, RequestIds};
 
+use crate::metrics::TlsVersion;
 use crate::net::http_server::HttpServer;
 pub use crate::net::http_server::TrustedProxies;
 pub use crate::net::rate_limit::Rate;
@@ -97,7 +96,12 @@ pub async fn run(
         connections: limits.connections,
         admit: Box::new(move |address| admitting.admit_connection(address)),
         proxies: door.proxies.clone(),
-        on_connect: Box::new(move |tls_version| tls_connection::count(tls_version, &metrics)),
+        on_connect: Box::new(move |tls_version| match tls_version {
+            Some(ProtocolVersion::TLSv1_2) => metrics.handshake_completed(TlsVersion::V12),
+            Some(ProtocolVersion::TLSv1_3) => metrics.handshake_completed(TlsVersion::V13),
+            // `tls` offers no other version.
+            Some(_) | None => {}
+        }),
         handshake_time: limits.handshake_time,
         head_time: limits.head_time,
         keep_alive: limits.keep_alive,

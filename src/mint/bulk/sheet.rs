@@ -77,8 +77,7 @@ fn create(
     passwords: Passwords,
     progress: &ProgressBar,
 ) -> Result<(), SheetError> {
-    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty());
-    let dir = dir.unwrap_or_else(|| Path::new("."));
+    let dir = durable::parent(path);
     if path.symlink_metadata().is_ok() {
         return Err(io::Error::from(io::ErrorKind::AlreadyExists).into());
     }

@@ -108,12 +108,8 @@ impl PassphraseArgs {
 
 /// Reads the first line of a file that only its owner can access.
 fn from_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
-    let failed = |error: io::Error| {
-        Failure::say(
-            format!("cannot read the passphrase file {}: {error}", path.display()),
-            "--passphrase-file must name a file whose first line is the passphrase",
-        )
-    };
+    let hint = "--passphrase-file must name a file whose first line is the passphrase";
+    let failed = &Failure::cannot("read the passphrase file", path, hint);
     let file = File::open(path).map_err(failed)?;
     let metadata = file.metadata().map_err(failed)?;
     if metadata.is_file() && !keyring::is_private(&metadata) {
