@@ -20,6 +20,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let trusted = env::args_os().nth(1).ok_or("expected the directory of the trusted keys")?;
     // Other users could read an argument in the list of processes.
     let link = io::read_to_string(io::stdin())?;
+    #[expect(clippy::disallowed_methods, reason = "another program has a clock of its own")]
     let now = UnixSeconds::new(UNIX_EPOCH.elapsed()?.as_secs());
     println!("{}", describe(&link, trusted.as_ref(), now)?);
     Ok(())
