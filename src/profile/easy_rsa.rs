@@ -1,9 +1,8 @@
 //! Profiles rendered from an easy-rsa PKI and a client template.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::certificate::Certificate;
@@ -194,7 +193,7 @@ impl EasyRsa {
     /// each change.
     fn clients(&self) -> Result<Arc<ClientList>, ProfileError> {
         let fingerprint = file::fingerprint(&[self.files.clients()]);
-        let mut known = self.clients.lock();
+        let mut known = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, clients)) = known.as_ref().filter(|(of, _)| *of == fingerprint) {
             return Ok(Arc::clone(clients));
         }
