@@ -9,6 +9,10 @@ const DIGITS: usize = 7;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    // Only the program has a version. The core and the simulation are not built again after a commit.
+    if env::var_os("CARGO_FEATURE_SERVER").is_none() {
+        return;
+    }
     // For sources without their repository, such as those of a container's build.
     println!("cargo::rerun-if-env-changed=SOURCE_COMMIT");
     let is_id = |id: &String| id.len() >= DIGITS && id.bytes().all(|c| c.is_ascii_hexdigit());
