@@ -266,7 +266,7 @@ scaling: ## simulate the capacity of a group of nodes from measured costs
 prebuild:
 	python3 -B xtask/planted/run.py --build
 	fuzz/smoke.sh --build
-	$(CARGO) build --release --locked --no-default-features --example instructions
+	python3 -B benches/instructions.py --build
 	cd benches/peers && $(CARGO) build --locked --bins --bench=tokens
 
 # Other names.

@@ -27,8 +27,23 @@ def total(operation, times):
     return int(re.search(r"Collected : (\d+)", result.stderr)[1])
 
 
+def build():
+    """An example is built with all dependencies of the tests. Those need no optimizing here."""
+
+    def packages(edges):
+        tree = f"cargo tree --locked --no-default-features --prefix none --edges {edges}"
+        lines = subprocess.run(tree.split(), cwd=ROOT, check=True, capture_output=True, text=True).stdout
+        return {"@".join(found) for found in re.findall(r"(?m)^(\S+) v(\S+)", lines)}
+
+    unused = sorted(packages("normal,dev") - packages("normal"))
+    options = [f'--config=profile.release.package."{name}".opt-level=0' for name in unused]
+    subprocess.run([*BUILD.split(), *options], cwd=ROOT, check=True)
+
+
 def main():
-    subprocess.run(BUILD.split(), cwd=ROOT, check=True)
+    build()
+    if "--build" in sys.argv:
+        return
     known = tomllib.loads(KNOWN.read_text()) if KNOWN.exists() else {}
     counts, grown = {}, []
     print(f"{'operation':<12}{'instructions':>14}{'before':>12}{'change':>9}")
