@@ -31,14 +31,11 @@ run: ## build jeton and run its demo: working links on this machine
 build: ## build target/release/jeton
 	$(CARGO) build --release --locked
 
-packaged:
-	$(CARGO) build --profile packaged --locked
+deb: build ## build the Debian package: target/dist/jeton_*.deb
+	packaging/deb.sh target/release/jeton target/dist
 
-deb: packaged ## build the Debian package: target/dist/jeton_*.deb
-	packaging/deb.sh target/packaged/jeton target/dist
-
-rpm: packaged ## build the RPM package: target/dist/jeton-*.rpm
-	packaging/rpm.sh target/packaged/jeton target/dist
+rpm: build ## build the RPM package: target/dist/jeton-*.rpm
+	packaging/rpm.sh target/release/jeton target/dist
 
 dist: ## build the static program, its bill of materials and checksums (needs cargo-cyclonedx)
 	packaging/dist.sh $(TARGET)
