@@ -55,9 +55,6 @@ fn filter(
 /// Returns the filter for a level. Libraries log from `warn` on, with exceptions. actix's dispatcher
 /// and rustls log whenever a client sends garbage or disconnects, so any client could fill the log.
 /// openraft logs each failed heartbeat to a node that is down; `cluster` logs that once.
-///
-/// The line for each request is filtered by its target, because the static program has no code for
-/// levels below `info`.
 fn directives(level: LogLevel) -> String {
     let level = match level {
         LogLevel::Error => "error",
