@@ -227,8 +227,11 @@ impl<K: Copy + Ord, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
         let (mut map, mut entries) = (Self::default(), entries.into_iter().peekable());
         while entries.peek().is_some() {
             let mut part = Vec::with_capacity(Self::LEN_MAX);
-            part.extend(entries.by_ref().take(Self::LEN_MAX));
-            part.shrink_to_fit();
+            // With no room left, the first entries after a start would split every chunk.
+            part.extend(entries.by_ref().take(Self::LEN_MAX - Self::LEN_MAX / 32));
+            if entries.peek().is_none() {
+                part.shrink_to_fit();
+            }
             let last = map.chunks.last().and_then(|chunk| chunk.entries.last());
             if !last.into_iter().chain(&part).is_sorted_by(|(one, _), (next, _)| one < next) {
                 let all = map.iter().cloned().chain(part).chain(entries);
@@ -401,6 +404,14 @@ mod tests {
     }
 
     #[test]
+    fn the_first_entries_after_collecting_split_no_chunk() {
+        let mut set: SharedMap<u32> = (0..100_000).map(|key| (key * 2, ())).collect();
+        let before = set.chunks.len();
+        (0..1_000).for_each(|key| set.insert(key * 200 + 1, ()));
+        assert_eq!(set.chunks.len(), before);
+    }
+
+    #[test]
     fn a_sixteenth_of_the_memory_is_unused_at_most() {
         let is_tight = |set: &SharedMap<u64>| {
             let mut all = set.chunks.iter().map(|chunk| &chunk.entries);
@@ -417,10 +428,10 @@ mod tests {
 
     #[test]
     fn a_sweep_takes_the_chunks_in_turn_and_copies_only_those_that_change() {
-        let mut set: SharedMap<u32> = (0..6_000).map(|key| (key, ())).collect();
+        let mut set: SharedMap<u32> = (0..5_900).map(|key| (key, ())).collect();
         let older = set.clone();
-        let removed = [3, 4, 5].map(|turn| set.sweep(turn, |key| !(2_000..2_050).contains(key)));
-        assert_eq!((removed, set.len()), ([48, 2, 0], 5_950));
+        let removed = [3, 4, 5].map(|turn| set.sweep(turn, |key| !(1_936..1_986).contains(key)));
+        assert_eq!((removed, set.len()), ([48, 2, 0], 5_850));
         let is_shared = |chunk: &Chunk<u32, ()>| Arc::strong_count(&chunk.entries) > 1;
         assert!(older.chunks.iter().map(is_shared).eq([false, false, true]));
     }

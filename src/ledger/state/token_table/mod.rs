@@ -101,8 +101,10 @@ impl TokenTable {
             self.len += 1;
         }
         if !chunk.replace(place, new) {
-            let chunks = chunk.repacked_with(new);
-            self.chunks.splice(number..=number, chunks.into_iter().flatten());
+            match chunk.repacked_with(new) {
+                [Some(whole), None] => chunk.overwrite(&whole),
+                halves => drop(self.chunks.splice(number..=number, halves.into_iter().flatten())),
+            }
         }
     }
 
@@ -281,6 +283,16 @@ impl Chunk {
         records.split_at_mut(place.end).1.rotate_right(record.len());
         records.drain(place);
         true
+    }
+
+    /// Becomes a copy of `other`, in its own memory. glibc would keep that for the thread that read
+    /// the snapshot, and the first uses after a start would cost 20 MB for a million links.
+    fn overwrite(&mut self, other: &Self) {
+        (self.start, self.is_one_batch) = (other.start, other.is_one_batch);
+        let records = Arc::make_mut(&mut self.records);
+        records.clear();
+        records.reserve_exact(other.records.len());
+        records.extend_from_slice(&other.records);
     }
 
     /// Returns its tokens and `new` in one chunk, or in two if that would be too long.
@@ -513,6 +525,16 @@ mod tests {
             table.insert(&TokenUse { used: 1, ..tokens[0].clone() });
             assert_eq!((table.chunks.len(), Arc::as_ptr(&table.chunks[0].records)), (1, before));
         }
+    }
+
+    #[test]
+    fn a_full_chunk_of_a_snapshot_takes_a_new_token_of_its_batch_in_its_own_memory() {
+        let table: TokenTable = (1..1_000).map(|number| token_of_batch(number * 6, 0)).collect();
+        let mut read = TokenTable::read(parts(&table)).unwrap();
+        let before = (read.chunks.len(), read.chunks[0].records.as_ptr());
+        read.insert(&token_of_batch(0, 0));
+        assert!(read.chunks[0].is_one_batch);
+        assert_eq!((read.chunks.len(), read.chunks[0].records.as_ptr()), before);
     }
 
     #[test]
