@@ -259,13 +259,6 @@ instructions: ## count the instructions of the core's operations; fails if one h
 scaling: ## simulate the capacity of a group of nodes from measured costs
 	$(CARGO) run --release --locked --quiet --no-default-features --example scaling
 
-# The builds of the last checks. Each has a directory of its own, so CI runs them beside the first.
-prebuild:
-	python3 -B xtask/planted/run.py --build
-	fuzz/smoke.sh --build
-	python3 -B benches/instructions.py --build
-	cd benches/peers && $(CARGO) build --locked --bins --bench=tokens
-
 # Other names.
 fast: build
 	install -D target/release/jeton target/fast/jeton

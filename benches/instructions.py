@@ -42,8 +42,6 @@ def build():
 
 def main():
     build()
-    if "--build" in sys.argv:
-        return
     known = tomllib.loads(KNOWN.read_text()) if KNOWN.exists() else {}
     counts, grown = {}, []
     print(f"{'operation':<12}{'instructions':>14}{'before':>12}{'change':>9}")

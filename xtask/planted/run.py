@@ -5,7 +5,6 @@ of them. Exits with 1 if a fault is not found in SEEDS runs (default 1,000).
 
 usage: run.py [SEEDS] [PART OF A NAME]
        run.py --sample             only every third fault, each with one search
-       run.py --build              only builds, so that the next run begins at once
        run.py --check              only checks that each fault still has its place in the sources
 """
 
@@ -155,8 +154,8 @@ def search(binary, number, fault, firsts, seeds_max):
 
 
 def main():
-    flags = [sys.argv[1:] == [flag] for flag in ("--check", "--build", "--sample")]
-    is_check, is_build, is_sample = flags
+    flags = [sys.argv[1:] == [flag] for flag in ("--check", "--sample")]
+    is_check, is_sample = flags
     arguments = [] if any(flags) else sys.argv[1:]
     seeds_max = int(arguments[0]) if arguments else 1_000
     part = arguments[1] if len(arguments) > 1 else ""
@@ -168,8 +167,6 @@ def main():
             return copy_with(faults, Path(copy))
     copy_with(faults)
     binary = build()
-    if is_build:
-        return
     check_without_faults(binary, faults)
     missed = 0
     print("| fault | found by | runs | seconds |")
