@@ -21,7 +21,7 @@ use std::{env, io};
 use jeton::ca::{CertificateAuthority, NewAuthority};
 use jeton::ledger::{
     Command, DownloadRule, Entry, Issuance, NodeId, Note, PublicKeyHash, RequestId, State,
-    StateFilter, StateVersion, TimeRange, TokenQuery, TokenRecord, TokenState, snapshot,
+    StateFilter, StateVersion, TokenQuery, TokenRecord, TokenState, snapshot,
 };
 use jeton::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use sha2::{Digest as _, Sha256};
@@ -117,7 +117,7 @@ fn certificates() {
     fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).unwrap();
     let authority = CertificateAuthority::read(&certificate, &key, None, now).unwrap();
     let started = processor_time();
-    let crl = authority.crl(state.downloads().iter(), TimeRange::of(now, [])).unwrap();
+    let crl = authority.crl(&state.revoked_certificates(now), now).unwrap();
     let time = processor_time() - started;
     println!(
         "{:<44} {time:>9.1?}, {} KB",

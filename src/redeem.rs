@@ -298,6 +298,16 @@ impl Redeemer {
         let TokenId { key_id, nonce } = token.id();
         let name = DownloadName { token: nonce, number: spent.number };
         let at = dates.map_or(now, |dates| dates.of(spent.begun_at));
+        // A client may repeat its request after the download was ended.
+        let is_ended =
+            || self.ledger.download_rules().cover(token.id(), spent.number.get(), &claims.user, at);
+        if attempt.intent != Intent::Look
+            && attempt.is_repeatable()
+            && dates.is_some()
+            && is_ended()
+        {
+            return Err(Refusal::Revoked);
+        }
         let download = Download { name, key_id, kind, user: &claims.user, at };
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let profile = profile.for_download(&download, issued);
@@ -316,7 +326,9 @@ impl Redeemer {
         if self.ledger.standing(token)?.revoked {
             return Err(Refusal::Revoked);
         }
-        Ok(KeyDates { issued_at: token.claims().issued_at, now, lag: status.staleness.seconds() })
+        let doubt = now.get().saturating_sub(self.ledger.time().earliest.get());
+        let lag = status.staleness.seconds().saturating_add(doubt);
+        Ok(KeyDates { issued_at: token.claims().issued_at, now, lag })
     }
 
     /// Verifies a token. The signature of a cached token is not checked again.
@@ -371,7 +383,7 @@ impl Redeemer {
         let grant = grant.map_err(|refusal| Refusal::of_spend(refusal, token.claims()))?;
         let certifying =
             self.issuing.certify((attempt.token, token), request_id, grant.used(), key, authority);
-        let issued = certifying.await.map_err(Refusal::NotIssued)?;
+        let issued = certifying.await.map_err(Refusal::of_issuer)?;
         let number = UseNumber::Counted(grant.used());
         // Only a TLS key has the date, which a repetition must get again.
         let is_dated = attempt.is_repeatable() && profile.has_tls_keys();

@@ -51,6 +51,8 @@ pub(super) enum AdminError {
     NoSigningKey,
     #[error("this node does not trust its own signing key")]
     UntrustedSigningKey,
+    #[error("the user is blocked")]
+    Blocked,
     #[error("need autologin")]
     NeedAutologin,
     #[error("there is no profile to deliver: {0}")]
@@ -163,6 +165,7 @@ impl AdminError {
                 "no_profile_token",
                 "check that the token is complete and that this node trusts its key",
             ),
+            Self::Blocked => ("blocked", "an admin can end that: `jeton user unblock`"),
             Self::Dead(_) => ("dead", "mint a new token, later if necessary"),
             Self::Mint(MintError::Random(_)) => ("no_randomness", "try again in a moment"),
             Self::Mint(MintError::Claims(_)) => ("mint", "check the clock and the log of the node"),
@@ -276,6 +279,7 @@ impl ResponseError for AdminError {
             | Self::SharedTlsKey
             | Self::NoSigningKey
             | Self::UntrustedSigningKey
+            | Self::Blocked
             | Self::Dead(_)
             | Self::UnsafeName(_)
             | Self::OwnPlace(_)

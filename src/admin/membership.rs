@@ -27,6 +27,7 @@ impl AdminDoor {
         let status = self.ledger.status();
         let list = self.cluster.members().await;
         let mut alarms = alarms(&status, &list);
+        alarms.extend(self.loss_alarm());
         alarms.extend(self.cluster.peer_errors());
         alarms.extend(self.gate_faults.alarms());
         let fault = self.certificate.as_ref().and_then(|certificate| certificate.fault());

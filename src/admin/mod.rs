@@ -13,6 +13,7 @@ mod door;
 mod error;
 mod host;
 mod lists;
+mod loss;
 mod membership;
 mod node_facts;
 mod pages;

@@ -47,8 +47,12 @@ fn roster(redeemer: &Redeemer, state: &State) -> Result<Vec<UserInfo>, ProfileEr
     if redeemer.serves_any_user() {
         with_profile.extend(state.downloads().iter().map(|download| &download.user));
         with_profile.extend(&autologin);
+        with_profile.extend(state.endings().blocked());
     }
-    let users = with_profile.union(&autologin).map(|&user| UserInfo {
+    let blocked = state.endings().blocked();
+    let all: BTreeSet<_> = with_profile.union(&autologin).copied().chain(blocked).collect();
+    let users = all.into_iter().map(|user| UserInfo {
+        blocked: blocked.contains(user),
         user: user.clone(),
         autologin: autologin.contains(user),
         profile: with_profile.contains(user),
@@ -59,6 +63,9 @@ fn roster(redeemer: &Redeemer, state: &State) -> Result<Vec<UserInfo>, ProfileEr
 
 fn readiness(redeemer: &Redeemer, user: &UserInfo) -> ProfileReadiness {
     let mut ready = ProfileReadiness::default();
+    if user.blocked {
+        return ProfileReadiness { problem: Some("the user is blocked".to_owned()), ..ready };
+    }
     let mut problem = None;
     for kind in ProfileKind::ALL {
         match redeemer.load_profile(&user.user, kind) {

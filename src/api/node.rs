@@ -74,6 +74,20 @@ pub(crate) struct KeyInfo {
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewClockTrust {}
 
+/// The request to acknowledge what the ledger has lost. It has no fields.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewLossAcknowledgment {}
+
+/// What was acknowledged.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub(crate) struct AcknowledgedLoss {
+    /// Whether the ledger had adopted revocations from a VPN server.
+    pub(crate) set_back: bool,
+    /// Whether a restore had lost certificates.
+    pub(crate) restored: bool,
+}
+
 /// A clock that is trusted.
 #[derive(Deserialize, Serialize, ToSchema)]
 pub(crate) struct TrustedClock {

@@ -84,6 +84,9 @@ pub(crate) struct RevocationInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
     pub(crate) issued_until: Option<UnixSeconds>,
+    /// Which downloads could not be ended, because a restore has lost them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unendable: Option<String>,
 }
 
 /// Which downloads the VPN server has to refuse.

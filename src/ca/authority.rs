@@ -1,5 +1,6 @@
 //! An authority that is in use.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -19,19 +20,16 @@ use x509_cert::serial_number::SerialNumber;
 use x509_cert::spki::SubjectPublicKeyInfoOwned;
 
 use super::builder::{self, CertificateUsage, Content};
+use super::revocation_list::{self, RevocationList};
 use super::signer::Signer;
 use super::{CaError, ClientPublicKey};
-use crate::ledger::{DownloadRecord, TimeRange};
+use crate::ledger::{DownloadRecord, DownloadSerial, RevokedDates};
 use crate::profile::AuthorityId;
 use crate::token::UnixSeconds;
 
 /// How long before its issue a certificate is valid, in seconds, so that a server whose clock is
 /// behind accepts it.
 const BACKDATED: u64 = 60;
-
-/// How long a list of revoked certificates is valid, in seconds: 180 days, as easy-rsa has it.
-/// OpenVPN takes no client at all with an expired one.
-const CRL_LIFETIME: u64 = 180 * 24 * 60 * 60;
 
 /// The most bytes of a common name that OpenVPN reads (`TLS_USERNAME_LEN`).
 const COMMON_NAME_LEN_MAX: usize = 64;
@@ -132,42 +130,50 @@ impl CertificateAuthority {
         })
     }
 
-    /// Returns the list of revoked certificates (CRL, RFC 5280), in PEM: those of `downloads` that
-    /// are ended and that have not expired. It is right and valid at each time of `now`, and
-    /// its date is the earliest of them.
+    /// Returns the lists of revoked certificates in `text` that this authority has signed.
+    #[must_use]
+    pub fn signed_lists(&self, text: &[u8]) -> Vec<RevocationList> {
+        revocation_list::signed_by(&self.certificate, text)
+    }
+
+    /// Returns the list of these revoked certificates (CRL, RFC 5280), in PEM. It is valid from
+    /// `date` for as long as the authority, because OpenVPN takes no client with an expired one.
     ///
     /// # Errors
     ///
     /// An error of signing or encoding.
-    pub fn crl<'a>(
+    pub fn crl(
         &self,
-        downloads: impl Iterator<Item = &'a DownloadRecord>,
-        now: TimeRange,
+        certificates: &BTreeMap<DownloadSerial, RevokedDates>,
+        date: UnixSeconds,
     ) -> Result<String, CaError> {
         let mut revoked = Vec::new();
-        for download in downloads.filter(|download| now.earliest < download.not_after) {
-            let Some(at) = download.ended_at else { continue };
+        for (serial, dates) in certificates {
             revoked.push(RevokedCert {
-                serial_number: SerialNumber::new(&download.id.serial())?,
-                revocation_date: builder::time(at)?,
+                serial_number: SerialNumber::new(&serial.0)?,
+                revocation_date: builder::time(dates.ended_at)?,
                 crl_entry_extensions: None,
             });
         }
+        let end = self.not_after();
         let issuer = self.certificate.tbs_certificate().subject();
         let authority = AuthorityKeyIdentifier {
             key_identifier: Some(builder::key_identifier(&self.certificate)?.0),
             ..AuthorityKeyIdentifier::default()
         };
         // It rises with each list (RFC 5280, section 5.2.3).
-        let number = CrlNumber(Uint::new(&now.earliest.get().to_be_bytes())?);
-        let extensions =
-            vec![(&authority).to_extension(issuer, &[])?, (&number).to_extension(issuer, &[])?];
+        let number = CrlNumber(Uint::new(&date.get().to_be_bytes())?);
+        let extensions = vec![
+            (&authority).to_extension(issuer, &[])?,
+            (&number).to_extension(issuer, &[])?,
+            revocation_list::expiries(certificates.values().map(|one| one.not_after.min(end)))?,
+        ];
         let list: TbsCertList = TbsCertList {
             version: x509_cert::Version::V2,
             signature: self.signer.algorithm(),
             issuer: issuer.clone(),
-            this_update: builder::time(now.earliest)?,
-            next_update: Some(builder::time(now.latest.plus(CRL_LIFETIME))?),
+            this_update: builder::time(date)?,
+            next_update: Some(builder::time(end.max(date.plus(1)))?),
             // It must be absent if there are none.
             revoked_certificates: (!revoked.is_empty()).then_some(revoked),
             crl_extensions: Some(extensions),
@@ -280,14 +286,12 @@ mod tests {
         let [first, second] = [1, 2].map(|number| download(number, key.public()));
         let issue = |download| authority.issue(download, "alice", key.public()).unwrap();
         let certificates = [&first, &second].map(issue);
-        let second = DownloadRecord { ended_at: Some(NOW), ..second };
-        let crls = [
-            root.crl([].into_iter(), TimeRange::of(NOW, [])).unwrap(),
-            // A clock that may be years ahead changes nothing.
-            authority
-                .crl([&first, &second].into_iter(), TimeRange::of(NOW, [NOW.plus(100_000_000)]))
-                .unwrap(),
-        ];
+        let (serial, not_after) = (DownloadSerial(second.id.serial()), second.not_after);
+        let revoked = [(serial, RevokedDates { ended_at: NOW, not_after })].into();
+        let crls =
+            [root.crl(&BTreeMap::new(), NOW).unwrap(), authority.crl(&revoked, NOW).unwrap()];
+        let list = RevocationList { date: NOW, serials: [(serial, Some(not_after))].into() };
+        assert_eq!(authority.signed_lists(crls.concat().as_bytes()), [list]);
         let crls =
             crls.map(|crl| CertificateRevocationListDer::from_pem_slice(crl.as_bytes()).unwrap());
         let mut roots = RootCertStore::empty();

@@ -14,6 +14,7 @@ use x509_cert::ext::pkix::BasicConstraints;
 use super::CaError;
 use super::authority::seconds;
 use super::client_key::is_signed;
+use super::revocation_list::{self, RevocationList};
 use crate::token::UnixSeconds;
 
 /// How long before its end to renew an authority, in seconds. A certificate of a download is valid
@@ -80,6 +81,12 @@ impl CertificateChain {
         }
         above.append(&mut others);
         Ok(Self { own, others: above })
+    }
+
+    /// Returns the lists of revoked certificates in `text` that this authority has signed.
+    #[must_use]
+    pub fn signed_lists(&self, text: &[u8]) -> Vec<RevocationList> {
+        revocation_list::signed_by(&self.own, text)
     }
 
     /// Returns the certificates in PEM: the authority's own, those above it, and then others.

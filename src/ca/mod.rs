@@ -7,6 +7,7 @@
 //! creation     creates and renews an authority, alone or under another one
 //! builder      the content of certificates, as easy-rsa has it
 //! crl_file     the file of revoked certificates that a VPN server reads
+//! revocation_list   the date, serial numbers and expiries in a list of this authority
 //! signer       private keys of authorities, RSA, ECDSA or Ed25519
 //! client_key   the key of a client: made here, or in a certificate request of the client
 //! ```
@@ -22,6 +23,7 @@ mod creation;
 mod crl_file;
 mod error;
 pub(crate) mod params;
+mod revocation_list;
 mod signer;
 
 pub use authority::CertificateAuthority;
@@ -32,3 +34,4 @@ pub use creation::{NewAuthority, certificate_request, renew, request_renewal, si
 pub(crate) use crl_file::put_crl_after;
 pub use crl_file::{count_revoked, put_crl, signed_crl};
 pub use error::CaError;
+pub use revocation_list::RevocationList;

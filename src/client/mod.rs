@@ -40,7 +40,7 @@ use crate::api::downloads::DownloadList;
 use crate::api::inspection::{Prospect, Question};
 use crate::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
 use crate::api::tokens::{NewRecords, TokenList};
-use crate::api::users::{Permission, UserList};
+use crate::api::users::{BlockInfo, NewBlock, Permission, UserList};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::ledger::{Cursor, DownloadCursor, Note};
@@ -222,6 +222,12 @@ impl AdminClient {
         let request = self.agent.put(self.url(&path));
         let IgnoredAny = self.send(AdminRole::Admin, request, &Permission { allowed })?;
         Ok(())
+    }
+
+    /// Blocks `user`, or ends that.
+    pub(crate) fn block(&self, user: &UserName, blocked: bool) -> Result<BlockInfo, ClientError> {
+        let path = format!("users/{}/blocked", percent::encode(user.as_str()));
+        self.send(AdminRole::Admin, self.agent.put(self.url(&path)), &NewBlock { blocked })
     }
 
     /// Asks what a download with `token` would do, and spends nothing. It comes from `client`, or

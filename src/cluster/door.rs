@@ -34,7 +34,7 @@ pub(super) const MESSAGE_PATH: &str = "/raft";
 /// The path to which nodes send questions about certificates.
 pub(super) const ISSUING_PATH: &str = "/issuing";
 
-/// The most bytes of a question.
+/// The most bytes of a question from a node that is no member.
 const QUESTION_LEN_MAX: usize = 16 * 1024;
 
 /// How long a node may take to send the body of a message.
@@ -131,9 +131,12 @@ impl ClusterDoor {
 
     /// Answers a question about certificates.
     async fn answer(self: Arc<Self>, caller: NodeId, request: Request<Incoming>) -> Handled {
-        let question = read(request.into_body(), QUESTION_LEN_MAX, MESSAGE_TIME).await?;
         let members = self.membership.members_known_here().members;
-        if !members.iter().any(|member| member.node_id == caller) {
+        let is_member = members.iter().any(|member| member.node_id == caller);
+        // A member may hand back a list of revoked certificates.
+        let len_max = if is_member { MESSAGE_LEN_MAX } else { QUESTION_LEN_MAX };
+        let question = read(request.into_body(), len_max, MESSAGE_TIME).await?;
+        if !is_member {
             return Err(StatusCode::FORBIDDEN);
         }
         let question = postcard::from_bytes(&question).map_err(|_| StatusCode::BAD_REQUEST)?;

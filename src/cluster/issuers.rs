@@ -67,8 +67,8 @@ impl Issuers {
         question: &IssuingQuestion,
     ) -> Result<IssuingAnswer, IssuingError> {
         let failed = |error: &dyn fmt::Display| IssuingError::Peer(error.to_string());
-        let within =
-            if matches!(question, IssuingQuestion::Crl) { CRL_WITHIN } else { ANSWERED_WITHIN };
+        let has_list = matches!(question, IssuingQuestion::Crl | IssuingQuestion::TakeBack { .. });
+        let within = if has_list { CRL_WITHIN } else { ANSWERED_WITHIN };
         let question = postcard::to_stdvec(question).map_err(|error| failed(&error))?;
         let answer = self.network.ask(to, ISSUING_PATH, question, within).await;
         let answer = Zeroizing::new(answer.map_err(|error| failed(&error))?);

@@ -1,9 +1,10 @@
 //! Why a download gets no certificate.
 
 use thiserror::Error;
+use tokio::task::JoinError;
 
 use crate::ca::CaError;
-use crate::ledger::NodeId;
+use crate::ledger::{LedgerError, NodeId};
 use crate::token::KeyId;
 
 /// Why there is no certificate.
@@ -41,4 +42,16 @@ pub enum IssuingError {
     /// Another node could not answer.
     #[error("another node: {0}")]
     Peer(String),
+    /// The node that made the key of a download no longer has it.
+    #[error("the key of this download is no longer kept")]
+    KeyGone,
+    /// A list that a VPN server has handed back is not one of this authority.
+    #[error("the authority of this node did not sign this list of revoked certificates")]
+    ForeignList,
+    /// The ledger cannot be changed.
+    #[error(transparent)]
+    Ledger(#[from] LedgerError),
+    /// A task has panicked, or the node is stopping.
+    #[error("the work was aborted")]
+    Aborted(#[from] JoinError),
 }

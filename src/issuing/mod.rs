@@ -8,32 +8,37 @@
 //! For some minutes, the node keeps what it delivered in memory: a client that repeats its request
 //! gets the same file, also from another node, which asks this one.
 //!
-//! `key` is the key of a download, and `peers` what the nodes ask each other.
+//! `key` is the key of a download, and `peers` what the nodes ask each other. `list` makes the list of
+//! revoked certificates, `dating` its date, and `adoption` takes over what the ledger has lost.
 
+mod adoption;
+mod dating;
 mod error;
 mod key;
+mod list;
 mod peers;
 #[cfg(test)]
 mod tests;
 
 use std::num::NonZeroU32;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
-use tokio::sync::Mutex;
 use tokio::time::sleep;
 
-use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, count_revoked};
+use self::list::Lists;
+use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey};
 use crate::cache::digest::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
 use crate::ledger::{
-    CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, DownloadRules, Ledger, NodeId, RequestId,
-    TimeRange,
+    Amendment, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, NodeId, RequestId,
 };
 use crate::profile::AuthorityId;
 use crate::token::{self, KeyId, Purpose, TokenId, TrustedKeys as _, UnixSeconds, VerifiedToken};
 
+pub use adoption::adopt_rules;
+pub(crate) use adoption::{adoption_of_list, adoption_of_rules};
 pub use error::IssuingError;
 pub use key::IssuedKey;
 pub use peers::{IssuerNeeds, IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
@@ -50,24 +55,12 @@ const SIGNED_WITHIN: u64 = 300;
 /// How long to wait until this node has applied a spend that another one has confirmed.
 const APPLIED_WITHIN: Duration = Duration::from_secs(3);
 
-/// How often to look whether it has.
+/// How long to wait for the certificate of a request that another node repeats. That node waits
+/// for 3 s.
+const CERTIFIED_WITHIN: Duration = Duration::from_millis(2_500);
+
+/// How often to look whether either has happened.
 const APPLIED_CHECK: Duration = Duration::from_millis(5);
-
-/// After what time a list of revoked certificates is made anew although no download was ended.
-const CRL_RENEWED: Duration = Duration::from_secs(60);
-
-/// How long before its signature such a list is dated, in seconds, for servers whose clock is behind.
-const CRL_BACKDATED: u64 = 60;
-
-/// How long to wait before signing a list with a new revocation. Dates are whole seconds, and it
-/// needs a later one than the last list of each issuer.
-///
-/// OpenVPN 2.6 keeps an old list when it reloads a file with two (`backend_tls_ctx_reload_crl`), and
-/// OpenSSL prefers the new one only if it is later (`get_crl_sk`).
-const CRL_DELAY: Duration = Duration::from_secs(1);
-
-/// When to ask for such a list again that lacks a download that is ended.
-const CRL_ASKED_AGAIN: Duration = Duration::from_millis(100);
 
 /// An authority, and how it names its certificates.
 #[derive(Debug)]
@@ -91,19 +84,7 @@ pub struct Issuing {
     keys: DigestCache<IssuedKey>,
     /// So that an authority that is asked twice gives the same certificate.
     signed: DigestCache<Arc<str>>,
-    crl: Mutex<Option<CurrentCrl>>,
-}
-
-#[derive(Clone, Debug)]
-struct CurrentCrl {
-    /// In force when it was made. It is another `Arc` after each change.
-    rules: Arc<DownloadRules>,
-    /// The issuer of this node at that time.
-    issuer: Weak<Issuer>,
-    /// Its date, if this node signed it.
-    date: Option<UnixSeconds>,
-    made: Instant,
-    pem: Arc<str>,
+    lists: Lists,
 }
 
 impl Issuing {
@@ -111,12 +92,12 @@ impl Issuing {
     #[must_use]
     pub fn new(ledger: Arc<dyn Ledger>, peers: Arc<dyn IssuingPeers>) -> Self {
         Self {
+            lists: Lists::new(Arc::clone(&ledger), Arc::clone(&peers)),
             ledger,
             issuer: ArcSwapOption::empty(),
             peers,
             keys: DigestCache::with_lifetime(KEPT_MAX, KEPT),
             signed: DigestCache::with_lifetime(KEPT_MAX, KEPT),
-            crl: Mutex::default(),
         }
     }
 
@@ -207,7 +188,16 @@ impl Issuing {
                 Ok(key)
             }
             Err(IssuingError::OtherKey(node)) if !key.is_of_client() => {
-                let delivered = self.delivered_by(node, text, request_id).await?;
+                let delivered =
+                    self.delivered_by(node, text, request_id).await.map_err(|error| {
+                        self.drop_key(token.id(), request_id);
+                        // This node made it, before it was restarted.
+                        if node == self.ledger.status().node_id {
+                            IssuingError::KeyGone
+                        } else {
+                            error
+                        }
+                    })?;
                 self.keys.insert(KeyDigest::of((request_id, token.id())), Arc::clone(&delivered));
                 Ok(delivered)
             }
@@ -230,6 +220,19 @@ impl Issuing {
         Ok(Arc::new(IssuedKey::delivered(key, certificate)))
     }
 
+    /// Returns what this node has delivered for a request. If it is just doing so, waits for the
+    /// certificate.
+    async fn delivered(&self, request: KeyDigest) -> Result<IssuingAnswer, IssuingError> {
+        let began = Instant::now();
+        while began.elapsed() < CERTIFIED_WITHIN {
+            if let Some(answer) = self.keys.get(request).ok_or(IssuingError::KeyGone)?.to_answer() {
+                return Ok(answer);
+            }
+            sleep(APPLIED_CHECK).await;
+        }
+        Err(IssuingError::NotSpent)
+    }
+
     /// Signs the certificate of a download, if this node has an authority's key and its own ledger
     /// has the download with that public key.
     async fn sign(
@@ -250,6 +253,8 @@ impl Issuing {
         }
         let lifetime_max = u64::from(issuer.days_max.get()) * 24 * 60 * 60;
         download.not_after = download.not_after.min(download.made_at.plus(lifetime_max));
+        // After a boot, the clock may be ahead. The certificate is valid at once either way.
+        download.made_at = download.made_at.min(self.ledger.time().earliest);
         let signing = || {
             let name = common_name(&download, issuer.duplicate_cn);
             issuer.authority.issue(&download, &name, public_key).map(Arc::from)
@@ -294,65 +299,26 @@ impl Issuing {
     /// [`IssuingError`] if neither this node nor another one can sign it, or if this node may not
     /// know which downloads are ended.
     pub async fn crl(&self) -> Result<Arc<str>, IssuingError> {
-        if self.ledger.status().staleness.is_stale() {
-            return Err(IssuingError::Stale);
-        }
-        let (rules, own) = (self.ledger.download_rules(), self.issuer.load_full());
-        let asked = Instant::now();
-        let issuer = own.as_ref().map(Arc::downgrade).unwrap_or_default();
-        let has_rules = |crl: &CurrentCrl| Arc::ptr_eq(&crl.rules, &rules);
-        if own.is_some() && !rules.is_empty() && !self.crl.lock().await.iter().any(has_rules) {
-            sleep(CRL_DELAY).await;
-        }
-        let mut current = self.crl.lock().await;
-        // A list that was made meanwhile has these rules, too. So lists are a second apart, and their
-        // dates do not overtake the clock.
-        if let Some(crl) = &*current
-            && (has_rules(crl) || crl.made > asked)
-            && crl.issuer.ptr_eq(&issuer)
-            && crl.made.elapsed() < CRL_RENEWED
-        {
-            return Ok(Arc::clone(&crl.pem));
-        }
-        let made = Instant::now();
-        let (pem, date) = match own {
-            Some(own) => {
-                // The time first, so that a list is not dated after a revocation that it lacks.
-                let (now, state) = (self.ledger.time(), self.ledger.copy().state);
-                let date = crl_date(now.earliest, current.as_ref().and_then(|crl| crl.date));
-                // A million certificates take a while.
-                let signing = tokio::task::spawn_blocking(move || {
-                    own.authority.crl(state.downloads().iter(), TimeRange { earliest: date, ..now })
-                });
-                (signing.await.map_err(|error| IssuingError::Peer(error.to_string()))??, Some(date))
-            }
-            None => (self.crl_of_peer().await?, None),
-        };
-        let crl = current.insert(CurrentCrl { rules, issuer, date, made, pem: pem.into() });
-        Ok(Arc::clone(&crl.pem))
+        self.lists.get(self.issuer.load_full()).await
     }
 
-    /// Gets the list from a node that has an authority's key, once that one has applied what this
-    /// one has.
-    async fn crl_of_peer(&self) -> Result<String, IssuingError> {
-        // The list lacks certificates that have expired, by the clock of the other node.
-        let soon = self.ledger.time().latest.plus(CLOCK_OFFSET_MAX);
-        let ended = self.ledger.copy().state.downloads().count_ended(soon);
-        let began = Instant::now();
-        loop {
-            let crl = self.peers.ask(None, IssuingQuestion::Crl).await?.signed()?;
-            let counting = tokio::task::spawn_blocking(move || (count_revoked(&crl), crl));
-            let (listed, crl) =
-                counting.await.map_err(|error| IssuingError::Peer(error.to_string()))?;
-            if listed >= ended {
-                return Ok(crl);
-            }
-            if began.elapsed() > APPLIED_WITHIN {
-                let why = "it does not know yet that a download was ended";
-                return Err(IssuingError::Peer(why.to_owned()));
-            }
-            sleep(CRL_ASKED_AGAIN).await;
+    /// Takes back a list that a VPN server has, whose clock shows `server_now`. An issuer verifies it
+    /// and adopts the serial numbers that the ledger has lost. The next list has a later date, unless
+    /// this one is in the future.
+    ///
+    /// # Errors
+    ///
+    /// [`IssuingError::ForeignList`], and others if no issuer answers or the ledger cannot be changed.
+    pub async fn take_back(&self, pem: &str, server_now: UnixSeconds) -> Result<(), IssuingError> {
+        let pem = pem.to_owned();
+        if let Some(own) = self.issuer.load_full() {
+            return self.lists.take_back(own, pem, server_now).await;
         }
+        let answer = self.peers.ask(None, IssuingQuestion::TakeBack { pem, server_now }).await?;
+        if !answer.is_ready() {
+            return Err(answer.into());
+        }
+        Ok(self.ledger.amend(Amendment::Barrier).await?)
     }
 
     /// Wipes the keys of downloads that no client may repeat any more.
@@ -364,11 +330,10 @@ impl Issuing {
     pub async fn answer(&self, question: IssuingQuestion, keys: &Keyring) -> IssuingAnswer {
         let token = question.token().and_then(|text| token::verify(text, keys).ok());
         let answer = match (question, token.as_ref()) {
-            (IssuingQuestion::Ready(_) | IssuingQuestion::Crl, _)
-                if self.issuer.load().is_none() =>
-            {
-                Ok(IssuingAnswer::NotAnIssuer)
-            }
+            (
+                IssuingQuestion::Ready(_) | IssuingQuestion::Crl | IssuingQuestion::TakeBack { .. },
+                _,
+            ) if self.issuer.load().is_none() => Ok(IssuingAnswer::NotAnIssuer),
             // It would not learn of the use, which would be spent without a certificate.
             (IssuingQuestion::Ready(_), _) if self.ledger.status().staleness.is_stale() => {
                 Err(IssuingError::Stale)
@@ -384,14 +349,16 @@ impl Issuing {
             (IssuingQuestion::Crl, _) => {
                 self.crl().await.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
+            (IssuingQuestion::TakeBack { pem, server_now }, _) => {
+                self.take_back(&pem, server_now).await.map(|()| IssuingAnswer::Ready)
+            }
             (IssuingQuestion::Sign { number, public_key, authority, .. }, Some(token)) => {
                 let public_key = ClientPublicKey::from_der(public_key);
                 let signed = self.sign(token, number, &public_key, authority).await;
                 signed.map(|pem| IssuingAnswer::Signed(pem.as_ref().to_owned()))
             }
             (IssuingQuestion::Repeat { request_id, .. }, Some(token)) => {
-                let kept = self.keys.get(KeyDigest::of((request_id, token.id())));
-                kept.and_then(|kept| kept.to_answer()).ok_or(IssuingError::NotSpent)
+                self.delivered(KeyDigest::of((request_id, token.id()))).await
             }
             (IssuingQuestion::Sign { .. } | IssuingQuestion::Repeat { .. }, None) => {
                 Err(IssuingError::NotSpent)
@@ -399,13 +366,6 @@ impl Issuing {
         };
         answer.unwrap_or_else(IssuingAnswer::from)
     }
-}
-
-/// Returns the date of a new list of revoked certificates. It is later than the `last` one, even if
-/// the time stands still or is set back, unless it would then be in the future.
-fn crl_date(now: UnixSeconds, last: Option<UnixSeconds>) -> UnixSeconds {
-    let next = last.map(|last| last.plus(1)).filter(|next| *next <= now);
-    next.into_iter().fold(now.minus(CRL_BACKDATED), UnixSeconds::max)
 }
 
 /// Returns the name in the certificate of a download.

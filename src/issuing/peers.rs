@@ -11,7 +11,7 @@ use super::IssuingError;
 use crate::ledger::{NodeId, RequestId};
 use crate::profile::AuthorityId;
 use crate::text::plain_text::error_chain;
-use crate::token::{KeyId, UntrustedToken};
+use crate::token::{KeyId, UnixSeconds, UntrustedToken};
 
 /// What one node asks another.
 #[derive(Clone, Deserialize, Serialize)]
@@ -39,6 +39,13 @@ pub enum IssuingQuestion {
     },
     /// For the list of revoked certificates.
     Crl,
+    /// To take back a list that a VPN server has. The answer is [`IssuingAnswer::Ready`].
+    TakeBack {
+        /// The list.
+        pem: String,
+        /// What the server's clock shows.
+        server_now: UnixSeconds,
+    },
 }
 
 /// What a node needs of an issuer. `None` stands for any.
@@ -77,6 +84,8 @@ pub enum IssuingAnswer {
     },
     /// It cannot answer, for this reason.
     Failed(String),
+    /// It no longer has the key that it delivered.
+    KeyGone,
 }
 
 /// The answer of another node, in the future.
@@ -104,7 +113,7 @@ impl IssuingQuestion {
     #[must_use]
     pub fn token(&self) -> Option<&str> {
         match self {
-            Self::Ready(_) | Self::Crl => None,
+            Self::Ready(_) | Self::Crl | Self::TakeBack { .. } => None,
             Self::Sign { token, .. } | Self::Repeat { token, .. } => Some(token),
         }
     }
@@ -119,7 +128,7 @@ impl IssuingQuestion {
                     UntrustedToken::parse(token).ok().map(|token| token.untrusted_key_id());
                 IssuerNeeds { key_id, authority: *authority }
             }
-            Self::Repeat { .. } | Self::Crl => IssuerNeeds::default(),
+            Self::Repeat { .. } | Self::Crl | Self::TakeBack { .. } => IssuerNeeds::default(),
         }
     }
 }
@@ -143,6 +152,7 @@ impl From<IssuingAnswer> for IssuingError {
         match answer {
             IssuingAnswer::NotAnIssuer => Self::NoIssuer,
             IssuingAnswer::OtherKey(node) => Self::OtherKey(node),
+            IssuingAnswer::KeyGone => Self::KeyGone,
             IssuingAnswer::Failed(why) => Self::Peer(why),
             IssuingAnswer::Ready | IssuingAnswer::Signed(_) | IssuingAnswer::Delivered { .. } => {
                 Self::Peer("an answer to another question".to_owned())
@@ -156,7 +166,11 @@ impl From<IssuingError> for IssuingAnswer {
         match error {
             IssuingError::NoIssuer => Self::NotAnIssuer,
             IssuingError::OtherKey(node) => Self::OtherKey(node),
+            IssuingError::KeyGone => Self::KeyGone,
             IssuingError::NoKey
+            | IssuingError::ForeignList
+            | IssuingError::Ledger(_)
+            | IssuingError::Aborted(_)
             | IssuingError::NotSpent
             | IssuingError::NotAllowed
             | IssuingError::UntrustedKey(_)

@@ -9,6 +9,7 @@ use std::path::Path;
 use futures_util::future::join_all;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
+use tokio::sync::Mutex;
 use x509_cert::Certificate;
 use x509_cert::crl::CertificateList;
 use x509_cert::der::pem::LineEnding;
@@ -17,7 +18,8 @@ use zeroize::Zeroizing;
 
 use super::*;
 use crate::ca::{
-    CertificateChain, NewAuthority, certificate_request, put_crl, put_crl_after, signed_crl,
+    CertificateChain, NewAuthority, certificate_request, count_revoked, put_crl, put_crl_after,
+    signed_crl,
 };
 use crate::cache::CacheSizes;
 use crate::keyring::{Keyring, encode_any_private};
@@ -145,7 +147,7 @@ async fn a_client_that_repeats_its_request_gets_the_same_file_from_each_node() {
     assert_ne!(first.profile, second_use.profile);
     assert_eq!(issued(&world).len(), 2);
     // The issuer did not make that key, and nobody else is there to ask.
-    assert!(matches!(redeem(issuer, &token, request(2)).await, Err(Refusal::NotIssued(_))));
+    assert!(matches!(redeem(issuer, &token, request(2)).await, Err(Refusal::UsedUp)));
     // The other way round, the node asks the one that made it.
     let third = redeem(issuer, &token, request(3)).await.unwrap();
     assert_eq!(redeem(second, &token, request(3)).await.unwrap().profile, third.profile);
@@ -400,14 +402,6 @@ async fn a_new_list_has_a_later_date_although_the_time_stands_still() {
     assert!(before < after);
 }
 
-#[test]
-fn a_list_is_never_dated_in_the_future() {
-    assert_eq!(crl_date(NOW, Some(NOW.minus(1))), NOW);
-    for last in [None, Some(NOW.minus(DAY)), Some(NOW), Some(NOW.plus(DAY))] {
-        assert_eq!(crl_date(NOW, last), NOW.minus(CRL_BACKDATED));
-    }
-}
-
 #[actix_web::test]
 async fn an_older_list_undoes_no_revocation() {
     let world = world();
@@ -416,7 +410,7 @@ async fn an_older_list_undoes_no_revocation() {
     assert!(put_crl(&file, &after, NOW).unwrap());
     assert!(matches!(put_crl(&file, &before, NOW), Err(CaError::OutdatedCrl(_))));
     assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
-    let now = NOW.minus(CRL_BACKDATED);
+    let now = NOW.minus(dating::BACKDATED);
     assert!(put_crl(&file, &before, now).unwrap(), "a list from the future gives way");
 }
 
@@ -457,17 +451,6 @@ async fn keeps_the_list_that_an_installer_copies_into_the_file_meanwhile() {
     let copy = || steps.next().into_iter().for_each(|text| fs::write(&file, text).unwrap());
     assert!(put_crl_after(&file, &own, NOW, copy).unwrap());
     assert_eq!(fs::read_to_string(&file).unwrap(), format!("{other}{own}"));
-}
-
-#[actix_web::test]
-async fn revocations_within_a_second_share_a_list() {
-    let world = &world();
-    let lists = join_all([1, 2].map(async |number| {
-        world.ledger.end_downloads(DownloadRule::Token(Nonce([number; 16]))).await.unwrap();
-        world.nodes[0].issuing().crl().await.unwrap()
-    }));
-    let lists = lists.await;
-    assert_eq!(lists[0], lists[1]);
 }
 
 #[actix_web::test]

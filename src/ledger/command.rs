@@ -7,7 +7,7 @@ use std::num::NonZeroU32;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::{DownloadRule, NodeId, Note, PublicKeyHash, StateVersion, TokenRecord};
+use super::{Amendment, DownloadRule, NodeId, Note, PublicKeyHash, StateVersion, TokenRecord};
 use crate::token::{
     Batch, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName,
 };
@@ -65,6 +65,13 @@ pub enum Command {
     Issue(Issuance),
     /// Revokes tokens and ends [their downloads](Revocation::downloads): both or neither.
     RevokeWithDownloads(Revocation),
+    /// Carries out an amendment, once.
+    Amend {
+        /// The idempotency key.
+        request_id: RequestId,
+        /// The change.
+        amendment: Amendment,
+    },
 }
 
 impl Command {

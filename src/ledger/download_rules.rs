@@ -104,6 +104,52 @@ impl DownloadRules {
             || self.users.get(user).is_some_and(|until| made_at <= *until)
     }
 
+    /// Returns `true` if adding `rule` would change nothing.
+    #[must_use]
+    pub fn has(&self, rule: &DownloadRule) -> bool {
+        match rule {
+            DownloadRule::Download { token, number } => self.downloads.contains(&(*token, *number)),
+            DownloadRule::Token(nonce) => self.tokens.contains(nonce),
+            DownloadRule::Batch(batch) => self.batches.contains(batch),
+            DownloadRule::Key(key_id) => self.keys.contains(key_id),
+            DownloadRule::User { user, made_until } => {
+                self.users.get(user).is_some_and(|until| made_until <= until)
+            }
+        }
+    }
+
+    /// Returns all rules.
+    pub fn iter(&self) -> impl Iterator<Item = DownloadRule> {
+        let downloads = self.downloads.iter().copied();
+        let users = self.users.iter().map(|(user, until)| (user.clone(), *until));
+        downloads
+            .map(|(token, number)| DownloadRule::Download { token, number })
+            .chain(self.tokens.iter().copied().map(DownloadRule::Token))
+            .chain(self.batches.iter().copied().map(DownloadRule::Batch))
+            .chain(self.keys.iter().copied().map(DownloadRule::Key))
+            .chain(users.map(|(user, made_until)| DownloadRule::User { user, made_until }))
+    }
+
+    /// Returns `true` if these have all `other` rules.
+    #[must_use]
+    pub fn includes(&self, other: &Self) -> bool {
+        other.iter().all(|rule| self.has(&rule))
+    }
+
+    /// Returns these rules and the `other` ones.
+    #[must_use]
+    pub fn merged(&self, other: &Self) -> Self {
+        self.iter().chain(other.iter()).collect()
+    }
+
+    /// Returns these rules, of which none for a user reaches beyond `now`.
+    #[must_use]
+    pub fn until(&self, now: UnixSeconds) -> Self {
+        let mut rules = self.clone();
+        rules.users.values_mut().for_each(|until| *until = (*until).min(now));
+        rules
+    }
+
     /// Returns the number of rules.
     #[must_use]
     pub fn len(&self) -> usize {

@@ -5,6 +5,7 @@
 //!
 //! Other rooms see only the [`Ledger`] trait, and a [`Grant`] that only this room can create.
 
+mod amendment;
 mod command;
 mod download_rules;
 mod error;
@@ -39,6 +40,10 @@ use std::sync::Arc;
 use crate::os::disk_fault::DiskFault;
 use crate::token::{UnixSeconds, UserName, VerifiedToken};
 
+pub use amendment::{
+    Amendment, DownloadSerial, EndedPosition, IndexGap, REPORT_LEN_MAX, SERVERS_MAX, ServerName,
+    ServerNameError, ServerReport,
+};
 pub use command::{Command, Entry, Issuance, Outcome, RequestId, Revocation, Spend, SpendRefusal};
 pub use download_rules::{DownloadRule, DownloadRules, DownloadRulesError};
 pub use error::{CursorError, LedgerError, OutcomeUnknown, Unavailable};
@@ -57,6 +62,7 @@ pub use state::downloads::{
     DownloadCursor, DownloadId, DownloadIndex, DownloadPage, DownloadQuery, DownloadRecord,
     PublicKeyHash,
 };
+pub use state::endings::{Endings, ListDate, Loss, RevokedDates};
 pub use state::verdicts::VERDICT_MEMORY;
 pub use state::{Standing, State};
 pub use state_version::{StateVersion, UnknownStateVersion};
@@ -94,6 +100,10 @@ pub trait Ledger: fmt::Debug + Send + Sync {
 
     /// Ends downloads: the VPN server refuses their TLS keys.
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()>;
+
+    /// Carries out an amendment, and returns once this node has applied it. So do the two methods
+    /// that end downloads. Fails while a member lacks [`StateVersion::AMENDMENTS`].
+    fn amend(&self, amendment: Amendment) -> LedgerFuture<'_, ()>;
 
     /// Allows or denies `user` profiles of kind `autologin`.
     fn permit(&self, user: UserName, autologin: bool) -> LedgerFuture<'_, ()>;

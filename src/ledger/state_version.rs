@@ -10,7 +10,7 @@
 //! | 1 | the commands `Spend`, `Revoke`, `Permit` and `Record` |
 //! | 2 | the commands `SetTimeBack`, with the settled time that it needs, `PermitOnce` and `EndDownloads` |
 //! | 3 | the command `Issue`, and the index of certificates |
-//! | 4 | the command `RevokeWithDownloads` |
+//! | 4 | the commands `RevokeWithDownloads` and `Amend`, and what VPN servers need to know of endings |
 //!
 //! CONTRIBUTING.md says when a change needs a new version, and how to add one.
 
@@ -41,6 +41,8 @@ impl StateVersion {
     pub const CERTIFICATES: Self = Self(3);
     /// One command revokes tokens and ends their downloads from this version on.
     pub const REVOKE_WITH_DOWNLOADS: Self = Self(4);
+    /// The command `Amend` exists from this version on, and endings have positions.
+    pub const AMENDMENTS: Self = Self(4);
     /// The highest version that this jeton supports.
     pub const NEWEST: Self = Self::REVOKE_WITH_DOWNLOADS;
 

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::future::ready;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use super::{
-    CLOCK_OFFSET_MAX, ClockFault, Command, DownloadId, DownloadPage, DownloadQuery, DownloadRecord,
-    DownloadRule, DownloadRules, Entry, Grant, Issuance, Ledger, LedgerError, LedgerFuture,
-    LedgerStatus, NodeId, Note, Outcome, Revocation, Spend, SpendRefusal, Staleness, Standing,
-    State, StateAt, StateVersion, TimeRange, TokenPage, TokenQuery, TokenRecord, TokenUse,
-    Unavailable, Unready,
+    Amendment, CLOCK_OFFSET_MAX, ClockFault, Command, DownloadId, DownloadPage, DownloadQuery,
+    DownloadRecord, DownloadRule, DownloadRules, Entry, Grant, Issuance, Ledger, LedgerError,
+    LedgerFuture, LedgerStatus, NodeId, Note, Outcome, RequestId, Revocation, Spend, SpendRefusal,
+    Staleness, Standing, State, StateAt, StateVersion, TimeRange, TokenPage, TokenQuery,
+    TokenRecord, TokenUse, Unavailable, Unready,
 };
 use crate::os::clock::Clock;
 use crate::token::{TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken};
@@ -26,6 +27,7 @@ pub(crate) struct VolatileLedger {
     pub(crate) cut_off: Mutex<Duration>,
     /// How often a download was looked up.
     pub(crate) lookups: Mutex<u32>,
+    amendments: AtomicU64,
 }
 
 impl VolatileLedger {
@@ -39,6 +41,7 @@ impl VolatileLedger {
             fault: Mutex::new(None),
             cut_off: Mutex::default(),
             lookups: Mutex::default(),
+            amendments: AtomicU64::default(),
         }
     }
 
@@ -109,6 +112,12 @@ impl Ledger for VolatileLedger {
 
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {
         self.done(Command::EndDownloads(rule))
+    }
+
+    fn amend(&self, amendment: Amendment) -> LedgerFuture<'_, ()> {
+        let number = self.amendments.fetch_add(1, Ordering::Relaxed);
+        let request_id = RequestId(u128::from(number).to_be_bytes());
+        self.done(Command::Amend { request_id, amendment })
     }
 
     fn permit(&self, user: UserName, autologin: bool) -> LedgerFuture<'_, ()> {

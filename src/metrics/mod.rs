@@ -81,6 +81,10 @@ pub struct Readings {
     pub ledger_ready: bool,
     /// What is wrong with the ledger's disk, if anything is.
     pub ledger_disk_fault: Option<DiskFault>,
+    /// Whether the ledger has adopted revocations, and no operator has acknowledged that.
+    pub ledger_set_back: bool,
+    /// How many revocations the ledger has adopted from VPN servers.
+    pub revocations_adopted: u64,
     /// The index of the last entry that this node applied.
     pub ledger_applied_index: u64,
     /// The number of downloads whose certificates are valid.
@@ -202,11 +206,15 @@ impl Readings {
         count("verify_cache_misses", help, self.verify_cache_misses);
         let help = "Audit log lines lost to a full or slow disk";
         count("audit_lines_lost", help, self.audit_lines_lost);
+        let help = "Revocations that the ledger had lost and took from VPN servers";
+        count("revocations_adopted", help, self.revocations_adopted);
         let mut show = |name, help, number: u64| {
             registry.register(name, help, ConstGauge::new(number));
         };
         let help = "Whether the ledger can grant a use: 1 or 0";
         show("ledger_ready", help, self.ledger_ready.into());
+        let help = "Whether the ledger has lost revocations, until that is acknowledged: 1 or 0";
+        show("ledger_set_back", help, self.ledger_set_back.into());
         let help = "The last entry applied by this node";
         show("ledger_applied_index", help, self.ledger_applied_index);
         let help = "Valid certificates of downloads";

@@ -6,9 +6,10 @@ use std::time::Instant;
 
 use super::Metrics;
 use crate::ledger::{
-    DownloadId, DownloadPage, DownloadQuery, DownloadRecord, DownloadRule, DownloadRules, Grant,
-    Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus, Note, Revocation, Spend,
-    SpendRefusal, Standing, StateAt, TimeRange, TokenPage, TokenQuery, TokenRecord,
+    Amendment, DownloadId, DownloadPage, DownloadQuery, DownloadRecord, DownloadRule,
+    DownloadRules, Grant, Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus, Note,
+    Revocation, Spend, SpendRefusal, Standing, StateAt, TimeRange, TokenPage, TokenQuery,
+    TokenRecord,
 };
 use crate::token::{UnixSeconds, UserName, VerifiedToken};
 
@@ -65,6 +66,10 @@ impl Ledger for TimedLedger {
 
     fn end_downloads(&self, rule: DownloadRule) -> LedgerFuture<'_, ()> {
         self.timed(self.ledger.end_downloads(rule))
+    }
+
+    fn amend(&self, amendment: Amendment) -> LedgerFuture<'_, ()> {
+        self.timed(self.ledger.amend(amendment))
     }
 
     fn permit(&self, user: UserName, autologin: bool) -> LedgerFuture<'_, ()> {

@@ -74,6 +74,28 @@ impl Index {
     }
 }
 
+/// Returns `true` if the `index.txt` in `text` has a certificate of `user` that is valid at `now`.
+#[cfg(feature = "server")]
+pub(crate) fn has_valid_certificate(
+    text: &str,
+    user: &UserName,
+    now: crate::token::UnixSeconds,
+) -> Result<bool, IndexFault> {
+    Index::parse(text)?;
+    let (name, now) = (oneline(user.as_str()), now.to_string().replace(['-', 'T', ':'], ""));
+    let is_valid = |line: &str| {
+        // The status changes to `E` only when someone runs `easyrsa update-db`.
+        let expiry = line.split('\t').nth(1).unwrap_or_default();
+        let century = if expiry.len() == now.len() { "" } else { "20" };
+        IndexEntry::parse(line).is_some_and(|entry| {
+            entry.status == CertificateStatus::Valid
+                && entry.common_name.replace("\\+", "+") == name
+                && now < format!("{century}{expiry}")
+        })
+    };
+    Ok(text.lines().any(is_valid))
+}
+
 /// Where `index.txt` is damaged.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 #[error("line {line} is malformed")]

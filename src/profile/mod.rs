@@ -59,6 +59,8 @@ pub use error::ProfileError;
 pub use file::Fingerprint;
 pub use finding::{Finding, Findings, Rule};
 pub use index::IndexFault;
+#[cfg(feature = "server")]
+pub(crate) use index::has_valid_certificate;
 pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;

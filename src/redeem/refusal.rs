@@ -98,6 +98,12 @@ impl Refusal {
         }
     }
 
+    /// Returns the refusal for a use that is spent and has no certificate.
+    pub(super) fn of_issuer(error: IssuingError) -> Self {
+        // No retry brings the key back.
+        if matches!(error, IssuingError::KeyGone) { Self::UsedUp } else { Self::NotIssued(error) }
+    }
+
     /// Returns the refusal for one of the ledger.
     pub(super) const fn of_spend(refusal: SpendRefusal, claims: &Claims) -> Self {
         match refusal {

@@ -16,5 +16,7 @@ pub(crate) mod layout;
 pub(crate) mod ledger;
 pub(crate) mod new_node;
 pub(crate) mod openvpn_server;
+pub(crate) mod pki_certificate;
 pub(crate) mod restore;
 pub(crate) mod staging;
+pub(crate) mod takeover;

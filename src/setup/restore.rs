@@ -1,18 +1,20 @@
 //! Creates a ledger from an older copy.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::keyring::Keyring;
-use crate::ledger::CLOCK_OFFSET_MAX;
 use crate::ledger::log::LogError;
 use crate::ledger::raft::{self, LedgerCopy, OpenError};
+use crate::ledger::{Amendment, CLOCK_OFFSET_MAX};
 use crate::node::opening;
 use crate::node::process::runtime;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::ledger::{become_owner_above, draw_identity, explain};
+use crate::setup::takeover::{Takeover, take_over};
 use crate::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
 
 /// A ledger that was restored.
@@ -22,6 +24,7 @@ pub(crate) struct Restored {
     pub(crate) born_at: UnixSeconds,
     /// Whether its time was set back, which revokes all profile keys.
     pub(crate) is_set_back: bool,
+    pub(crate) takeover: Takeover,
 }
 
 /// Creates the ledger of `config` from the copy at `from`. The operator confirms that the nodes which
@@ -54,6 +57,12 @@ pub(crate) fn restore(
     // `born_at` must be later than the log.
     let now = clock.max(copy.log_time());
     let born_at = now.plus(CLOCK_ALLOWANCE.into());
+    // Only root may be able to read these files.
+    let takeover = take_over(config, &mut copy, now);
+    // A key that has signed links may be retired before their downloads are ended.
+    let keys: BTreeSet<_> =
+        copy.state().downloads().iter().map(|one| one.id.token.key_id).collect();
+    copy.amend((!keys.is_empty()).then(|| Amendment::Keys(keys.into_iter().collect())));
     become_owner_above(dir)?;
     let created = runtime()?.block_on(raft::create_from(
         dir,
@@ -62,7 +71,7 @@ pub(crate) fn restore(
         &copy,
     ));
     created.map_err(|error| explain(&error))?;
-    Ok(Restored { copy, born_at, is_set_back })
+    Ok(Restored { copy, born_at, is_set_back, takeover })
 }
 
 /// Returns the failure of a copy that other nodes may still serve.

@@ -447,7 +447,7 @@ async function copy(button) {
 
 // Tokens.
 
-/** Asks for confirmation, then revokes. A revocation cannot be undone. */
+/** Asks for confirmation, then revokes. `body` is the revocation, or a function that sends a request. */
 function confirmRevocation(opener, title, text, confirm, body, done) {
   const dialog = $("#revoke");
   const problem = $("[data-problem]", dialog);
@@ -459,15 +459,16 @@ function confirmRevocation(opener, title, text, confirm, body, done) {
   dialog.onsubmit = (event) => {
     event.preventDefault();
     busy(button, async () => {
+      let result;
       try {
-        await api("POST", "revocations", body);
+        result = await (typeof body === "function" ? body() : api("POST", "revocations", body));
       } catch (error) {
         showError(problem, error);
         return;
       }
       await swap(location.href);
       dialog.close();
-      showToast(done);
+      showToast(done, result.unendable && asSentence(result.unendable), Boolean(result.unendable));
     });
   };
   open(dialog, opener);
@@ -498,6 +499,26 @@ function revokeUser(button) {
     { user },
     `Revoked all links of ${name} made until now.`,
   );
+}
+
+function block(button) {
+  const row = button.closest("tr");
+  const name = shownName(row);
+  const blocked = button.dataset.block === "true";
+  const send = () => api("PUT", `users/${encodeURIComponent(row.dataset.user)}/blocked`, { blocked });
+  if (blocked) {
+    confirmRevocation(
+      button,
+      `Block ${name}?`,
+      `All links of ${name} stop working, and later ones are refused too. Downloads with keys of their own are ended, for good. A certificate that the PKI issued to ${name} keeps working until you revoke it there.`,
+      "Block",
+      send,
+      `Blocked ${name}.`,
+    );
+  } else {
+    const text = `Links for ${name} that were made since the block work. Older links and downloads stay ended.`;
+    confirmRevocation(button, `Unblock ${name}?`, text, "Unblock", send, `Unblocked ${name}.`);
+  }
 }
 
 function revokeBatch(button) {
@@ -536,6 +557,7 @@ const tasks = {
   permit: (button) => busy(button, () => permit(button)),
   copy: (button) => copy(button),
   revoke,
+  block,
   revokeUser,
   revokeBatch,
   end,

@@ -40,6 +40,7 @@ impl AdminDoor {
         let count =
             |purpose| (purpose, keys.iter().filter(|(_path, key)| key.purpose == purpose).count());
         let (certificates, expiring) = self.count_downloads();
+        let loss = self.ledger.copy().state.endings().loss();
         Readings {
             verify_cache_hits: lookups.hits,
             verify_cache_misses: lookups.misses,
@@ -48,6 +49,8 @@ impl AdminDoor {
             trusted_keys: KeyPurpose::ALL.map(count).into(),
             ledger_ready: ledger.ready.is_ok(),
             ledger_disk_fault: ledger.disk,
+            ledger_set_back: loss.adopted_at.is_some(),
+            revocations_adopted: loss.adopted,
             ledger_applied_index: ledger.applied,
             download_certificates: certificates as u64,
             download_certificates_expiring: expiring as u64,

@@ -97,6 +97,9 @@ async fn mint_usable(
     let mut minted = minter.mint_one(&order, door.now(), random::fill)?;
     let mut refused = refusal(door, &minted).await;
     if let Some(Refusal::Revoked) = refused {
+        if door.ledger.copy().state.endings().blocked().contains(&minted.claims.user) {
+            return Err(AdminError::Blocked);
+        }
         // The user's tokens may have been revoked within this second, which includes all that are
         // issued until its end. A token of the next second would outlive a second revocation in
         // this one, so wait until the second is over.

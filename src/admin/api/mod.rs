@@ -5,6 +5,7 @@
 //! `openapi` describes all of it. The door decides who may enter.
 
 mod activity;
+mod blocks;
 mod body;
 mod clock;
 mod downloads;
@@ -14,6 +15,7 @@ pub mod fuzzing;
 mod health;
 mod inspect;
 mod invites;
+mod loss;
 mod members;
 mod metrics;
 mod mint;

@@ -53,10 +53,14 @@ pub(super) async fn revoke(
     if new.ends_downloads() && !door.redeemer.has_download_keys() {
         return Err(AdminError::SharedTlsKey);
     }
-    let now = door.now();
+    if new.ends_downloads() {
+        door.note_keys().await?;
+    }
+    let (unendable, now) = (door.unendable(&new).await, door.now());
     let what = format!("revoked {}", new.info(now).revoked);
     let revoke = |node: Changeable| async move { new.carry_out(&*node.ledger, now).await };
-    door.change(operator, what, revoke).await.map(Json)
+    let info = door.change(operator, what, revoke).await?;
+    Ok(Json(RevocationInfo { unendable, ..info }))
 }
 
 /// Show which downloads are ended
@@ -185,11 +189,12 @@ impl NewRevocation {
                 return RevocationInfo {
                     revoked: format!("download {download}"),
                     issued_until: None,
+                    unendable: None,
                 };
             }
         };
         let too = if self.ends_downloads() { " and its downloads" } else { "" };
-        RevocationInfo { revoked: what + too, issued_until }
+        RevocationInfo { revoked: what + too, issued_until, unendable: None }
     }
 }
 

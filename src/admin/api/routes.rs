@@ -11,8 +11,8 @@ use utoipa::OpenApi;
 
 use super::totals::Totals;
 use super::{
-    activity, clock, downloads, health, inspect, invites, members, metrics, mint, openapi, records,
-    revocations, session_info, state, status, tokens, users,
+    activity, blocks, clock, downloads, health, inspect, invites, loss, members, metrics, mint,
+    openapi, records, revocations, session_info, state, status, tokens, users,
 };
 use crate::admin::error::AdminError;
 
@@ -51,6 +51,7 @@ routes! {
     GET "/api/v1/downloads" => downloads::list;
     GET "/api/v1/users" => users::list;
     PUT "/api/v1/users/{user}/autologin" => users::permit;
+    PUT "/api/v1/users/{user}/blocked" => blocks::set;
     GET "/api/v1/status" => status::show;
     GET "/api/v1/state" => state::show;
     GET "/api/v1/backup" => state::backup;
@@ -59,6 +60,7 @@ routes! {
     POST "/api/v1/cluster/changes" => members::change;
     POST "/api/v1/cluster/invites" => invites::invite;
     POST "/api/v1/clock" => clock::trust;
+    POST "/api/v1/loss" => loss::acknowledge;
     GET "/metrics" => metrics::show;
     GET "/openapi.json" => openapi::show;
     GET "/healthz" => health::alive;

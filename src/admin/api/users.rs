@@ -53,7 +53,7 @@ pub(super) async fn permit(
     body: RequestBody,
 ) -> Result<Json<Permitted>, AdminError> {
     let operator = door.enter(&request, AdminRole::Admin)?;
-    let user = user_in_path(&request)?;
+    let user = user_in_path(&request, "/autologin")?;
     let autologin = Fields::of_body(&request, &body)?.read(|fields| fields.boolean("allowed"))?;
     // A name that was allowed under older rules can still be denied.
     let user = if autologin {
@@ -70,10 +70,10 @@ pub(super) async fn permit(
 
 /// Returns the user in the path. The router's own decoding repairs what is badly encoded, so the
 /// path is read as it was sent.
-fn user_in_path(request: &HttpRequest) -> Result<UserName, AdminError> {
+pub(super) fn user_in_path(request: &HttpRequest, suffix: &str) -> Result<UserName, AdminError> {
     let path = request.uri().path();
     let name = path.strip_prefix("/api/v1/users/");
-    let name = name.and_then(|rest| rest.strip_suffix("/autologin")).ok_or(AdminError::NotFound)?;
+    let name = name.and_then(|rest| rest.strip_suffix(suffix)).ok_or(AdminError::NotFound)?;
     let name = percent::decode(name, Plus::Plus).ok_or(RequestFault::UserEncoding)?;
     Ok(UserName::new(name).map_err(RequestFault::User)?)
 }

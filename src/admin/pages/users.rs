@@ -67,6 +67,7 @@ struct UserRow {
     /// Why the profile cannot be delivered.
     problem: Option<String>,
     autologin: bool,
+    blocked: bool,
     /// The address of the user's tokens.
     tokens: String,
 }
@@ -127,7 +128,13 @@ pub(super) async fn show(
 fn new_user(name: &str, listed: &[UserInfo]) -> Option<UserInfo> {
     let user = name.parse::<NewUserName>().ok()?.into();
     let is_listed = listed.iter().any(|known| known.user == user);
-    (!is_listed).then_some(UserInfo { user, autologin: false, profile: true, ready: None })
+    (!is_listed).then_some(UserInfo {
+        user,
+        autologin: false,
+        blocked: false,
+        profile: true,
+        ready: None,
+    })
 }
 
 /// Returns the kinds of profile that there are.
@@ -138,10 +145,19 @@ fn kinds(passwords: Passwords) -> Vec<(ProfileKind, KindWords)> {
 
 impl UserRow {
     fn of(info: UserInfo, now: UnixSeconds) -> Self {
-        let UserInfo { user, autologin, profile, ready } = info;
+        let UserInfo { user, autologin, blocked, profile, ready } = info;
         let ProfileReadiness { expires_at, needs, problem, .. } = ready.unwrap_or_default();
         let tokens = link(TOKENS.path, &[("user", user.as_str())]);
         let expires = expires_at.map(|at| Moment::end(at, now));
-        Self { name: user, has_profile: profile, expires, needs, problem, autologin, tokens }
+        Self {
+            name: user,
+            has_profile: profile,
+            expires,
+            needs,
+            problem,
+            autologin,
+            blocked,
+            tokens,
+        }
     }
 }

@@ -44,6 +44,8 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::GET, "/api/v1/backup", Value::Null),
         (Method::PUT, "/api/v1/users/alice/autologin", json!({ "allowed": true })),
         (Method::POST, "/api/v1/revocations", json!({ "key": "00000000" })),
+        (Method::PUT, "/api/v1/users/carol/blocked", json!({ "blocked": true })),
+        (Method::POST, "/api/v1/loss", json!({})),
         (Method::POST, "/api/v1/clock", json!({})),
         (Method::POST, "/api/v1/cluster/invites", json!({})),
         (Method::POST, "/api/v1/cluster/changes", json!({ "lead": "0000000000000001" })),

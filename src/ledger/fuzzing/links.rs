@@ -151,6 +151,7 @@ impl Reference {
             | Command::SetTimeBack(_)
             | Command::Upgrade(_)
             | Command::PermitOnce { .. }
+            | Command::Amend { .. }
             | Command::EndDownloads(_) => {}
         }
         Outcome::Done

@@ -4,6 +4,7 @@
 //! The same entry of the log spends the use and adds the download, so no certificate is missing
 //! here. A download leaves the index some time after its certificate has expired.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
@@ -207,12 +208,9 @@ impl DownloadIndex {
         expired_at(until).saturating_sub(expired_at(now))
     }
 
-    /// Returns how many downloads are ended whose certificates expire after `at`. A million take
-    /// microseconds.
-    #[must_use]
-    pub fn count_ended(&self, at: UnixSeconds) -> usize {
-        let expired = self.ended.count_while(|entry| entry.not_after <= at);
-        self.ended.count_while(|_| true).saturating_sub(expired)
+    /// Returns the downloads that are ended. Looks at no others.
+    pub fn ended(&self) -> impl Iterator<Item = &DownloadRecord> {
+        self.ended.iter().filter_map(|(entry, ())| self.get(entry.id))
     }
 
     pub(super) fn insert(&mut self, record: DownloadRecord) {
@@ -223,12 +221,12 @@ impl DownloadIndex {
         self.records.insert(record.id, record);
     }
 
-    /// Ends the downloads that `rule` names, unless they have ended before.
-    pub(super) fn end(&mut self, rule: &DownloadRule, at: UnixSeconds) {
+    /// Ends the downloads that `rule` names, unless they have ended before. Returns the users of all.
+    pub(super) fn end(&mut self, rule: &DownloadRule, at: UnixSeconds) -> BTreeSet<UserName> {
         let rules = DownloadRules::from_iter([rule.clone()]);
-        let is_ended = |record: &&DownloadRecord| {
+        let is_named = |record: &&DownloadRecord| {
             let DownloadId { token, number } = record.id;
-            record.ended_at.is_none() && rules.cover(token, number, &record.user, record.made_at)
+            rules.cover(token, number, &record.user, record.made_at)
         };
         let (first, last) = match rule {
             DownloadRule::Token(token) | DownloadRule::Download { token, .. } => (*token, *token),
@@ -237,8 +235,12 @@ impl DownloadIndex {
             }
             DownloadRule::User { .. } | DownloadRule::Key(_) => (Nonce([0; 16]), Nonce([0xff; 16])),
         };
-        let named = self.of_nonces(first, last).filter(is_ended);
-        let ended: Vec<_> = named.map(|record| record.id).collect();
+        let named = self.of_nonces(first, last).filter(is_named);
+        let (mut users, mut ended) = (BTreeSet::new(), Vec::new());
+        for record in named {
+            users.insert(record.user.clone());
+            ended.extend(record.ended_at.is_none().then_some(record.id));
+        }
         for id in ended {
             if let Some(record) = self.records.get_mut(&id) {
                 // The ledger's time may be behind that of the node.
@@ -246,6 +248,7 @@ impl DownloadIndex {
                 self.ended.insert(DownloadCursor::of(record), ());
             }
         }
+        users
     }
 
     /// Returns the downloads of the tokens with nonces from `first` to `last`, under any key. Looks
@@ -378,7 +381,7 @@ mod tests {
         index.end(&DownloadRule::Token(nonce), NOW.plus(2));
         assert_eq!(index.get(record(7).id).unwrap().ended_at, Some(NOW.plus(1)));
         assert_eq!(list(&index, all()), [9, 8, 6, 5, 4, 3]);
-        assert_eq!([6, 7].map(|at| index.count_ended(NOW.plus(at))), [1, 0]);
+        assert_eq!(index.ended().map(|record| record.id.number).collect::<Vec<_>>(), [7]);
         assert!(list(&index, DownloadQuery { with_ended: true, ..all() }).contains(&7));
 
         index.forget(|at| at <= NOW.plus(8));

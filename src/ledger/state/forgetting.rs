@@ -32,6 +32,7 @@ impl State {
         self.parts.log_time = to;
         self.parts.settled.next = to;
         self.parts.verdicts.set_time_back(to);
+        self.parts.endings.set_time_back(to);
         let tokens = self.tokens.iter().map(|token| token.record);
         let is_revoked = |token: &TokenRecord| {
             to < token.issued_at && self.parts.revoked.covers_user(&token.user, token.issued_at)

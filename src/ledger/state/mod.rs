@@ -5,6 +5,7 @@
 //! back.
 
 pub(super) mod downloads;
+pub(super) mod endings;
 mod forgetting;
 mod shared_map;
 pub(super) mod token_table;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use self::endings::Endings;
 use self::shared_map::SharedMap;
 use self::token_table::TokenTable;
 use self::verdicts::Verdicts;
@@ -63,6 +65,9 @@ pub(super) struct Parts {
     /// Has a section of its own in snapshots.
     #[serde(skip)]
     pub(super) download_rules: Arc<DownloadRules>,
+    /// Has a section of its own in snapshots.
+    #[serde(skip)]
+    pub(super) endings: Endings,
 }
 
 /// All revocations.
@@ -88,7 +93,7 @@ pub(in crate::ledger) struct SettledTime {
 pub struct Standing {
     /// It was issued before this ledger began to count.
     pub before_ledger: bool,
-    /// It, its batch, its user or its key is revoked.
+    /// It, its batch, its user or its key is revoked, or its user is blocked.
     pub revoked: bool,
     /// Its user may have `autologin` profiles.
     pub autologin_permitted: bool,
@@ -120,7 +125,8 @@ impl State {
     #[must_use]
     pub fn with_new_birth(self, born_at: UnixSeconds) -> Self {
         let born_at = born_at.max(self.born_at());
-        let parts = Parts { born_at, verdicts: Verdicts::default(), ..self.parts };
+        let mut parts = Parts { born_at, verdicts: Verdicts::default(), ..self.parts };
+        parts.endings.restart();
         let is_kept = |token: &TokenUse| born_at <= token.record.issued_at;
         Self::from_parts(parts, self.tokens.iter().filter(is_kept).collect(), self.downloads)
     }
@@ -163,7 +169,8 @@ impl State {
     pub fn standing(&self, token: TokenId, claims: &Claims) -> Standing {
         Standing {
             before_ledger: claims.issued_at < self.born_at(),
-            revoked: self.parts.revoked.covers_claims(token, claims),
+            revoked: self.parts.revoked.covers_claims(token, claims)
+                || matches!(claims.purpose, Purpose::Profile(_)) && self.is_blocked(&claims.user),
             autologin_permitted: self.parts.autologin.contains(&claims.user),
             used: self.token(token).map_or(0, |token| token.used),
         }
@@ -178,6 +185,11 @@ impl State {
     /// Returns `true` if the token, its batch, its user or its key is revoked.
     pub(super) fn is_revoked(&self, record: &TokenRecord) -> bool {
         self.parts.revoked.covers(record.token, &record.user, record.issued_at)
+            || self.is_blocked(&record.user)
+    }
+
+    fn is_blocked(&self, user: &UserName) -> bool {
+        self.parts.endings.blocked().contains(user)
     }
 
     /// Returns the number of revocations: of tokens, batches, users and keys.
@@ -221,17 +233,23 @@ impl State {
             Command::Upgrade(version) => self.parts.version = self.version().max(*version),
             Command::SetTimeBack(to) => self.set_time_back(*to),
             Command::EndDownloads(rule) if self.version() >= StateVersion::DOWNLOAD_RULES => {
-                Arc::make_mut(&mut self.parts.download_rules).add(rule.clone());
-                self.downloads.end(rule, self.parts.log_time);
+                self.end_downloads(rule);
             }
             Command::RevokeWithDownloads(revocation)
                 if self.version() >= StateVersion::REVOKE_WITH_DOWNLOADS =>
             {
-                self.apply_revocation(revocation);
-                self.apply_command(&Command::EndDownloads(revocation.downloads()));
+                self.revoke_and_end(revocation);
+            }
+            Command::Amend { request_id, amendment }
+                if self.version() >= StateVersion::AMENDMENTS =>
+            {
+                return self.amend_once(*request_id, amendment);
             }
             // The version in force does not have it.
-            Command::EndDownloads(_) | Command::Issue(_) | Command::RevokeWithDownloads(_) => {}
+            Command::EndDownloads(_)
+            | Command::Issue(_)
+            | Command::RevokeWithDownloads(_)
+            | Command::Amend { .. } => {}
         }
         Outcome::Done
     }
@@ -316,13 +334,14 @@ impl State {
         let Issuance { token, public_key, made_at, not_after, node, request_id: _ } = issuance;
         let number = self.decide(token.clone())?;
         // A rule may end downloads that are yet to come.
-        let is_ended = self.parts.download_rules.cover(token.token, number, &token.user, *made_at);
+        let id = DownloadId { token: token.token, number };
+        let is_ended = self.parts.endings.take_stray(id)
+            || self.parts.download_rules.cover(token.token, number, &token.user, *made_at);
         if is_ended {
-            // Lists of ended downloads are made anew when the rules are another `Arc`.
-            Arc::make_mut(&mut self.parts.download_rules);
+            self.outdate_lists();
         }
         self.downloads.insert(DownloadRecord {
-            id: DownloadId { token: token.token, number },
+            id,
             kind: token.kind,
             user: token.user.clone(),
             made_at: *made_at,

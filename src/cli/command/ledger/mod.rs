@@ -1,5 +1,6 @@
 //! `jeton ledger`: creates, saves, restores, compares and corrects ledgers.
 
+mod acknowledge_loss;
 mod backup;
 mod hash;
 mod moved;
@@ -24,6 +25,7 @@ enum LedgerCommand {
     New(new::NewArgs),
     Backup(backup::BackupArgs),
     Restore(restore::RestoreArgs),
+    AcknowledgeLoss(acknowledge_loss::AcknowledgeLossArgs),
     Moved(moved::MovedArgs),
     Hash(hash::HashArgs),
     TrustClock(trust_clock::TrustClockArgs),
@@ -34,6 +36,7 @@ pub(crate) fn run(LedgerArgs { command }: LedgerArgs, global: &Global) -> Result
         LedgerCommand::New(args) => new::run(&args, global),
         LedgerCommand::Backup(args) => backup::run(&args, global),
         LedgerCommand::Restore(args) => restore::run(&args, global),
+        LedgerCommand::AcknowledgeLoss(args) => acknowledge_loss::run(&args, global),
         LedgerCommand::Moved(args) => moved::run(&args, global),
         LedgerCommand::Hash(args) => hash::run(&args, global),
         LedgerCommand::TrustClock(args) => trust_clock::run(&args, global),

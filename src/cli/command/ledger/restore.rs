@@ -11,6 +11,7 @@ use crate::cli::terminal::output;
 use crate::failure::Failure;
 use crate::ledger::raft::LedgerCopy;
 use crate::setup::restore::{Restored, restore};
+use crate::setup::takeover::Takeover;
 use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\
@@ -31,7 +32,8 @@ cluster invite`, `jeton cluster join`.";
 /// The copy lacks the uses after it was made, so the restored ledger refuses every link that was
 /// minted before its start time, which is one minute from now. Mint new links after that, and new
 /// admin tokens.
-/// Revocations, permissions and notes are restored as they were in the copy; the members are not.
+/// Revocations, blocks, permissions and notes are restored as they were in the copy; the members
+/// are not. Downloads that the files of a VPN server on this machine refuse stay ended.
 /// The copy is only read. An existing ledger is never changed.
 ///
 /// If the clock of a node was ahead lately, replace the profile keys: links from that time have
@@ -62,11 +64,18 @@ pub(super) struct RestoreArgs {
 
 pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     let config = global.load()?;
-    let Restored { copy, born_at, is_set_back } =
+    let Restored { copy, born_at, is_set_back, takeover } =
         restore(&config, &args.dir, args.others_are_gone, args.trust_clock)?;
     let dir = config.ledger.dir;
-    output::show_change(args.format, dir.display(), &for_programs(&dir, &copy, born_at))?;
+    output::show_change(
+        args.format,
+        dir.display(),
+        &for_programs(&dir, &copy, born_at, &takeover),
+    )?;
     output::remark(&summary(&copy, born_at));
+    if takeover.applies {
+        output::remark(&downloads(&copy, &takeover));
+    }
     if is_set_back {
         output::remark(
             "All profile keys are revoked, because they may have signed links with dates that are \
@@ -76,13 +85,18 @@ pub(super) fn run(args: &RestoreArgs, global: &Global) -> Result<(), Failure> {
     Ok(())
 }
 
-fn for_programs(dir: &Path, copy: &LedgerCopy, born_at: UnixSeconds) -> Value {
+fn for_programs(dir: &Path, copy: &LedgerCopy, born_at: UnixSeconds, takeover: &Takeover) -> Value {
     json!({
         "dir": dir.display().to_string(),
         "born_at": born_at.to_string(),
         "known_until": known_until(copy).map(|at| at.to_string()),
         "revocations": copy.revocations(),
         "autologin_users": copy.autologin_users(),
+        "blocked_users": copy.state().endings().blocked().len(),
+        "endings": copy.state().download_rules().len(),
+        "adopted": takeover.adopted,
+        "adopted_from": takeover.files.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
+        "unlisted_since": takeover.gap.map(|gap| gap.from.to_string()),
     })
 }
 
@@ -91,12 +105,51 @@ fn known_until(copy: &LedgerCopy) -> Option<UnixSeconds> {
     Some(copy.log_time()).filter(|at| *at > UnixSeconds::default())
 }
 
+/// Describes which downloads stay ended, and which cannot be ended.
+fn downloads(copy: &LedgerCopy, takeover: &Takeover) -> String {
+    let Takeover { adopted, files, errors, gap, .. } = takeover;
+    let state = copy.state();
+    let (rules, blocked) = (state.download_rules().len(), state.endings().blocked().len());
+    let certificates = state.revoked_certificates(state.log_time()).len();
+    let mut lines = vec![format!(
+        "Revoked certificates: {certificates}. Rules that end downloads: {rules}. Blocked users: \
+         {blocked}."
+    )];
+    lines.extend(errors.iter().map(|error| format!("warning: {error}")));
+    let files: Vec<_> = files.iter().map(|path| path.display().to_string()).collect();
+    lines.push(if files.is_empty() {
+        "warning: no file of a VPN server on this machine says what is ended. Downloads that were \
+         ended after the copy may connect again, unless `jeton enforce` hands them back."
+            .to_owned()
+    } else {
+        format!(
+            "Later revocations taken over from {}: {adopted}. If the VPN server's files were set \
+             back too, downloads that were ended since may connect again.",
+            files.join(", ")
+        )
+    });
+    lines.extend(gap.map(|gap| {
+        format!(
+            "warning: certificates that were issued after {} are not listed, and cannot be ended by \
+             user, link, batch or key; commands that try it fail\n\
+             hint: end each by its name, which the audit log has: `jeton revoke --downloads ID/1`. \
+             Then, or if there are none: `jeton ledger acknowledge-loss`",
+            gap.from
+        )
+    }));
+    lines.join("\n")
+}
+
 /// Describes what was restored, what was not, and what to do next.
 fn summary(copy: &LedgerCopy, born_at: UnixSeconds) -> String {
     let (revocations, users) = (copy.revocations(), copy.autologin_users());
     let end = known_until(copy).map_or_else(
         || "The copy has no entries.".to_owned(),
-        |at| format!("The copy ends at {at}. Repeat all later revocations and autologin changes."),
+        |at| {
+            format!(
+                "The copy ends at {at}. Repeat all later revocations, blocks and autologin changes."
+            )
+        },
     );
     format!(
         "Links minted before {born_at} are refused.\n\

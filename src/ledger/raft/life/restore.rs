@@ -15,7 +15,7 @@ use super::open::{check_permissions, last_state};
 use crate::ledger::log::{FileDisk, LedgerId, Log, LogError};
 use crate::ledger::raft::store::{Identity, OpenError, SnapshotFiles, log_store};
 use crate::ledger::raft::types::RaftEntry;
-use crate::ledger::{Command, Entry, Revocation, State, StateVersion};
+use crate::ledger::{Amendment, Command, Entry, Revocation, State, StateVersion};
 use crate::token::{KeyId, UnixSeconds};
 
 /// An older copy of a ledger. It is locked until this is dropped, so no node can serve it.
@@ -90,6 +90,21 @@ impl LedgerCopy {
         let revocations = trusted.into_iter().map(Revocation::Key).map(Command::Revoke);
         let commands = revocations.chain([Command::SetTimeBack(now)]).collect();
         self.state.apply(&Entry { timestamp: now, commands });
+    }
+
+    /// Returns what the copy knows.
+    #[must_use]
+    pub const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// Carries out amendments, after raising the state version to one that has them.
+    pub fn amend(&mut self, amendments: impl IntoIterator<Item = Amendment>) {
+        for amendment in amendments {
+            let commands = vec![Command::Upgrade(StateVersion::AMENDMENTS)];
+            self.state.apply(&Entry { timestamp: self.log_time(), commands });
+            self.state.amend(&amendment);
+        }
     }
 
     /// Returns the addresses of the other members, as far as the copy knows.

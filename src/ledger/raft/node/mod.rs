@@ -33,10 +33,10 @@ use crate::ledger::raft::runtime::{sleep, timeout};
 use crate::ledger::raft::spend::{Batcher, Forwarder};
 use crate::ledger::raft::store::{Applied, Compactor, Identity, LogStore, Raft};
 use crate::ledger::{
-    ClockFault, Command, DownloadId, DownloadPage, DownloadQuery, DownloadRecord, DownloadRule,
-    DownloadRules, Grant, Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus, Note, Outcome,
-    OutcomeUnknown, RequestId, Revocation, Spend, SpendRefusal, Standing, State, StateAt,
-    StateVersion, TimeRange, TokenPage, TokenQuery, TokenRecord, Unavailable, Unready,
+    Amendment, ClockFault, Command, DownloadId, DownloadPage, DownloadQuery, DownloadRecord,
+    DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus,
+    Note, Outcome, OutcomeUnknown, RequestId, Revocation, Spend, SpendRefusal, Standing, State,
+    StateAt, StateVersion, TimeRange, TokenPage, TokenQuery, TokenRecord, Unavailable, Unready,
 };
 use crate::os::disk_fault::DiskFault;
 use crate::token::{UnixSeconds, UseLimit, UserName, VerifiedToken};
@@ -48,6 +48,9 @@ pub(crate) use reachability::Reachability;
 /// How long the engine's tasks may take to release the log after the engine has stopped. If they
 /// take longer, the log is still locked, and the next open reports that.
 const CLOSING_MAX: Duration = Duration::from_secs(5);
+
+/// How long to wait until this node has applied an amendment that is committed, and how often.
+const APPLIED_AGAIN: (Duration, u32) = (Duration::from_millis(5), 1_000);
 
 /// How often to check whether the ledger has stopped.
 const STOPPED_CHECK: Duration = Duration::from_millis(500);
@@ -133,20 +136,47 @@ impl RaftLedger {
     /// Fails if the disk has little room left, and `command` is not worth it: revocations and
     /// permissions are. Also fails if the disk hangs.
     fn check_room(&self, command: &Command) -> Result<(), LedgerError> {
-        let is_vital = matches!(
-            command,
-            Command::Revoke(_)
-                | Command::RevokeWithDownloads(_)
-                | Command::EndDownloads(_)
-                | Command::Permit { .. }
-                | Command::PermitOnce { .. }
-        );
         match self.decisive_fault() {
-            Some(fault) if !is_vital || fault == DiskFault::Hung => {
+            Some(fault) if fault == DiskFault::Hung || !self.is_vital(command) => {
                 Err(unready(Unready::Disk(fault)))
             }
             Some(_) | None => Ok(()),
         }
+    }
+
+    fn is_vital(&self, command: &Command) -> bool {
+        match command {
+            // What recurs would use up the room.
+            Command::Amend { amendment: Amendment::Report { server, report }, .. } => {
+                self.applied.show(|state| {
+                    let last = state.servers().get(server);
+                    last.is_none_or(|last| last.position != report.position)
+                })
+            }
+            Command::Amend { amendment: Amendment::DateList { .. }, .. }
+            | Command::Spend(_)
+            | Command::Issue(_)
+            | Command::Record { .. }
+            | Command::Upgrade(_)
+            | Command::SetTimeBack(_) => false,
+            Command::Revoke(_)
+            | Command::RevokeWithDownloads(_)
+            | Command::EndDownloads(_)
+            | Command::Amend { .. }
+            | Command::Permit { .. }
+            | Command::PermitOnce { .. } => true,
+        }
+    }
+
+    /// Carries out a command that ends downloads, and waits until this node has applied it.
+    async fn end(&self, command: Command) -> Result<(), LedgerError> {
+        let was_leader = self.is_leader();
+        self.submit(command).await?;
+        if was_leader && self.is_leader() || self.applied.version() < StateVersion::AMENDMENTS {
+            return Ok(());
+        }
+        let applied = self.amend(Amendment::Barrier).await;
+        applied.map_err(|_| LedgerError::OutcomeUnknown(OutcomeUnknown::TimedOut))
     }
 
     /// Fails if what this node has applied may be wrong, which Raft does not notice: it has
@@ -249,7 +279,7 @@ impl Ledger for RaftLedger {
 
     fn revoke_with_downloads(&self, revocation: Revocation) -> LedgerFuture<'_, ()> {
         if self.applied.version() >= StateVersion::REVOKE_WITH_DOWNLOADS {
-            return self.change(Command::RevokeWithDownloads(revocation));
+            return Box::pin(self.end(Command::RevokeWithDownloads(revocation)));
         }
         Box::pin(async move {
             let rule = revocation.downloads();
@@ -262,7 +292,23 @@ impl Ledger for RaftLedger {
         if let Err(error) = self.require(StateVersion::DOWNLOAD_RULES) {
             return Box::pin(ready(Err(LedgerError::Unavailable(error))));
         }
-        self.change(Command::EndDownloads(rule))
+        Box::pin(self.end(Command::EndDownloads(rule)))
+    }
+
+    fn amend(&self, amendment: Amendment) -> LedgerFuture<'_, ()> {
+        Box::pin(async move {
+            self.require(StateVersion::AMENDMENTS).map_err(LedgerError::Unavailable)?;
+            let request_id = self.next_request_id();
+            self.submit(Command::Amend { request_id, amendment }).await?;
+            let (pause, attempts) = APPLIED_AGAIN;
+            for _ in 0..attempts {
+                if self.applied.show(|state| state.has_amendment(request_id)) {
+                    return Ok(());
+                }
+                sleep(pause).await;
+            }
+            Err(LedgerError::OutcomeUnknown(OutcomeUnknown::TimedOut))
+        })
     }
 
     fn permit(&self, user: UserName, autologin: bool) -> LedgerFuture<'_, ()> {

@@ -32,6 +32,10 @@ const FIRST_LINE: &[u8] = b"jeton clock 1\n";
 /// clock within minutes after a boot.
 const BELIEVED_AFTER: Duration = Duration::from_secs(60 * 60);
 
+/// A step ahead by up to so many seconds is no fault: the uptime of a virtual machine stands still
+/// while it is paused. The time is then a range, as after a boot. Time zones differ by more.
+const PAUSE_MAX: i64 = 25 * 60;
+
 /// By how many seconds the time of the boot may change before it is written again. A clock that
 /// runs too fast or too slow changes it slowly.
 const WRITTEN_AGAIN: u64 = 10;
@@ -181,10 +185,11 @@ impl ClockWatch {
             Some(ahead).filter(|ahead| ahead.unsigned_abs() > CLOCK_OFFSET_MAX)
         };
         let since_boot = |booted: Option<i64>| ahead_of(self.since_boot(booted?));
+        let is_no_pause = |ahead: &i64| !(0..=PAUSE_MAX).contains(ahead);
         since_boot(by_others)
             .map(ClockFault::OtherClocks)
             .or_else(|| ahead_of(ledger.max(now)).map(ClockFault::Ledger))
-            .or_else(|| since_boot(believed).map(ClockFault::Uptime))
+            .or_else(|| since_boot(believed).filter(is_no_pause).map(ClockFault::Uptime))
     }
 
     /// Returns when the machine booted, by its clock.
@@ -292,17 +297,20 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_may_be_a_minute_off() {
+    fn a_clock_may_be_a_minute_off_and_a_machine_may_be_paused() {
         let (dir, machine) = (tempfile::tempdir().unwrap(), Arc::new(Machine::default()));
         let watch = machine.start(dir.path(), "boot 1");
         watch.believe();
-        for (ahead, fault) in [(60, None), (-60, None), (61, Some(61)), (-61, Some(-61))] {
+        let paused = [(61, None), (1_500, None), (1_501, Some(1_501))];
+        for (ahead, fault) in [(60, None), (-60, None), (-61, Some(-61))].into_iter().chain(paused)
+        {
             machine.set_clock(ahead);
+            let is_near = ahead.abs() <= 60;
             let ledger = UnixSeconds::new(BOOTED - 600);
             assert_eq!(watch.fault(ledger).map(ClockFault::offset), fault, "{ahead}");
-            let other = if fault.is_some() { machine.right() } else { machine.now() };
+            let other = if is_near { machine.now() } else { machine.right() };
             assert_eq!(watch.time(ledger), TimeRange::of(machine.now(), [other]), "{ahead}");
-            assert_eq!(watch.is_believed(), fault.is_none(), "{ahead}");
+            assert_eq!(watch.is_believed(), is_near, "{ahead}");
         }
     }
 

@@ -1,4 +1,6 @@
-//! `jeton user`: lists users, and allows or denies them autologin.
+//! `jeton user`: lists users, blocks them, and allows or denies them autologin.
+
+mod block;
 
 use clap::Subcommand;
 use serde_json::Value;
@@ -18,6 +20,7 @@ const EXAMPLES: &str = "\
 Examples:
   jeton user list
   jeton user allow-autologin alice
+  jeton user block alice                        when alice leaves
   jeton user list --format toml > users.toml    for `jeton mint --users` elsewhere";
 
 const LIST_EXAMPLES: &str = "\
@@ -44,7 +47,7 @@ Examples:
   jeton user deny-autologin alice
   jeton revoke --user alice                 revoke all links of the user as well";
 
-/// List users, and allow or deny autologin profiles
+/// List users, block them, and allow or deny autologin profiles
 ///
 /// Asks the admin API of the node on this machine, and signs in with the admin key.
 #[derive(clap::Args)]
@@ -66,6 +69,8 @@ enum UserCommand {
         #[arg(long, value_enum, default_value_t = UserFormat::Text)]
         format: UserFormat,
     },
+    Block(block::BlockArgs),
+    Unblock(block::UnblockArgs),
     /// Allow a user autologin profiles, which need no password
     #[command(after_help = ALLOW_EXAMPLES)]
     AllowAutologin {
@@ -108,6 +113,8 @@ pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
             }
             Ok(())
         }
+        UserCommand::Block(args) => block::block(&args, &node, &config),
+        UserCommand::Unblock(args) => block::unblock(&args, &node),
         UserCommand::AllowAutologin { user, format } => {
             let user = user.name();
             node.permit(user, true)?;

@@ -1,0 +1,38 @@
+//! `POST /api/v1/loss`: acknowledges what the ledger has lost.
+
+use actix_web::HttpRequest;
+use actix_web::web::{Data, Json};
+
+use super::body::RequestBody;
+use super::error_responses::BodyErrors;
+use super::fields::Fields;
+use crate::admin::door::{AdminDoor, Changeable};
+use crate::admin::error::AdminError;
+use crate::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
+use crate::ledger::Amendment;
+use crate::token::AdminRole;
+
+/// Acknowledge what the ledger has lost
+///
+/// This clears the alarm of a ledger that was set back. After a restore, revocations no longer
+/// report certificates that they cannot end. Role: admin.
+#[utoipa::path(
+    post,
+    path = "/api/v1/loss",
+    operation_id = "acknowledge_loss",
+    request_body = NewLossAcknowledgment,
+    responses((status = 200, description = "What is cleared", body = AcknowledgedLoss), BodyErrors),
+)]
+pub(super) async fn acknowledge(
+    request: HttpRequest,
+    door: Data<AdminDoor>,
+    body: RequestBody,
+) -> Result<Json<AcknowledgedLoss>, AdminError> {
+    let operator = door.enter(&request, AdminRole::Admin)?;
+    Fields::of_body(&request, &body)?.finish()?;
+    let loss = door.ledger.copy().state.endings().loss();
+    let clear =
+        |node: Changeable| async move { node.ledger.amend(Amendment::AcknowledgeLoss).await };
+    door.change(operator, "acknowledged what the ledger has lost".to_owned(), clear).await?;
+    Ok(Json(AcknowledgedLoss { set_back: loss.adopted_at.is_some(), restored: loss.gap.is_some() }))
+}

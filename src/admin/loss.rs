@@ -1,0 +1,62 @@
+//! What a ledger has lost to a restore or to a disk that was set back, in words.
+
+use super::door::AdminDoor;
+use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken};
+use crate::humanize::counted;
+use crate::ledger::{Amendment, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
+use crate::token::KeyPurpose;
+
+impl AdminDoor {
+    /// Returns the alarm for revocations that a VPN server had and the ledger lacked.
+    pub(super) fn loss_alarm(&self) -> Option<String> {
+        let loss = self.ledger.copy().state.endings().loss();
+        let count = counted(loss.adopted, "revocation");
+        Some(format!(
+            "the ledger was set back: it has adopted {count} from VPN servers, the last at {}. Links \
+             may have regained uses, and later certificates are not listed: repeat the revocations \
+             of links, then run `jeton ledger acknowledge-loss`",
+            loss.adopted_at?
+        ))
+    }
+
+    /// Returns which certificates `new` should end and cannot, because a restore has lost them.
+    pub(super) async fn unendable(&self, new: &NewRevocation) -> Option<String> {
+        let gap = self.ledger.copy().state.endings().loss().gap;
+        let IndexGap { from, until, .. } =
+            gap.filter(|gap| new.ends_downloads() && self.now() < gap.expires_at)?;
+        let batch = match new {
+            NewRevocation::Download(_) => return None,
+            NewRevocation::Token(RevokeToken { token, .. }) => Some(token.batch()),
+            NewRevocation::Batch(RevokeBatch { batch, .. }) => Some(*batch),
+            NewRevocation::User(_) | NewRevocation::Key(_) => None,
+        };
+        if batch.is_some() {
+            // A restored ledger lists only links that were minted later.
+            let query =
+                TokenQuery { batch, state: StateFilter::All, limit: 1, ..TokenQuery::default() };
+            if !self.tokens(query).await.tokens.is_empty() {
+                return None;
+            }
+        }
+        Some(format!(
+            "certificates that were issued between {from} and the restore at {until} are not \
+             listed, so they are not ended"
+        ))
+    }
+
+    /// Tells the ledger the keys of links that this node trusts, unless it knows them. It can then
+    /// end a download of which it has only the name.
+    pub(super) async fn note_keys(&self) -> Result<(), LedgerError> {
+        let (trusted, state) = (self.redeemer.keys(), self.ledger.copy().state);
+        let trusted = trusted.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
+        let ids = trusted.map(|(_, key)| key.key.id());
+        let new: Vec<_> = ids.filter(|id| !state.endings().keys().contains(id)).collect();
+        if new.is_empty() {
+            return Ok(());
+        }
+        match self.ledger.amend(Amendment::Keys(new)).await {
+            Err(LedgerError::Unavailable(Unavailable::OldMember)) => Ok(()),
+            noted => noted,
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The date of the next list of revoked certificates. Pure.
+//!
+//! OpenVPN 2.6 keeps an old list when it reloads a file with two (`backend_tls_ctx_reload_crl`), and
+//! OpenSSL prefers the new one only if it is later (`get_crl_sk`). A list from the future locks out
+//! all clients. So each list is dated after the last one, unless that one is in the future.
+
+use crate::ledger::{ClockFault, ListDate, TimeRange};
+use crate::token::UnixSeconds;
+
+/// How long before its signature a list is dated, in seconds, for servers whose clock is behind.
+pub(super) const BACKDATED: u64 = 60;
+
+/// How many seconds of that a burst of revocations may use up. Dates are whole seconds.
+const BURST: u64 = 10;
+
+/// What an issuer knows of the time.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct IssuerTime {
+    /// It is not earlier than this. After a boot, that may be long ago.
+    pub(super) earliest: UnixSeconds,
+    /// What its clock shows.
+    pub(super) clock: UnixSeconds,
+}
+
+impl IssuerTime {
+    pub(super) fn of(time: TimeRange, fault: Option<ClockFault>) -> Self {
+        let is_behind = fault.is_some_and(|fault| fault.offset() < 0);
+        Self { earliest: time.earliest, clock: if is_behind { time.earliest } else { time.latest } }
+    }
+
+    /// Returns the date of the list after `last`.
+    pub(super) fn next_date(self, last: ListDate) -> UnixSeconds {
+        let next = Some(last.date.plus(1)).filter(|next| *next <= self.reached(last));
+        next.into_iter().fold(self.earliest.minus(BACKDATED), UnixSeconds::max)
+    }
+
+    /// Returns `true` if the list after `last` has to wait for a second, so that the dates do not
+    /// overtake the clock.
+    pub(super) fn must_wait(self, last: ListDate) -> bool {
+        (self.reached(last).minus(BACKDATED - BURST)..=self.reached(last)).contains(&last.date)
+    }
+
+    /// Returns the latest time that is not in the future. The clock of a VPN server counts, too:
+    /// that of the issuer may be behind.
+    fn reached(self, last: ListDate) -> UnixSeconds {
+        self.clock.max(last.server_now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
+
+    #[test]
+    fn a_list_is_dated_after_the_last_one_unless_that_is_in_the_future() {
+        let after_boot = IssuerTime { earliest: NOW.minus(500), clock: NOW };
+        for (last, server_now, next) in [
+            (NOW.minus(900), NOW, NOW.minus(560)),
+            (NOW.minus(100), NOW, NOW.minus(99)),
+            (NOW.minus(1), NOW, NOW),
+            (NOW, NOW, NOW.minus(560)),
+            (NOW.plus(900), NOW, NOW.minus(560)),
+            (NOW.plus(900), NOW.plus(960), NOW.plus(901)),
+        ] {
+            let last = ListDate { date: last, by: None, server_now };
+            assert_eq!(after_boot.next_date(last), next, "{last:?}");
+        }
+    }
+}
