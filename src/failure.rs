@@ -6,6 +6,7 @@ use std::path::Path;
 use std::{fmt, io};
 
 use crate::os::disk_fault::DiskFault;
+use crate::os::input;
 use crate::os::random::NoRandomness;
 use crate::text::format_version::NewerFormat;
 use crate::text::plain_text::{error_chain, one_line};
@@ -22,12 +23,15 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Makes a failure from `error` with all its sources. If a disk or data of a newer jeton is to
-    /// blame, the hint is the remedy for that instead of `hint`.
+    /// Makes a failure from `error` with all its sources. If a disk, a file's encoding or data of a
+    /// newer jeton is to blame, the hint is the remedy for that instead of `hint`.
     pub fn new(error: &(dyn Error + 'static), hint: impl Into<String>) -> Self {
         let mut causes = std::iter::successors(Some(error), |&error| error.source());
         let newer = causes.any(<dyn Error>::is::<NewerFormat>).then_some(NEWER);
         let remedy = newer.or_else(|| DiskFault::behind(error).map(|fault| fault.remedy()));
+        let causes = std::iter::successors(Some(error), |&error| error.source());
+        let remedy =
+            remedy.or_else(|| causes.filter_map(<dyn Error>::downcast_ref).find_map(input::remedy));
         Self::say(error_chain(error), remedy.map_or_else(|| hint.into(), str::to_owned))
     }
 
@@ -38,7 +42,10 @@ impl Failure {
 
     /// Returns the function that makes `cannot ACTION PATH: ERROR` of an error of the system.
     pub(crate) fn cannot(action: &str, path: &Path, hint: &str) -> impl Fn(io::Error) -> Self {
-        move |error| Self::say(format!("cannot {action} {}: {error}", path.display()), hint)
+        move |error| {
+            let hint = input::remedy(&error).unwrap_or(hint);
+            Self::say(format!("cannot {action} {}: {error}", path.display()), hint)
+        }
     }
 
     /// Makes a failure from `error`, which should be impossible.

@@ -6,6 +6,7 @@ pub(crate) mod durable;
 #[cfg(feature = "raft")]
 pub mod file_access;
 pub(crate) mod file_version;
+pub mod input;
 #[cfg(feature = "server")]
 pub(crate) mod local_socket;
 pub(crate) mod platform;

@@ -1,10 +1,13 @@
-//! Forms of text: safe to print, percent-encoded, and as a QR code.
+//! Forms of text: as editors save it, safe to print, for a shell, percent-encoded, and as a QR code.
 
 #[cfg(feature = "server")]
 pub(crate) mod cell;
+pub mod encoding;
 pub mod format_version;
 #[cfg(feature = "server")]
 pub(crate) mod percent;
 pub mod plain_text;
 #[cfg(feature = "server")]
 pub mod qr;
+#[cfg(feature = "server")]
+pub mod shell;

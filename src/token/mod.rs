@@ -30,7 +30,7 @@
 //!
 //! [`Claims`] are the content of a token. [`sign()`] makes a token. Only [`verify()`] makes a
 //! [`VerifiedToken`]. [`Claims::validate_time`] checks it against the clock. [`url`] builds and
-//! reads the links that carry a token.
+//! reads the links that carry a token, and [`pasted`] finds one in the text of a mail.
 
 mod claims;
 mod envelope;
@@ -42,6 +42,7 @@ mod network;
 #[cfg(feature = "server")]
 mod new_user;
 mod nonce;
+pub mod pasted;
 mod sign;
 pub(crate) mod text_form;
 mod time;

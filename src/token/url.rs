@@ -175,6 +175,9 @@ pub enum UrlError {
     /// The token has a character that tokens never have, such as an escape.
     #[error("the token in the link has a character that tokens never have")]
     Character,
+    /// The text is longer than [`PASTED_LEN_MAX`](super::pasted::PASTED_LEN_MAX).
+    #[error("the text is longer than the limit of 16384 bytes")]
+    TooLong,
 }
 
 /// Finds the token in the raw query of the profile route.

@@ -11,7 +11,7 @@ type Layers = [&'static [(&'static str, &'static [&'static str])]];
 
 /// The modules of `src/`.
 const LAYERS: &Layers = &[
-    &[("text", &[]), ("token", &["text"]), ("os", &["token"])],
+    &[("text", &[]), ("token", &["text"]), ("os", &["text", "token"])],
     &[
         ("failure", &[]),
         ("keyring", &[]),
