@@ -53,12 +53,31 @@ impl Recorder {
 
     /// Records the tokens of one batch, and stops at the first error.
     pub(crate) fn record(&self, batch: &[Token], bar: &ProgressBar) -> Result<(), Failure> {
-        let requests: Vec<_> = batch.chunks(RECORDS_MAX).collect();
+        self.record_noted(batch, &[], bar)
+    }
+
+    /// Does what [`Recorder::record`] does. A token has the note at its place in `notes`, if there
+    /// is one.
+    pub(crate) fn record_noted(
+        &self,
+        batch: &[Token],
+        notes: &[Option<Note>],
+        bar: &ProgressBar,
+    ) -> Result<(), Failure> {
+        let note = |at: usize| notes.get(at).and_then(Option::as_ref).or(self.note.as_ref());
+        let (mut requests, mut rest) = (Vec::new(), batch);
+        while !rest.is_empty() {
+            let first = batch.len() - rest.len();
+            let alike = (first..batch.len()).take_while(|at| note(*at) == note(first));
+            let (some, more) = rest.split_at(alike.take(RECORDS_MAX).count());
+            requests.push((some, note(first)));
+            rest = more;
+        }
         let (next, recorded) = (AtomicUsize::new(0), AtomicUsize::new(0));
         let failed = Mutex::new(None);
         let work = || {
-            while let Some(some) = requests.get(next.fetch_add(1, Ordering::Relaxed)) {
-                if let Err(error) = self.node.record(some, self.note.as_ref()) {
+            while let Some((some, note)) = requests.get(next.fetch_add(1, Ordering::Relaxed)) {
+                if let Err(error) = self.node.record(some, *note) {
                     next.store(requests.len(), Ordering::Relaxed);
                     let mut failed = failed.lock();
                     *failed = Some(error);

@@ -1,12 +1,28 @@
-//! `--expires` and `--expiring`: a span or a point in time.
+//! `--expires` and `--expiring`: a span, a day or a point in time, as people type them.
 
 use std::str::FromStr;
 
 use jiff::tz::TimeZone;
-use jiff::{Span, Timestamp, civil};
+use jiff::{Span, Timestamp, ZonedDateTime, civil};
 use thiserror::Error;
 
+use crate::humanize::local_time;
 use crate::token::{Lifetime, UnixSeconds};
+
+/// The forms of a day that have one reading. Only the order day, month, year is written with periods.
+const DAYS: [&str; 11] = [
+    "%Y-%m-%d",
+    "%Y/%m/%d",
+    "%Y.%m.%d",
+    "%d.%m.%Y",
+    "%d %B %Y",
+    "%d %b %Y",
+    "%d-%b-%Y",
+    "%B %d, %Y",
+    "%b %d, %Y",
+    "%B %d %Y",
+    "%b %d %Y",
+];
 
 /// When a token expires.
 #[derive(Clone, Debug)]
@@ -15,9 +31,18 @@ pub(crate) enum Expiry {
     After(Span),
     /// At this time.
     At(Timestamp),
+    /// At this last second of a day, in the time zone of this machine.
+    EndOfDay(Timestamp),
 }
 
 impl Expiry {
+    /// Returns a remark on how a day was read.
+    pub(crate) fn reading(&self) -> Option<String> {
+        let Self::EndOfDay(end) = self else { return None };
+        let end = local_time::both(UnixSeconds::new(end.as_second().try_into().ok()?));
+        Some(format!("A date without a time means the end of that day: {end}"))
+    }
+
     /// Returns the lifetime of a token that is minted `now`.
     pub(crate) fn lifetime(&self, now: UnixSeconds) -> Result<Lifetime, ExpiryError> {
         Lifetime::from_seconds(self.seconds_from(now)?).map_err(|_| ExpiryError::TooLate)
@@ -36,7 +61,7 @@ impl Expiry {
 
     fn expires_at(&self, issued_at: i64) -> Result<Timestamp, ExpiryError> {
         match self {
-            Self::At(timestamp) => Ok(*timestamp),
+            Self::At(timestamp) | Self::EndOfDay(timestamp) => Ok(*timestamp),
             Self::After(span) => {
                 let issued_at =
                     Timestamp::from_second(issued_at).map_err(|_| ExpiryError::TooLate)?;
@@ -47,25 +72,78 @@ impl Expiry {
     }
 }
 
-/// Parses `90m`, `1h`, `7d`, `2 weeks`, or `2026-12-01T12:00Z`.
+/// Parses `90m`, `7D`, `2 weeks`, `2026-12-01`, or `2026-12-01T12:00Z`.
 impl FromStr for Expiry {
     type Err = ExpiryError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let text = text.trim();
-        if let Ok(timestamp) = text.parse() {
-            return Ok(Self::At(timestamp));
-        }
-        if let Ok(span) = text.parse() {
-            return Ok(Self::After(span));
-        }
-        if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
-            return Err(ExpiryError::NoUnit(text.to_owned()));
-        }
-        match text.parse::<civil::DateTime>() {
-            Ok(civil) => Err(ExpiryError::NoZone(civil)),
-            Err(_) => Err(ExpiryError::Syntax),
-        }
+        parse(text, &TimeZone::system())
+    }
+}
+
+/// Parses an expiry. A day ends in `zone`.
+fn parse(text: &str, zone: &TimeZone) -> Result<Expiry, ExpiryError> {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let lower = text.to_ascii_lowercase();
+    let in_utc = [" utc", " gmt"].iter().find_map(|name| lower.strip_suffix(name));
+    if let Ok(at) = text.parse().or_else(|_| format!("{}Z", in_utc.unwrap_or("")).parse()) {
+        return Ok(Expiry::At(at));
+    }
+    if let Ok(zoned) = text.parse::<ZonedDateTime>()
+        && text.contains(':')
+    {
+        return Ok(Expiry::At(zoned.timestamp()));
+    }
+    if let Some(day) = day(&text)? {
+        let end = day.at(23, 59, 59, 0).to_zoned_datetime(zone.clone());
+        return end.map(|end| Expiry::EndOfDay(end.timestamp())).map_err(|_| ExpiryError::TooLate);
+    }
+    let is_made_of = |marks: &[u8]| {
+        text.starts_with(|c: char| c.is_ascii_digit())
+            && text.bytes().all(|byte| byte.is_ascii_digit() || marks.contains(&byte))
+    };
+    if is_made_of(b"") {
+        return Err(text.parse().map_or(ExpiryError::TooLate, ExpiryError::NoUnit));
+    }
+    if is_made_of(b":.") && text.contains(':') {
+        return Err(ExpiryError::SpanOrClock(text));
+    }
+    if let Some(count) = text.strip_suffix('M').and_then(|count| count.trim().parse().ok()) {
+        return Err(ExpiryError::MinutesOrMonths(count));
+    }
+    // `1Y6M` has months, and `1H30M` minutes.
+    let has_months = text.contains('M') && !lower.contains("mi") && !lower.contains("mo");
+    let is_clear = !has_months || lower.contains('h');
+    match text.parse().or_else(|error| if is_clear { lower.parse() } else { Err(error) }) {
+        Ok(span) => Ok(Expiry::After(span)),
+        Err(_) if ["never", "unlimited", "forever"].contains(&&*lower) => Err(ExpiryError::TooLate),
+        Err(_) if text.ends_with(']') => Err(ExpiryError::UnknownZone),
+        Err(_) => Err(text.parse().map_or(ExpiryError::Syntax, ExpiryError::NoZone)),
+    }
+}
+
+/// Returns the day that `text` is, if it is one with a year of four digits.
+fn day(text: &str) -> Result<Option<civil::Date>, ExpiryError> {
+    let read = |form: &&str| civil::Date::strptime(form, text).ok().filter(|day| day.year() > 999);
+    let day_first = ["%d/%m/%Y", "%d-%m-%Y"].iter().find_map(read);
+    let month_first = ["%m/%d/%Y", "%m-%d-%Y"].iter().find_map(read);
+    match (day_first, month_first) {
+        (Some(one), Some(other)) if one != other => Err(ExpiryError::TwoDays(one, other)),
+        (one, other) => Ok(one.or(other).or_else(|| DAYS.iter().find_map(read))),
+    }
+}
+
+/// Returns the spans of `count` units that a token can have.
+fn with_units(count: u32) -> String {
+    let units = [("s", 1), ("m", 60), ("h", 3_600), ("d", 86_400)].into_iter();
+    let fit =
+        units.filter(|(_, seconds)| count.saturating_mul(*seconds) <= Lifetime::MAX.seconds());
+    let spans: Vec<_> = fit.map(|(unit, _)| format!("{count}{unit}")).collect();
+    match spans.as_slice() {
+        [] => "a span such as 7d".to_owned(),
+        [_, first, second, third] => format!("{first}, {second} or {third}"),
+        [.., first, second] => format!("{first} or {second}"),
+        [only] => only.clone(),
     }
 }
 
@@ -73,11 +151,23 @@ impl FromStr for Expiry {
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
 pub(crate) enum ExpiryError {
     #[error(
-        "expected a span such as 90m, 1h, 7d or `2 weeks`, or a time such as 2026-12-01T12:00Z"
+        "expected a span such as 90m, 1h, 7d or `2 weeks`, a day such as 2026-12-01, or a time \
+         such as 2026-12-01T12:00Z"
     )]
     Syntax,
-    #[error("{0} has no unit: write {0}m, {0}h or {0}d")]
-    NoUnit(String),
+    #[error("{0} has no unit: write {spans}", spans = with_units(*.0))]
+    NoUnit(u32),
+    #[error("{0}M is ambiguous: write {0}m for minutes, or {0}mo for months")]
+    MinutesOrMonths(u32),
+    #[error(
+        "{0} is ambiguous: for a span of hours and minutes, write it like `17h 30m`; for a time of \
+         day, add the day and the zone, like 2026-12-01T17:30Z"
+    )]
+    SpanOrClock(String),
+    #[error("the order of day and month is ambiguous: write {0} or {1}")]
+    TwoDays(civil::Date, civil::Date),
+    #[error("this machine does not know the time zone: write an offset such as +02:00")]
+    UnknownZone,
     #[error("the time zone is missing: write {0}Z for UTC, or an offset such as {0}+02:00")]
     NoZone(civil::DateTime),
     #[error("expected at least 1 second")]
@@ -96,7 +186,7 @@ mod tests {
     const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
 
     fn seconds(text: &str) -> Result<u32, ExpiryError> {
-        text.parse::<Expiry>()?.lifetime(NOW).map(Lifetime::seconds)
+        parse(text, &TimeZone::fixed(jiff::tz::offset(1)))?.lifetime(NOW).map(Lifetime::seconds)
     }
 
     #[test]
@@ -112,6 +202,11 @@ mod tests {
             ("2 weeks", 1_209_600),
             ("1 month", 30 * 86_400),
             ("366d", 366 * 86_400),
+            ("7D", 604_800),
+            ("1H30M", 5_400),
+            ("2\u{a0}Weeks", 1_209_600),
+            ("90 Minutes", 5_400),
+            ("P1M", 30 * 86_400),
         ] {
             assert_eq!(seconds(text), Ok(expected), "{text}");
         }
@@ -125,9 +220,32 @@ mod tests {
             "2026-11-23 13:00Z",
             "2026-11-23T14:00+01:00",
             " 2026-11-23T13:00:00.9Z ",
+            "2026-11-23t13:00z",
+            "2026-11-23 13:00 UTC",
+            "2026-11-23T13:00[UTC]",
         ] {
             assert_eq!(seconds(text), Ok(3_600), "{text}");
         }
+    }
+
+    #[test]
+    fn a_day_ends_at_local_midnight() {
+        for text in [
+            "2026-11-23",
+            "2026/11/23",
+            "23.11.2026",
+            "11/23/2026",
+            "23 Nov 2026",
+            "november 23, 2026",
+        ] {
+            assert_eq!(seconds(text), Ok(11 * 3_600 - 1), "{text}");
+        }
+    }
+
+    #[test]
+    fn proposes_only_spans_that_a_token_can_have() {
+        assert_eq!(with_units(90), "90m, 90h or 90d");
+        assert_eq!(with_units(1_200), "1200m or 1200h");
     }
 
     #[test]
@@ -137,8 +255,11 @@ mod tests {
             ("", ExpiryError::Syntax),
             ("soon", ExpiryError::Syntax),
             ("1x", ExpiryError::Syntax),
-            ("90", ExpiryError::NoUnit("90".to_owned())),
-            ("2026-12-01", date("2026-12-01T00:00")),
+            ("90", ExpiryError::NoUnit(90)),
+            ("1M", ExpiryError::MinutesOrMonths(1)),
+            ("17:00:00", ExpiryError::SpanOrClock("17:00:00".to_owned())),
+            ("01/02/2027", ExpiryError::TwoDays(civil::date(2027, 2, 1), civil::date(2027, 1, 2))),
+            ("15.01.27", ExpiryError::Syntax),
             ("2026-12-01T12:00", date("2026-12-01T12:00")),
             ("0s", ExpiryError::Zero),
             ("500ms", ExpiryError::Zero),

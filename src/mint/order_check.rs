@@ -4,7 +4,7 @@
 //! This prevents useless links and is not a security check: the nodes check again when a link is
 //! used.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use thiserror::Error;
 
@@ -13,13 +13,15 @@ use crate::api::users::UserList;
 use crate::failure::Failure;
 use crate::mint::Order;
 use crate::profile::{Passwords, ProfileError, ProfileSource};
-use crate::token::{ProfileKind, UnixSeconds, UserName, look_alike};
+use crate::token::{ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
 
 /// What is known about the users.
 #[derive(Debug)]
 pub(crate) struct OrderCheck {
     /// Users with a profile; `None` if no node was asked.
     known: Option<BTreeSet<UserName>>,
+    /// All users that a node has named, by the text that look-alikes have in common.
+    listed: BTreeMap<String, Vec<UserName>>,
     permissions: Permissions,
     passwords: Passwords,
     /// The profiles on this machine, and the time by which they are checked.
@@ -46,7 +48,8 @@ pub(crate) enum OrderError {
 impl OrderCheck {
     /// Checks permissions only.
     pub(crate) const fn offline(permissions: Permissions) -> Self {
-        Self { known: None, permissions, passwords: Passwords::Asked, profiles: None }
+        let listed = BTreeMap::new();
+        Self { known: None, listed, permissions, passwords: Passwords::Asked, profiles: None }
     }
 
     /// Returns the check for a server that asks for passwords or does not.
@@ -71,9 +74,18 @@ impl OrderCheck {
             Permissions::Unknown => Permissions::Listed(allowed.collect()),
             Permissions::Vouched | Permissions::Listed(_) => given,
         };
+        let mut listed = BTreeMap::<_, Vec<_>>::new();
+        for user in &users {
+            listed.entry(skeleton(&user.user)).or_default().push(user.user.clone());
+        }
         let known = users.into_iter().filter(|user| user.profile).map(|user| user.user);
         let known = (!any_user).then(|| known.collect());
-        Self { known, ..Self::offline(permissions) }
+        Self { known, listed, ..Self::offline(permissions) }
+    }
+
+    /// Returns the user of the node for whom `user` may be a typing error.
+    pub(crate) fn look_alike(&self, user: &UserName) -> Option<&UserName> {
+        self.listed.get(&skeleton(user)).filter(|listed| !listed.contains(user))?.first()
     }
 
     /// Rejects an order whose link would be refused, and says what to do.

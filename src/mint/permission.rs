@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use thiserror::Error;
 
 use crate::mint::Order;
+use crate::text::shell;
 use crate::token::{ProfileKind, UserName};
 
 /// What is known about permissions.
@@ -37,7 +38,8 @@ impl Permissions {
             Self::Vouched => return Ok(()),
             Self::Listed(allowed) if allowed.contains(user) => return Ok(()),
             Self::Listed(_) => format!(
-                "{user} is not allowed autologin; `jeton user allow-autologin {user}` allows it"
+                "{user} is not allowed autologin; `jeton user allow-autologin {}` allows it",
+                shell::operand(user.as_str())
             ),
             Self::Unknown => {
                 "name a file from `jeton user list --format toml` with --users FILE, or vouch for \

@@ -152,12 +152,12 @@ impl fmt::Display for ProfileKind {
 }
 
 /// Reads jeton's names and those of Access Server's CLI and Web API: `userlogin`, `auto-login` and
-/// `generic`.
+/// `generic`. Letters may have any case, and a blank may stand for the hyphen.
 impl FromStr for ProfileKind {
     type Err = UnknownKind;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
-        match name {
+        match name.trim().to_ascii_lowercase().replace([' ', '_'], "-").as_str() {
             "user-locked" | "userlocked" | "userlogin" => Ok(Self::UserLocked),
             "autologin" | "auto-login" => Ok(Self::Autologin),
             "server-locked" | "serverlocked" | "generic" => Ok(Self::ServerLocked),
@@ -274,10 +274,14 @@ impl FromStr for UseLimit {
     type Err = ClaimsError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text == "unlimited" {
+        let text = text.trim();
+        if text.eq_ignore_ascii_case("unlimited") {
             return Ok(Self::Unlimited);
         }
-        text.parse().map(Self::Limited).map_err(|_| ClaimsError::Uses)
+        // Spreadsheets add decimals. Three zeros could also be a thousand.
+        let decimals = [".0", ",0", ".00", ",00"];
+        let whole = decimals.iter().find_map(|zeros| text.strip_suffix(zeros)).unwrap_or(text);
+        whole.parse().map(Self::Limited).map_err(|_| ClaimsError::Uses)
     }
 }
 

@@ -61,6 +61,8 @@ pub use key::{
 };
 pub use network::{IpNetwork, NetworkError};
 #[cfg(feature = "server")]
+pub(crate) use new_user::skeleton;
+#[cfg(feature = "server")]
 pub use new_user::{NewUserName, look_alike};
 pub use nonce::{Batch, Nonce, NonceError, TokenId};
 pub use sign::{Token, sign};

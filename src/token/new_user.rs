@@ -43,7 +43,11 @@ pub fn look_alike(one: &UserName, other: &UserName) -> bool {
     one != other && skeleton(one) == skeleton(other)
 }
 
-fn skeleton(name: &UserName) -> String {
+/// Returns the text that names have in common if they [`look_alike`].
+pub(crate) fn skeleton(name: &UserName) -> String {
+    if name.as_str().bytes().all(|byte| byte.is_ascii_graphic()) {
+        return name.as_str().to_ascii_lowercase();
+    }
     let name = ComposingNormalizerBorrowed::new_nfkc().normalize(name.as_str());
     let shown = name.chars().filter(|c| *c != ' ' && !is_invisible(*c) && !steers(*c));
     shown.flat_map(char::to_lowercase).collect()

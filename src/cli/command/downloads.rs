@@ -256,7 +256,8 @@ mod tests {
         fs::write(&file, csv).unwrap();
         let check = OrderCheck::offline(Permissions::Unknown);
         let order_for = |user: &crate::token::NewUserName| order(user.name().as_str());
-        let orders = orders_csv::read(&file, order_for, &check, UnixSeconds::new(9)).unwrap();
+        let (options, now) = (crate::mint::bulk::TableOptions::default(), UnixSeconds::new(9));
+        let orders = orders_csv::read(&file, &options, order_for, &check, now).unwrap();
         assert!(orders.other_columns.is_empty(), "{:?}", orders.other_columns);
         let fields = |order: &Order| {
             (
@@ -265,7 +266,7 @@ mod tests {
                 order.uses.count().unwrap(),
             )
         };
-        orders.rows.map(|row| fields(&row.unwrap().0)).collect()
+        orders.rows().map(|row| fields(&row.unwrap().order)).collect()
     }
 
     #[test]

@@ -18,7 +18,7 @@ const GAP: usize = 2;
 
 /// The columns with text that people wrote. An id may begin with a hyphen as well, but programs
 /// need it unchanged.
-const FREE_TEXT: [&str; 2] = ["user", "note"];
+const FREE_TEXT: [&str; 3] = ["user", "note", "email"];
 
 /// The columns in which an empty cell would stand for one use, because `mint --csv` reads it so.
 const USES: [&str; 2] = ["uses", "uses_left"];
@@ -70,6 +70,15 @@ impl Table {
         Self { head, rows: vec![row], own: N }
     }
 
+    /// Writes `unlimited` into the empty cells of the columns of uses.
+    pub(crate) fn naming_unlimited(mut self) -> Self {
+        let cells = self.rows.iter_mut().flat_map(|row| row.iter_mut().zip(&self.head));
+        for (cell, _) in cells.filter(|(cell, name)| cell.is_null() && USES.contains(&&***name)) {
+            *cell = UseLimit::Unlimited.to_string().into();
+        }
+        self
+    }
+
     pub(crate) fn without(mut self, name: &str) -> Self {
         if let Some(column) = self.head.iter().position(|found| *found == name) {
             self.own -= usize::from(column < self.own);
@@ -119,7 +128,7 @@ impl Table {
     pub(crate) fn csv(&self, with_head: bool) -> Result<String, Failure> {
         let mut lines = csv::Writer::from_writer(Vec::new());
         if with_head {
-            let head = self.head.iter().map(|name| name.as_bytes());
+            let head = self.head.iter().map(|name| as_text(name.clone()).into_owned());
             lines.write_record(head).map_err(|error| bug(&error))?;
         }
         let mut line = csv::ByteRecord::new();

@@ -1,13 +1,13 @@
 //! What must hold for any table of orders: for the fuzzer and its seeds.
 
-use super::orders_csv;
+use super::{OrderRow, TableOptions, orders_csv};
 use crate::mint::Order;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
 use crate::text::plain_text::steers;
 use crate::token::{Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
 
-/// A table gives at most one order for each line after the first, none for autologin without the
+/// A table gives at most one order for each line, none for autologin without the
 /// permission, and none for a name that can steer a terminal.
 pub fn orders(data: &[u8]) {
     let order_for = |user: &NewUserName| Order {
@@ -18,11 +18,12 @@ pub fn orders(data: &[u8]) {
         network: None,
     };
     let (check, now) = (OrderCheck::offline(Permissions::Unknown), UnixSeconds::new(1_795_435_200));
-    let Ok(table) = orders_csv::parse(&mut &*data, order_for, &check, now) else { return };
+    let options = TableOptions::default();
+    let Ok(table) = orders_csv::parse(data, &options, order_for, &check, now) else { return };
     let line_ends = data.iter().filter(|byte| b"\r\n".contains(byte)).count();
-    assert!(table.count <= line_ends, "more orders than lines");
-    for row in table.rows {
-        let Ok((order, _cells)) = row else { panic!("a line that was checked is rejected") };
+    assert!(table.count <= line_ends + 1 || data.starts_with(b"PK"), "more orders than lines");
+    for row in table.rows() {
+        let Ok(OrderRow { order, .. }) = row else { panic!("a line that was checked is rejected") };
         assert_ne!(order.kind, ProfileKind::Autologin);
         assert!(!order.user.name().as_str().contains(steers));
     }

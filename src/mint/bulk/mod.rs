@@ -1,14 +1,24 @@
 //! Many links at once: from the lines of a table ([`orders_csv`]), in parts, and onto a [`sheet`].
 
+mod column_names;
+mod columns;
 pub mod fuzzing;
+mod heading;
+mod name_remarks;
 pub(crate) mod orders_csv;
-mod repeated_users;
+mod people;
+mod records;
 pub(crate) mod sheet;
 mod spreadsheet;
+mod table_error;
+#[cfg(test)]
+mod tests;
+mod workbook;
 
 use std::iter;
 
-use self::orders_csv::OrderRow;
+pub(crate) use self::columns::{OrderRow, Recipient};
+pub(crate) use self::heading::TableOptions;
 use crate::failure::Failure;
 use crate::mint::{Minted, Minter};
 use crate::os::random;
@@ -23,6 +33,17 @@ pub(crate) struct MintedPart {
     pub(crate) links: Vec<Minted>,
     /// For each link, its cells in the columns that jeton does not know.
     pub(crate) other_cells: Vec<Vec<String>>,
+    /// For each link, the person who gets it.
+    pub(crate) recipients: Vec<Recipient>,
+}
+
+impl MintedPart {
+    /// Adds the links of `part` at the end.
+    pub(crate) fn append(&mut self, part: Self) {
+        self.links.extend(part.links);
+        self.other_cells.extend(part.other_cells);
+        self.recipients.extend(part.recipients);
+    }
 }
 
 /// The links of one batch, in parts.
@@ -36,30 +57,11 @@ pub(crate) fn mint_in_parts(
     now: UnixSeconds,
 ) -> impl Iterator<Item = Result<MintedPart, Failure>> {
     let mut next = move || {
-        let (orders, other_cells): (Vec<_>, _) =
-            rows.by_ref().take(PART_LEN).collect::<Result<_, _>>()?;
+        let fields = |row: OrderRow| (row.order, row.other_cells, row.recipient);
+        let (orders, other_cells, recipients): (Vec<_>, _, _) =
+            rows.by_ref().take(PART_LEN).map(|row| row.map(fields)).collect::<Result<_, _>>()?;
         let links = minter.mint(&orders, batch, now, random::fill)?;
-        Ok((!links.is_empty()).then_some(MintedPart { links, other_cells }))
+        Ok((!links.is_empty()).then_some(MintedPart { links, other_cells, recipients }))
     };
     iter::from_fn(move || next().transpose())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::mint::tests::{minter, order};
-
-    #[test]
-    fn all_parts_are_of_one_batch_and_keep_the_order_and_the_cells() {
-        let names = || (0..=PART_LEN).map(|number| number.to_string());
-        let rows = names().map(|name| Ok((order(&name), vec![name])));
-        let (minter, batch) = (minter(), Batch([1; 4]));
-        let parts =
-            mint_in_parts(&minter, rows, batch, UnixSeconds::new(1_000)).map(Result::unwrap);
-        let found = parts.flat_map(|part| part.links.into_iter().zip(part.other_cells));
-        let found = found.map(|(Minted { claims, .. }, cells)| {
-            (claims.nonce.batch(), claims.user.to_string(), cells)
-        });
-        assert!(found.eq(names().map(|name| (batch, name.clone(), vec![name]))));
-    }
 }

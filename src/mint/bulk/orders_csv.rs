@@ -1,631 +1,266 @@
-//! `mint --csv`: one order on each line of a file.
+//! `mint --csv`: one order for each person in a table.
 //!
-//! The first line names the columns; only `user` is required. The options of the command line apply
-//! to empty cells. If any cell is bad, nothing is minted. Columns that jeton does not know, such as
-//! an e-mail address, are kept for the result.
+//! Only the column of the users is required. The options of the command line apply to empty cells.
+//! If any cell is bad, nothing is minted. Columns that jeton does not know are kept for the result.
 //!
 //! The table is read twice, to check it and to mint, so only its text is held in memory.
 
-use std::fmt;
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, Read};
 use std::path::Path;
-use std::str::FromStr;
 
-use csv::{ErrorKind, Reader, StringRecord};
-use strsim::damerau_levenshtein;
-use thiserror::Error;
-
-use super::repeated_users::RepeatedUsers;
-use super::spreadsheet::{Spreadsheet, TextError};
+use super::columns::{Columns, OrderRow};
+use super::heading::{Heading, TableOptions};
+use super::name_remarks::NameRemarks;
+use super::people::{LineKind, People};
+use super::records::TableLine;
+use super::spreadsheet::Spreadsheet;
+use super::table_error::{FirstFew, LEN_MAX, LineError, TableError, excerpt, listed};
+use super::{column_names, workbook};
 use crate::failure::Failure;
 use crate::mint::Order;
-use crate::mint::expiry::Expiry;
-use crate::mint::order_check::{OrderCheck, OrderError};
-use crate::text::cell::without_apostrophe;
-use crate::text::plain_text::{error_chain, without_steering};
+use crate::mint::order_check::OrderCheck;
+use crate::os::input;
+use crate::text::plain_text::{error_chain, one_line};
 use crate::token::{NewUserName, UnixSeconds};
-
-/// The columns a file may have, in any order.
-const COLUMNS: [&str; 5] = ["user", "profile_type", "expires", "uses", "network"];
-
-/// The columns that jeton writes into tables. Here they mean nothing: each order makes a new link.
-const IGNORED: [&str; 24] = [
-    "id",
-    "key_id",
-    "batch",
-    "used",
-    "uses_left",
-    "state",
-    "note",
-    "issued_at",
-    "expires_at",
-    "import_url",
-    "download_url",
-    "share_url",
-    "token",
-    "autologin",
-    "profile",
-    "kinds",
-    "problem",
-    "download",
-    "made_at",
-    "not_after",
-    "serial",
-    "node",
-    "ended_at",
-    "last_seen",
-];
-
-/// The number of errors that are reported. Further ones are only counted.
-const REPORTED_MAX: usize = 5;
-
-const HINT: &str = "the first line names the columns: user, and optionally profile_type, expires, \
-                    uses and network; nothing was minted";
-
-const HINT_UTF8: &str = "save it as `CSV UTF-8`, which spreadsheets offer beside plain CSV; nothing \
-                         was minted";
-
-const HINT_FILE: &str = "name a readable file, or `-` for stdin";
-
-/// Why a file of orders was rejected.
-#[derive(Debug, Error)]
-pub(super) enum OrdersError {
-    #[error(transparent)]
-    Text(#[from] TextError),
-    #[error("line {line} cannot be parsed")]
-    Syntax { line: u64 },
-    #[error("empty: the line with the names of the columns is missing")]
-    Empty,
-    #[error("line 1 has no column `user`")]
-    NoUser,
-    #[error("line 1 has the column `{name}`: did you mean `{column}`?")]
-    MisspelledColumn { name: String, column: &'static str },
-    #[error("line 1 has the column `{0}` twice")]
-    RepeatedColumn(&'static str),
-    #[error(transparent)]
-    Lines(#[from] LineErrors),
-    #[error("there is no line after the first")]
-    NoOrder,
-}
-
-#[derive(Debug, Default, Error)]
-pub(super) struct LineErrors {
-    /// The first errors.
-    reported: Vec<LineError>,
-    /// The number of further errors.
-    more: usize,
-}
-
-/// The error of a line, or of one of its cells.
-#[derive(Debug)]
-struct LineError {
-    line: u64,
-    column: Option<&'static str>,
-    what: String,
-    /// The hint, if the file itself is not the cause.
-    hint: Option<String>,
-}
-
-/// An order, and its cells in the columns that jeton does not know.
-pub(crate) type OrderRow = (Order, Vec<String>);
 
 /// Orders that have all passed their checks.
 pub(crate) struct Orders<'a> {
-    pub(crate) rows: Box<dyn Iterator<Item = Result<OrderRow, Failure>> + Send + 'a>,
+    /// The orders of the command line.
+    given: Vec<Order>,
+    table: Option<OrderTable<'a>>,
     pub(crate) count: usize,
-    /// The names of the columns that jeton does not know.
+    /// The names of the columns that are kept beside the links.
     pub(crate) other_columns: Vec<String>,
-    /// What may be a mistake in the table.
+    /// Whether the table has a column of addresses, or an address for each person.
+    pub(crate) has_email: bool,
+    /// How the table was read, and what may be a mistake in it.
     pub(crate) remarks: Vec<String>,
 }
 
-impl From<Vec<Order>> for Orders<'_> {
-    fn from(orders: Vec<Order>) -> Self {
-        let count = orders.len();
-        let rows = Box::new(orders.into_iter().map(|order| Ok((order, Vec::new()))));
-        Self { rows, count, other_columns: Vec::new(), remarks: Vec::new() }
-    }
+/// A table whose layout is known.
+struct OrderTable<'a> {
+    sheet: Spreadsheet,
+    heading: Heading,
+    columns: Columns,
+    order_for: Box<dyn Fn(&NewUserName) -> Order + Send + Sync + 'a>,
+    now: UnixSeconds,
 }
 
-/// The positions of the columns in a line.
-struct Columns {
-    places: [Option<usize>; COLUMNS.len()],
-    /// The columns that jeton does not know.
-    others: Vec<usize>,
-    /// The number of cells in a line.
-    width: usize,
+/// What the first reading of a table finds.
+#[derive(Default)]
+struct Survey {
+    count: usize,
+    addresses: usize,
+    errors: FirstFew<LineError>,
+    names: NameRemarks,
+    passed_over: FirstFew<String>,
+    disabled: FirstFew<String>,
+    /// The lines with a cell that has line breaks.
+    folded: FirstFew<u64>,
+    /// The columns that have cells, but no name.
+    unnamed: BTreeSet<usize>,
+    /// How the first date without a time was read.
+    day: Option<String>,
+}
+
+impl Orders<'_> {
+    /// Checks the orders of the command line.
+    pub(crate) fn given(given: Vec<Order>, check: &OrderCheck) -> Result<Self, Failure> {
+        let mut names = NameRemarks::default();
+        for order in &given {
+            check.accept(order)?;
+            names.add(order.user.name().clone(), check);
+        }
+        let (count, remarks) = (given.len(), names.remarks().collect());
+        Ok(Self { given, table: None, count, other_columns: Vec::new(), has_email: false, remarks })
+    }
+
+    /// Returns the orders, from the first one on.
+    pub(crate) fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
+        let given = self.given.iter().map(|order| Ok(order.clone().into()));
+        given.chain(self.table.iter().flat_map(|table| table.rows()))
+    }
 }
 
 /// Reads the orders in the file at `path`, or on stdin for `-`. `order_for` gives the defaults for
 /// empty cells. Spans count from `now`. Each order must pass `check`.
 pub(crate) fn read<'a>(
     path: &Path,
-    order_for: impl Fn(&NewUserName) -> Order + Send + 'a,
+    options: &TableOptions,
+    order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,
     check: &OrderCheck,
     now: UnixSeconds,
 ) -> Result<Orders<'a>, Failure> {
-    let parse = |file: &mut dyn BufRead| parse(file, order_for, check, now);
     let (name, orders) = if path == Path::new("-") {
-        ("stdin".to_owned(), parse(&mut io::stdin().lock()))
+        ("stdin".to_owned(), parse(io::stdin().lock(), options, order_for, check, now))
     } else {
-        let file = File::open(path).map_err(|error| TextError::Read(error).into());
-        (path.display().to_string(), file.and_then(|file| parse(&mut BufReader::new(file))))
+        let file = File::open(path).map_err(TableError::Read);
+        (
+            path.display().to_string(),
+            file.and_then(|file| parse(file, options, order_for, check, now)),
+        )
     };
     orders.map_err(|error| Failure::say(format!("{name}: {}", error_chain(&error)), error.hint()))
 }
 
 pub(super) fn parse<'a>(
-    file: &mut dyn BufRead,
-    order_for: impl Fn(&NewUserName) -> Order + Send + 'a,
+    file: impl Read,
+    options: &TableOptions,
+    order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,
     check: &OrderCheck,
     now: UnixSeconds,
-) -> Result<Orders<'a>, OrdersError> {
-    let (head, mut lines) = split_head(Spreadsheet::decode(file)?)?;
-    let columns = Columns::of(&head)?;
-    let (mut count, mut users, mut errors) = (0, RepeatedUsers::default(), LineErrors::default());
-    let mut line = StringRecord::new();
-    while next_line(&mut lines, &mut line)? {
-        count += 1;
-        match columns.order(&line, &order_for, now) {
-            Ok(order) => match check.check(&order) {
-                Ok(()) => users.add(order.user.into()),
-                Err(error) => {
-                    // The hint compares the names of all users.
-                    let hint = errors.has_room().then(|| check.explain(&error).hint().to_owned());
-                    errors.add(LineError::of(&error, number(&line), hint));
-                }
-            },
-            Err(of_line) => of_line.into_iter().for_each(|error| errors.add(error)),
-        }
+) -> Result<Orders<'a>, TableError> {
+    let bytes = input::start(file, LEN_MAX)?;
+    let (sheet, choice) = if bytes.starts_with(workbook::MAGIC) {
+        chosen(workbook::sheets(&bytes, options.worksheet.as_deref())?, options)?
+    } else {
+        (Spreadsheet::decode(bytes)?, None)
+    };
+    let heading = Heading::of(&sheet, options)?;
+    let columns = Columns::of(&heading, options.has_notes)?;
+    let table = OrderTable { sheet, heading, columns, order_for: Box::new(order_for), now };
+    let survey = table.survey(check)?;
+    if !survey.errors.is_empty() {
+        return Err(TableError::Lines(survey.errors));
     }
-    if !errors.reported.is_empty() {
-        return Err(errors.into());
-    }
-    if count == 0 {
-        return Err(OrdersError::NoOrder);
-    }
+    let count = Some(survey.count).filter(|count| *count > 0).ok_or(TableError::NoOrder)?;
+    let has_email = table.columns.has_email() || survey.addresses == count;
+    let layout = [choice, table.user_remark(options)].into_iter().chain(table.columns.remarks());
+    let remarks = layout.flatten().chain(survey.remarks()).map(|text| one_line(&text)).collect();
+    let other_columns = table.columns.other_names();
+    Ok(Orders { given: Vec::new(), table: Some(table), count, other_columns, has_email, remarks })
+}
 
-    let other_columns = columns.other_cells(&head);
-    let remarks = remarks(&head, &other_columns).chain(users.remarks()).collect();
-    let (_head, mut lines) = split_head(lines.into_inner())?;
-    let rows = (0..count).map(move |_| {
-        // Each line has passed above.
-        let has_line = next_line(&mut lines, &mut line).map_err(|error| Failure::bug(&error))?;
-        let order = columns.order(&line, &order_for, now).ok().filter(|_| has_line);
-        let order = order.ok_or_else(|| Failure::bug(&OrdersError::Syntax { line: number(&line) }));
-        Ok((order?, columns.other_cells(&line)))
+/// Returns the only sheet of a workbook that lists people, with a remark if there are others.
+fn chosen(
+    mut sheets: Vec<(String, Spreadsheet)>,
+    options: &TableOptions,
+) -> Result<(Spreadsheet, Option<String>), TableError> {
+    if sheets.len() < 2 {
+        return sheets.pop().map(|(_, sheet)| (sheet, None)).ok_or(TableError::Empty);
+    }
+    let names: Vec<_> = sheets.iter().map(|(name, _)| name.clone()).collect();
+    sheets.retain(|(_, sheet)| match Heading::of(sheet, options) {
+        Ok(heading) => heading.line.is_some(),
+        Err(error) => matches!(error, TableError::SeveralUsers { .. }),
     });
-    Ok(Orders { rows: Box::new(rows), count, other_columns, remarks })
+    let Ok([(name, sheet)]) = <[_; 1]>::try_from(sheets) else {
+        let what = "several sheets of the workbook may list the users";
+        return Err(TableError::Worksheet { what, sheets: names });
+    };
+    let all = listed(&names);
+    Ok((sheet, Some(format!("Read the sheet `{name}` of {all}; --worksheet chooses another."))))
 }
 
-/// Returns the names of the columns, and a reader of the lines after them.
-fn split_head(table: Spreadsheet) -> Result<(StringRecord, Reader<Spreadsheet>), OrdersError> {
-    let (mut head, mut lines) = (StringRecord::new(), table.into_lines());
-    let mut has_head = next_line(&mut lines, &mut head)?;
-    // This line tells Excel the separator.
-    if head.iter().next().is_some_and(|cell| cell.to_ascii_lowercase().starts_with("sep=")) {
-        has_head = next_line(&mut lines, &mut head)?;
+impl OrderTable<'_> {
+    fn people(&self) -> People<'_> {
+        let Heading { line, names, user, .. } = &self.heading;
+        let header = if line.is_some() { names.as_slice() } else { &[] };
+        People::new(self.heading.body(&self.sheet.text), header, *user)
     }
-    if has_head { Ok((head, lines)) } else { Err(OrdersError::Empty) }
-}
 
-/// Reads the next line that is not empty. Returns `false` if there is none.
-fn next_line(
-    lines: &mut Reader<Spreadsheet>,
-    line: &mut StringRecord,
-) -> Result<bool, OrdersError> {
-    while lines.read_record(line).map_err(syntax)? {
-        if !line.iter().all(str::is_empty) {
-            return Ok(true);
+    /// Returns the orders of a table that has passed [`OrderTable::survey`].
+    fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
+        let people = self.people().flatten().filter(|(_, kind)| matches!(kind, LineKind::Person));
+        people.map(|(line, _)| {
+            let row = self.columns.row(&line, &self.order_for, self.now);
+            row.map_err(|_| Failure::bug(&TableError::NoOrder))
+        })
+    }
+
+    /// Checks each line.
+    fn survey(&self, check: &OrderCheck) -> Result<Survey, TableError> {
+        let mut survey = Survey::default();
+        for (number, title) in &self.heading.titles {
+            survey.passed_over.add(|| format!("line {number} (`{}`)", excerpt(title)));
         }
-    }
-    Ok(false)
-}
-
-/// Returns remarks on the columns that have no effect on the links.
-fn remarks(head: &StringRecord, other_columns: &[String]) -> impl Iterator<Item = String> {
-    let is_in_head = |column: &&str| head.iter().any(|name| column.eq_ignore_ascii_case(name));
-    let ignored = IGNORED.into_iter().filter(is_in_head).collect::<Vec<_>>().join(", ");
-    let others = other_columns.join(", ");
-    let remarks = [
-        (!others.is_empty()).then(|| {
-            format!("Kept as they are, without a meaning for jeton: {}", without_steering(&others))
-        }),
-        (!ignored.is_empty()).then(|| {
-            format!(
-                "Left out, because jeton writes such columns itself: {ignored}. Only the columns \
-                 expires and network, or their options, limit the new links."
-            )
-        }),
-    ];
-    remarks.into_iter().flatten()
-}
-
-impl Columns {
-    fn of(head: &StringRecord) -> Result<Self, OrdersError> {
-        // Spreadsheets may write empty cells at the end.
-        let named = head.iter().enumerate().filter(|(_at, name)| !name.is_empty());
-        let width = named.last().map_or(0, |(at, _name)| at + 1);
-        let (mut places, mut others) = ([None; COLUMNS.len()], Vec::new());
-        for (at, name) in head.iter().enumerate().take(width) {
-            let is_named = |column: &str| column.eq_ignore_ascii_case(name);
-            if name.is_empty() || IGNORED.into_iter().any(is_named) {
-                continue;
-            }
-            let known = COLUMNS.iter().zip(&mut places).find(|(column, _)| is_named(column));
-            let Some((column, place)) = known else {
-                // A link without the intended `network` would work everywhere.
-                let distance = |column: &&str| damerau_levenshtein(column, &name.to_lowercase());
-                if let Some(column) = COLUMNS.into_iter().find(|column| distance(column) <= 2) {
-                    return Err(OrdersError::MisspelledColumn { name: name.to_owned(), column });
+        for entry in self.people() {
+            let (line, kind) = entry?;
+            let refusal = match kind {
+                LineKind::Person => self.columns.check_width(&line, self.sheet.is_ragged).err(),
+                LineKind::Doubtful(why) => Some(why),
+                LineKind::Other(what) => {
+                    let text = || excerpt(line.text.trim());
+                    survey
+                        .passed_over
+                        .add(|| format!("line {} (`{}`, {what})", line.number, text()));
+                    continue;
                 }
-                others.push(at);
-                continue;
             };
-            if place.replace(at).is_some() {
-                return Err(OrdersError::RepeatedColumn(column));
+            match refusal {
+                Some(what) => survey.errors.add(|| {
+                    let hint = Some("correct the line, or remove it if it is no person".to_owned());
+                    LineError { line: line.number, column: None, what, hint }
+                }),
+                None => self.survey_person(&line, check, &mut survey),
             }
         }
-        let [user, ..] = places;
-        user.ok_or(OrdersError::NoUser)?;
-        Ok(Self { places, others, width })
+        Ok(survey)
     }
 
-    /// Returns the cells of a line in the columns that jeton does not know.
-    fn other_cells(&self, line: &StringRecord) -> Vec<String> {
-        let cells = self.others.iter().map(|at| line.get(*at).unwrap_or_default());
-        cells.map(|cell| without_apostrophe(cell).to_owned()).collect()
+    fn survey_person(&self, line: &TableLine<'_>, check: &OrderCheck, survey: &mut Survey) {
+        let OrderRow { order, recipient, .. } =
+            match self.columns.row(line, &self.order_for, self.now) {
+                Ok(row) => row,
+                Err(errors) => {
+                    return errors.into_iter().for_each(|error| survey.errors.add(|| error));
+                }
+            };
+        if let Err(error) = check.check(&order) {
+            let column = Some(error.column()).filter(|column| *column != "user");
+            return survey.errors.add(|| LineError {
+                line: line.number,
+                column: Some(column.unwrap_or(&self.columns.user_column).to_owned()),
+                what: error.to_string(),
+                hint: Some(check.explain(&error).hint().to_owned()),
+            });
+        }
+        survey.count += 1;
+        survey.addresses += usize::from(recipient.email.is_some());
+        if self.columns.is_disabled(line) {
+            survey.disabled.add(|| format!("{} (line {})", order.user, line.number));
+        }
+        if line.cells.iter().any(|cell| cell.contains('\n')) && !self.sheet.is_ragged {
+            survey.folded.add(|| line.number);
+        }
+        let unnamed = self.columns.unnamed.iter();
+        survey.unnamed.extend(unnamed.filter(|at| !line.cell(Some(**at)).is_empty()));
+        if survey.day.is_none() {
+            survey.day = self.columns.expiry(line).and_then(|expiry| expiry.reading());
+        }
+        survey.names.add(order.user.into(), check);
     }
 
-    /// Parses one line, or returns the error of each bad cell.
-    fn order(
-        &self,
-        line: &StringRecord,
-        order_for: impl Fn(&NewUserName) -> Order,
-        now: UnixSeconds,
-    ) -> Result<Order, Vec<LineError>> {
-        let mut errors = Vec::new();
-        let error = |column, what| LineError { line: number(line), column, what, hint: None };
-        if line.len() < self.width || line.iter().skip(self.width).any(|cell| !cell.is_empty()) {
-            let what = format!("{} cells, but the first line has {}", line.len(), self.width);
-            return Err(vec![error(None, what)]);
+    /// Names the column of the users, if jeton has chosen it.
+    fn user_remark(&self, options: &TableOptions) -> Option<String> {
+        let name = &self.columns.user_column;
+        if options.has_no_header || options.user_column.is_some() {
+            return None;
         }
-        let mut add = |column, what: String| errors.push(error(Some(column), what));
-        let [user, profile_type, expires, uses, network] = self.places;
-        let cell = |at: Option<usize>| at.and_then(|at| line.get(at)).unwrap_or_default();
-        let user = without_apostrophe(cell(user)).parse::<NewUserName>();
-        let user = user.map_err(|error| add("user", error.to_string()));
-        let kind = value(cell(profile_type)).map_err(|what| add("profile_type", what));
-        let lifetime = value(cell(expires)).and_then(|expiry: Option<Expiry>| {
-            expiry.map(|expiry| expiry.lifetime(now)).transpose().map_err(|error| error.to_string())
-        });
-        let lifetime = lifetime.map_err(|what| add("expires", what));
-        let uses = value(cell(uses)).map_err(|what| add("uses", what));
-        let network = value(cell(network)).map_err(|what| add("network", what));
-        match (user, kind, lifetime, uses, network) {
-            (Ok(user), Ok(kind), Ok(lifetime), Ok(uses), Ok(network)) => {
-                let defaults = order_for(&user);
-                Ok(Order {
-                    kind: kind.unwrap_or(defaults.kind),
-                    lifetime: lifetime.unwrap_or(defaults.lifetime),
-                    uses: uses.unwrap_or(defaults.uses),
-                    network: network.or(defaults.network),
-                    user,
-                })
-            }
-            _ => Err(errors),
+        if self.heading.line.is_none() {
+            return Some("The list has no header: its first line is a user, too.".to_owned());
         }
+        (column_names::key(name) != "user").then(|| {
+            format!("The users are in the column `{name}`; --user-column NAME chooses another.")
+        })
     }
 }
 
-impl LineErrors {
-    /// Returns `true` if the next error is reported.
-    const fn has_room(&self) -> bool {
-        self.reported.len() < REPORTED_MAX
-    }
-
-    fn add(&mut self, error: LineError) {
-        if self.has_room() {
-            self.reported.push(error);
-        } else {
-            self.more += 1;
-        }
-    }
-}
-
-impl LineError {
-    fn of(error: &OrderError, line: u64, hint: Option<String>) -> Self {
-        Self { line, column: Some(error.column()), what: error.to_string(), hint }
-    }
-}
-
-impl fmt::Display for LineErrors {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let reported: Vec<_> = self.reported.iter().map(LineError::to_string).collect();
-        f.write_str(&reported.join("; "))?;
-        if self.more > 0 {
-            write!(f, "; and {} more", self.more)?;
-        }
-        Ok(())
-    }
-}
-
-impl fmt::Display for LineError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.column {
-            Some(column) => write!(f, "line {}, column `{column}`: {}", self.line, self.what),
-            None => write!(f, "line {}: {}", self.line, self.what),
-        }
-    }
-}
-
-impl OrdersError {
-    fn hint(&self) -> &str {
-        match self {
-            Self::Text(TextError::Read(_)) => HINT_FILE,
-            Self::Text(TextError::TooLong) => "split the table; nothing was minted",
-            Self::Text(TextError::OpenQuote { .. }) => {
-                "close it, or double a quote that is part of the text; nothing was minted"
-            }
-            Self::Text(_) => HINT_UTF8,
-            Self::Lines(errors) => {
-                let mut hints = errors.reported.iter().map(|error| error.hint.as_deref());
-                hints.next().flatten().unwrap_or(HINT)
-            }
-            Self::Syntax { .. }
-            | Self::Empty
-            | Self::NoUser
-            | Self::MisspelledColumn { .. }
-            | Self::RepeatedColumn(_)
-            | Self::NoOrder => HINT,
-        }
-    }
-}
-
-/// Returns the number of a line in its file, counted from 1.
-fn number(line: &StringRecord) -> u64 {
-    line.position().map_or(0, csv::Position::line)
-}
-
-/// Parses a cell that may be empty.
-fn value<T: FromStr<Err: ToString>>(cell: &str) -> Result<Option<T>, String> {
-    if cell.is_empty() {
-        return Ok(None);
-    }
-    cell.parse().map(Some).map_err(|error: T::Err| error.to_string())
-}
-
-#[expect(clippy::wildcard_enum_match_arm, reason = "the library may add kinds")]
-fn syntax(error: csv::Error) -> OrdersError {
-    let line = error.position().map_or(0, csv::Position::line);
-    match error.into_kind() {
-        ErrorKind::Io(error) => TextError::Read(error).into(),
-        _ => OrdersError::Syntax { line },
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-    use crate::cli::terminal::table::{Column, Table};
-    use crate::mint::permission::Permissions;
-    use crate::mint::tests::order;
-    use crate::token::{ProfileKind, UseLimit};
-
-    const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
-
-    /// What tables are made of.
-    const PARTS: [&str; 20] = [
-        "user",
-        "uses",
-        "expires",
-        "network",
-        "profile_type",
-        "alice",
-        "7d",
-        "3",
-        "sep=;",
-        "'",
-        "\"",
-        ",",
-        ",",
-        ";",
-        "\t",
-        "\r\n",
-        "\n",
-        "\n",
-        "\u{feff}",
-        "\u{e9}",
-    ];
-
-    fn parsed(text: &str) -> Result<Vec<Order>, String> {
-        let order_for =
-            |user: &NewUserName| Order { uses: UseLimit::Unlimited, ..order(user.name().as_str()) };
-        parse(&mut text.as_bytes(), order_for, &OrderCheck::offline(Permissions::Vouched), NOW)
-            .map(|read| read.rows.map(|row| row.unwrap().0).collect())
-            .map_err(|error| error_chain(&error))
-    }
-
-    #[test]
-    fn keeps_the_columns_that_it_does_not_know() {
-        let text = "E-Mail,user,id,Department,\na@b.example,alice,7,'=1+1,\n,bob,,,\n";
-        let check = OrderCheck::offline(Permissions::Unknown);
-        let read =
-            parse(&mut text.as_bytes(), |user| order(user.name().as_str()), &check, NOW).unwrap();
-        assert_eq!(read.other_columns, ["E-Mail", "Department"]);
-        let cells: Vec<_> = read.rows.map(|row| row.unwrap().1).collect();
-        assert_eq!(cells, [["a@b.example", "=1+1"], ["", ""]]);
-    }
-
-    #[test]
-    fn rejects_a_misspelled_column_in_any_case() {
-        for column in ["networks", "NETWORKS", "Netwrk"] {
-            let error = parsed(&format!("user,{column}\nalice,192.0.2.0/24\n")).unwrap_err();
-            assert!(error.contains("`network`"), "{error}");
-        }
-    }
-
-    #[test]
-    fn requires_only_the_user_and_takes_the_rest_from_the_command_line() {
-        for text in ["user\nalice\nbob\n", "\u{feff}user\r\nalice\r\nbob", "user\n\n alice \nbob"] {
-            let orders = parsed(text).unwrap();
-            let users: Vec<_> = orders.iter().map(|order| order.user.name().as_str()).collect();
-            assert_eq!(users, ["alice", "bob"], "{text:?}");
-            assert!(orders.iter().all(|order| order.uses == UseLimit::Unlimited));
-        }
-    }
-
-    #[test]
-    fn accepts_any_order_of_columns_and_empty_cells() {
-        let text = "uses,expires,user,profile_type\n\
-                    3,7d,\"smith, al\",autologin\n\
-                    ,2026-11-24T12:00Z,bob,\n\
-                    unlimited,,carol,server-locked\n";
-        let orders = parsed(text).unwrap();
-        assert_eq!(orders[0].user.name().as_str(), "smith, al");
-        assert_eq!((orders[0].kind, orders[0].uses.count()), (ProfileKind::Autologin, Some(3)));
-        assert_eq!(orders[0].lifetime.seconds(), 7 * 86_400);
-        assert_eq!((orders[1].kind, orders[1].uses.count()), (ProfileKind::UserLocked, None));
-        assert_eq!(orders[1].lifetime.seconds(), 86_400);
-        assert_eq!(orders[2].lifetime.seconds(), 3_600);
-    }
-
-    #[test]
-    fn errors_name_the_line_and_the_column() {
-        for (text, message) in [
-            ("", "the line with the names of the columns is missing"),
-            ("user\n", "no line after the first"),
-            ("name\nalice\n", "line 1 has no column `user`"),
-            ("uses\n1\n", "line 1 has no column `user`"),
-            ("user,network\nalice,10.0.0.0/99\n", "line 2, column `network`: "),
-            ("user\nalice\n\"bob\ncarol\n", "line 3 has an opening quote without a closing one"),
-            ("user,uses\n\"a\"\"b,1\n", "line 2 has an opening quote without a closing one"),
-            ("user,User\na,b\n", "has the column `user` twice"),
-            ("user,Networks\na,b\n", "the column `Networks`: did you mean `network`?"),
-            ("user,profile type\na,b\n", "did you mean `profile_type`?"),
-            ("user\nalice\na/b\n", "line 3, column `user`: "),
-            ("user\na\u{202e}b\n", "line 2, column `user`: the user name holds U+202E"),
-            ("user,uses\nalice,\n\"two\nlines\",1\n", "line 3, column `user`: "),
-            ("user,uses\nalice,1\nbob,0\n", "line 3, column `uses`: uses are a number from 1"),
-            ("user,expires\nalice,7\n", "line 2, column `expires`: 7 has no unit"),
-            ("user,expires\nalice,400d\n", "line 2, column `expires`: a token can be valid for"),
-            ("user,profile_type\nalice,both\n", "line 2, column `profile_type`: `both` is no"),
-            ("user,uses\nalice\n", "line 2: 1 cells, but the first line has 2"),
-        ] {
-            let error = parsed(text).unwrap_err();
-            assert!(error.contains(message), "{text:?}: {error}");
-        }
-    }
-
-    #[test]
-    fn counts_lines_as_an_editor_does() {
-        for end in ["\n", "\r\n", "\r"] {
-            for bad in ["a/b,", "\"open", "nul\0"] {
-                let lines = ["", "user,remark", "alice,\"one", "", "two\"", "", "", bad];
-                let error = parsed(&lines.join(end)).unwrap_err();
-                assert!(error.starts_with("line 8"), "{end:?}: {error}");
-            }
-        }
-    }
-
-    #[test]
-    fn the_hint_for_another_encoding_names_the_format() {
-        let check = OrderCheck::offline(Permissions::Unknown);
-        let orders =
-            parse(&mut &b"user\nj\xfcrgen\n"[..], |user| order(user.name().as_str()), &check, NOW);
-        assert!(orders.err().unwrap().hint().contains("`CSV UTF-8`"));
-    }
-
-    #[test]
-    fn skips_what_spreadsheets_add() {
-        for text in [
-            "sep=;\r\nuser;uses\r\nalice;2\r\n",
-            "user;uses;;\nalice;2;;\n;;;\n",
-            "user,uses\nalice,2,,\n   \n,\n",
-        ] {
-            let orders = parsed(text).unwrap();
-            assert_eq!(orders.len(), 1, "{text:?}");
-            assert_eq!(
-                (orders[0].user.name().as_str(), orders[0].uses.count()),
-                ("alice", Some(2))
-            );
-        }
-        let error = parsed("user,uses\nalice,2,x\n").unwrap_err();
-        assert_eq!(error, "line 2: 3 cells, but the first line has 2");
-    }
-
-    #[test]
-    fn reads_the_tables_that_jeton_writes() {
-        let names = ["=1+1", "+49151", "-rf", "@home", "'quoted'", "'+49151", "a=b", "J\u{fc}rgen"];
-        let columns: [Column<&str>; 3] = [
-            ("id", |_| "AQEBAQICAgICAgICAgICAg".into()),
-            ("user", |name| (*name).into()),
-            ("expires_at", |_| "2026-11-23T13:00:00Z".into()),
+impl Survey {
+    fn remarks(self) -> impl Iterator<Item = String> {
+        let mut unnamed = FirstFew::default();
+        self.unnamed.iter().for_each(|at| unnamed.add(|| format!("column {}", at + 1)));
+        let remarks = [
+            self.passed_over.remark("Passed over, without a link"),
+            unnamed.remark("Left out, because the header has no name for it"),
+            self.day,
+            self.folded.remark(
+                "warning: a quoted cell has several lines, which get no link of their own, from line",
+            ),
+            self.disabled.remark("warning: the table says that these accounts are disabled"),
         ];
-        let csv = Table::of(&names, &columns).to_csv().unwrap();
-        let orders = parsed(&csv).unwrap();
-        let users: Vec<_> = orders.iter().map(|order| order.user.name().as_str()).collect();
-        assert_eq!(users, names);
-    }
-
-    #[test]
-    fn accepts_semicolons_and_tabs_and_names_in_any_case() {
-        for text in ["User;USES\n\"smith; al\";3\n", "user\tUses\nsmith; al\t3\n"] {
-            let orders = parsed(text).unwrap();
-            assert_eq!(orders[0].user.name().as_str(), "smith; al", "{text:?}");
-            assert_eq!(orders[0].uses.count(), Some(3));
-        }
-        let orders = parsed("user,network\nalice,192.0.2.0/24\nbob;x,\n").unwrap();
-        assert_eq!(orders[0].network, Some("192.0.2.0/24".parse().unwrap()));
-        assert_eq!((orders[1].user.name().as_str(), orders[1].network), ("bob;x", None));
-    }
-
-    #[test]
-    fn reports_five_errors_and_counts_the_rest() {
-        let error = parsed("user,uses\na/b,0\nalice,x\n,1\nbob,0\nalice\ncarol,0\n").unwrap_err();
-        for first in ["line 2, column `user`", "line 2, column `uses`", "line 3, column `uses`"] {
-            assert!(error.contains(first), "{error}");
-        }
-        assert_eq!(error.matches("line ").count() - error.matches("first line").count(), 5);
-        assert!(error.ends_with("; and 2 more"), "{error}");
-    }
-
-    proptest! {
-        #[test]
-        fn any_text_gives_at_most_one_order_a_line(
-            parts in prop::collection::vec(prop::sample::select(&PARTS[..]), 0..40),
-        ) {
-            let text = format!("user{}", parts.concat());
-            if let Ok(orders) = parsed(&text) {
-                prop_assert!(orders.len() < text.lines().count(), "{text:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn the_error_of_autologin_without_permission_names_the_line() {
-        let text = "user,profile_type\nalice,\nbob,autologin\n";
-        let order_for = |user: &NewUserName| order(user.name().as_str());
-        let check = OrderCheck::offline(Permissions::Unknown);
-        let error = parse(&mut text.as_bytes(), order_for, &check, NOW).err().unwrap();
-        assert_eq!(error.to_string(), "line 3, column `profile_type`: need autologin");
-    }
-
-    #[test]
-    fn the_error_names_a_missing_file() {
-        let message = read(
-            Path::new("/nonexistent.csv"),
-            |user| order(user.name().as_str()),
-            &OrderCheck::offline(Permissions::Unknown),
-            NOW,
-        )
-        .err()
-        .unwrap()
-        .to_string();
-        assert!(message.contains("/nonexistent.csv: cannot be read: No such file"), "{message}");
-        assert!(!message.contains("column"), "{message}");
+        remarks.into_iter().flatten().chain(self.names.remarks())
     }
 }

@@ -1,5 +1,8 @@
 //! `jeton mint`: mints tokens offline, for users or for each line of a file.
 
+mod dry_run;
+mod show;
+
 use std::io::ErrorKind::PermissionDenied;
 use std::iter;
 use std::path::{Path, PathBuf};
@@ -9,25 +12,28 @@ use indicatif::ProgressBar;
 
 use crate::cli::global::{Global, LazyConfig};
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::MintFormat;
-use crate::cli::terminal::table::Table;
-use crate::cli::terminal::{output, progress, qr};
+use crate::cli::terminal::{output, progress};
 use crate::client::AdminClient;
+use crate::client::recording::Recorder;
 use crate::config::source;
 use crate::failure::Failure;
-use crate::humanize::{counted, local_time};
+use crate::humanize::counted;
+use crate::ledger::Note;
+use crate::mint::Order;
 use crate::mint::bulk::orders_csv::Orders;
-use crate::mint::bulk::{MintedPart, MintedParts, mint_in_parts, orders_csv, sheet};
+use crate::mint::bulk::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv, sheet};
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
-use crate::mint::{Minted, Order};
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::{processors, random};
 use crate::profile::{Passwords, ProfileError};
 use crate::text::plain_text::error_chain;
 use crate::token::{Batch, IpNetwork, NewUserName, ProfileKind, Token, UnixSeconds, UseLimit};
+
+/// The most cards of a sheet, whose links are held in memory. It then has more than a gigabyte.
+const CARDS_MAX: usize = 100_000;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -38,14 +44,16 @@ Examples:
   jeton mint --user alice --record --note 'new phone'  in `jeton list` at once
   jeton mint --user alice --format share | mail -s VPN alice@example.com
   jeton mint --csv people.csv > links.csv              a link for each line, in one batch
+  jeton mint --csv export.xlsx --dry-run               who would get what
+  jeton mint --csv entra.csv --user-column mail        name the column of the users
   jeton mint --csv people.csv --sheet links.html       a page to print, with QR codes
   jeton mint --user alice --key k.pem --public-url https://vpn.example.com
                                                        on a machine without jeton.toml
 
-The first line of people.csv names its columns: user, and optionally profile_type,
-expires, uses and network. The options apply to empty cells. Cells are separated by
-commas, or by semicolons or tabs if the first line has no comma. Other columns, such as
-email, are kept beside the links. The tables that jeton writes can be read, too.
+The header of people.csv names its columns: user, and optionally profile_type, expires,
+uses, network and note. The options apply to empty cells. Other columns, such as email,
+are kept beside the links. jeton also reads .xlsx, the exports of directories and
+databases, a plain list of names, and the tables that it writes itself.
 
 If jeton.toml on this machine has [profiles], a user without a profile is refused.
 
@@ -64,17 +72,33 @@ pub(crate) struct MintArgs {
     #[arg(long = "user", value_name = "USER")]
     users: Vec<NewUserName>,
 
-    /// CSV file that describes one link on each line, or `-` for stdin; see below
+    /// CSV file or .xlsx workbook with one person on each line, or `-` for stdin; see below
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     csv: Option<PathBuf>,
+
+    /// Column with the users, by its name or its number [default: `user`, or the obvious one]
+    #[arg(long, value_name = "COLUMN", conflicts_with = "users")]
+    user_column: Option<String>,
+
+    /// The table has no header: its first line is a person
+    #[arg(long, conflicts_with = "users")]
+    no_header: bool,
+
+    /// Sheet of the workbook [default: the only one that lists users]
+    #[arg(long, value_name = "NAME", conflicts_with = "users")]
+    worksheet: Option<String>,
+
+    /// Check everything and show who would get what, but mint nothing
+    #[arg(long)]
+    dry_run: bool,
 
     /// Kind of profile: user-locked (asks for the user's password), autologin (needs no password)
     /// or server-locked (for any user, with a password)
     #[arg(long, value_name = "KIND", default_value_t)]
     profile_type: ProfileKind,
 
-    /// When the link expires: a span such as 90m, 1h, 7d, `2 weeks`, or a time such as
-    /// 2026-12-01T12:00Z; at most 366 days
+    /// When the link expires: a span such as 90m, 1h, 7d, `2 weeks`, the end of a day such as
+    /// 2026-12-01, or a time such as 2026-12-01T12:00Z; at most 366 days
     #[arg(long, value_name = "WHEN", default_value = "1h", allow_hyphen_values = true)]
     expires: Expiry,
 
@@ -124,10 +148,14 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let passwords = minting::passwords(global);
     let check = if args.unchecked { check.without_profiles() } else { check };
     let check = check.with_passwords(passwords);
-    let Orders { rows, count, other_columns, remarks } = args.orders(&check, now)?;
+    let orders = args.orders(&check, recorder.is_some(), now)?;
+    if args.dry_run {
+        return dry_run::show(&orders, args.format, now);
+    }
+    let Orders { count, ref other_columns, ref remarks, .. } = orders;
     let minter = args.minter.open(global)?;
     let batch = Batch(random::bytes()?);
-    let mut parts = mint_in_parts(&minter, rows, batch, now).peekable();
+    let mut parts = mint_in_parts(&minter, orders.rows(), batch, now).peekable();
     if let Some(recorder) = recorder.as_ref().filter(|_| !args.unchecked)
         && let Some(Ok(part)) = parts.peek()
         && let Some(first) = part.links.first()
@@ -140,8 +168,8 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         let minted = write_sheet(path, parts, count, passwords)?;
         parts = Box::new(iter::once(Ok(minted)));
     }
-    let shown = args.show(parts, count, &other_columns, recorder.is_some());
-    let tokens = shown.map_err(|failure| with_batch(&failure, batch))?;
+    let shown = args.show(parts, count, other_columns, recorder.is_some());
+    let (tokens, notes) = shown.map_err(|failure| with_batch(&failure, batch))?;
     if args.format() == Some(MintFormat::Text) {
         output::remark(
             "Anyone who has a link can use it. Send the share link: a preview that opens it spends \
@@ -152,7 +180,10 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         output::remark(&batch_remark(count, batch));
     }
     remarks.iter().for_each(|remark| output::remark(remark));
-    let Some(recorder) = recorder else { return Ok(()) };
+    recorder.map_or(Ok(()), |recorder| record(&recorder, &tokens, &notes))
+}
+
+fn record(recorder: &Recorder, tokens: &[Token], notes: &[Option<Note>]) -> Result<(), Failure> {
     if tokens.len() > 1 {
         output::remark(
             "Recording the links at the node. If this is interrupted, all links still work, but \
@@ -160,7 +191,7 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         );
     }
     let bar = progress::bar(tokens.len(), "recording");
-    let recorded = recorder.record(&tokens, &bar);
+    let recorded = recorder.record_noted(tokens, notes, &bar);
     bar.finish_and_clear();
     recorded
 }
@@ -203,7 +234,12 @@ impl MintArgs {
     }
 
     /// Returns the orders of the command line or of the file.
-    fn orders(&self, check: &OrderCheck, now: UnixSeconds) -> Result<Orders<'_>, Failure> {
+    fn orders(
+        &self,
+        check: &OrderCheck,
+        has_notes: bool,
+        now: UnixSeconds,
+    ) -> Result<Orders<'_>, Failure> {
         let lifetime = self.expires.lifetime(now).map_err(|error| {
             Failure::new(&error, "--expires takes a span such as 1h or 7d, or a time in the future")
         })?;
@@ -214,26 +250,34 @@ impl MintArgs {
             uses: self.uses,
             network: self.network,
         };
-        match &self.csv {
-            Some(path) => orders_csv::read(path, order, check, now),
-            None => {
-                let orders: Vec<_> = self.users.iter().map(order).collect();
-                orders.iter().try_for_each(|order| check.accept(order))?;
-                Ok(orders.into())
-            }
+        let options = TableOptions {
+            user_column: self.user_column.clone(),
+            has_no_header: self.no_header,
+            worksheet: self.worksheet.clone(),
+            has_notes,
+        };
+        let mut orders = match &self.csv {
+            Some(path) => orders_csv::read(path, &options, order, check, now)?,
+            None => Orders::given(self.users.iter().map(order).collect(), check)?,
+        };
+        if self.sheet.is_some() && orders.count > CARDS_MAX {
+            let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
+            return Err(Failure::say(error, "split the table; nothing was minted"));
         }
+        orders.remarks.extend(self.expires.reading());
+        Ok(orders)
     }
 
-    /// Shows each part of the links while the next one is minted. Returns the tokens if they
-    /// `are_kept`.
+    /// Shows each part of the links while the next one is minted. Returns the tokens and their
+    /// notes if they `are_kept`.
     fn show(
         &self,
         parts: MintedParts<'_>,
         count: usize,
         other_columns: &[String],
         are_kept: bool,
-    ) -> Result<Vec<Token>, Failure> {
-        let (mut is_first, mut tokens) = (true, Vec::new());
+    ) -> Result<(Vec<Token>, Vec<Option<Note>>), Failure> {
+        let (mut is_first, mut tokens, mut notes) = (true, Vec::new(), Vec::new());
         let bar = if output::is_to_file() {
             progress::bar(count, "minting")
         } else {
@@ -241,21 +285,22 @@ impl MintArgs {
         };
         let mut show = |part: MintedPart| -> Result<(), Failure> {
             if let Some(format) = self.format() {
-                output::show(&formatted(&part, format, other_columns, is_first)?)?;
+                output::show(&show::formatted(&part, format, other_columns, is_first)?)?;
             }
             if self.qr {
-                draw(&part.links)?;
+                show::draw(&part.links)?;
             }
             is_first = false;
             bar.inc(part.links.len() as u64);
             if are_kept {
                 tokens.extend(part.links.into_iter().map(|one| one.token));
+                notes.extend(part.recipients.into_iter().map(|recipient| recipient.note));
             }
             Ok(())
         };
         processors::prefetch(parts, |mut parts| parts.try_for_each(|part| show(part?)))?;
         bar.finish_and_clear();
-        Ok(tokens)
+        Ok((tokens, notes))
     }
 
     /// Returns the output format; `None` if the sheet is the only output.
@@ -279,9 +324,7 @@ fn write_sheet(
     let bar = progress::bar(count, "minting");
     let mut minted = MintedPart::default();
     for part in parts {
-        let part = part?;
-        minted.links.extend(part.links);
-        minted.other_cells.extend(part.other_cells);
+        minted.append(part?);
         bar.set_position(minted.links.len() as u64);
     }
     bar.set_message("drawing");
@@ -311,171 +354,4 @@ fn with_batch(failure: &Failure, batch: Batch) -> Failure {
 fn batch_remark(count: usize, batch: Batch) -> String {
     let links = counted(count, "link");
     format!("{links}, batch {batch}. To revoke all of them: jeton revoke --batch {batch}")
-}
-
-fn draw(minted: &[Minted]) -> Result<(), Failure> {
-    for minted in minted {
-        output::remark(&format!("{}:", minted.claims.user));
-        output::remark(&qr::draw(&minted.links.scan, &std::io::stderr())?);
-    }
-    Ok(())
-}
-
-/// Formats a part of the links.
-fn formatted(
-    MintedPart { links: minted, other_cells }: &MintedPart,
-    format: MintFormat,
-    other_columns: &[String],
-    is_first: bool,
-) -> Result<String, Failure> {
-    let table = || table(minted).with_others(other_columns, other_cells);
-    match format {
-        MintFormat::Text => {
-            let blocks: Vec<_> = minted.iter().map(block).collect();
-            Ok(if is_first { "" } else { "\n" }.to_owned() + &blocks.join("\n"))
-        }
-        MintFormat::Json => table().to_json_lines(),
-        MintFormat::Csv => table().csv(is_first),
-        MintFormat::Url => {
-            Ok(minted.iter().map(|minted| format!("{}\n", minted.links.import)).collect())
-        }
-        MintFormat::Share => {
-            Ok(minted.iter().map(|minted| format!("{}\n", minted.links.share)).collect())
-        }
-    }
-}
-
-fn block(minted: &Minted) -> String {
-    let Minted { kind, claims, token, links } = minted;
-    let mut facts = Facts::default();
-    facts.add("user", claims.user.as_str());
-    facts.add("import", &links.import);
-    facts.add("download", &links.download);
-    facts.add("share", &links.share);
-    facts.add("id", token.id().nonce.to_string());
-    facts.add("batch", claims.nonce.batch().to_string());
-    facts.add("kind", kind.as_str());
-    facts.add("uses", claims.uses.to_string());
-    if let Some(network) = claims.network {
-        facts.add("network", network.to_string());
-    }
-    facts.add("expires", local_time::both(claims.expires_at()));
-    facts.to_text()
-}
-
-fn table(minted: &[Minted]) -> Table {
-    Table::of(
-        minted,
-        &[
-            ("id", |minted| minted.token.id().nonce.to_string().into()),
-            ("key_id", |minted| minted.token.id().key_id.to_string().into()),
-            ("batch", |minted| minted.claims.nonce.batch().to_string().into()),
-            ("user", |minted| minted.claims.user.as_str().into()),
-            ("profile_type", |minted| minted.kind.as_str().into()),
-            ("uses", |minted| minted.claims.uses.count().into()),
-            ("network", |minted| minted.claims.network.map(|network| network.to_string()).into()),
-            ("issued_at", |minted| minted.claims.issued_at.to_string().into()),
-            ("expires_at", |minted| minted.claims.expires_at().to_string().into()),
-            ("import_url", |minted| minted.links.import.as_str().into()),
-            ("download_url", |minted| minted.links.download.as_str().into()),
-            ("share_url", |minted| minted.links.share.as_str().into()),
-            ("token", |minted| minted.token.as_str().into()),
-        ],
-    )
-}
-
-#[cfg(test)]
-mod tests {
-    use std::io::Write as _;
-    use std::num::NonZeroU32;
-
-    use clap::ValueEnum as _;
-
-    use super::*;
-    use crate::mint::permission::Permissions;
-    use crate::mint::tests::{mint, order};
-    use crate::token::UnixSeconds;
-
-    const NOW: u64 = 1_795_435_200;
-
-    fn minted() -> Vec<Minted> {
-        let order = |user| Order { uses: UseLimit::Unlimited, ..order(user) };
-        mint(&["alice", "bob"].map(order), NOW)
-    }
-
-    fn whole(links: Vec<Minted>, format: MintFormat) -> String {
-        formatted(&MintedPart { links, other_cells: Vec::new() }, format, &[], true).unwrap()
-    }
-
-    #[test]
-    fn the_parts_join_to_the_whole() {
-        for format in MintFormat::value_variants() {
-            let part = |start, end| {
-                let other_cells = (start..end).map(|at| vec![format!("{at}@x")]).collect();
-                let part = MintedPart { links: minted().drain(start..end).collect(), other_cells };
-                formatted(&part, *format, &["email".to_owned()], start == 0).unwrap()
-            };
-            assert_eq!(part(0, 1) + &part(1, 2), part(0, 2));
-        }
-    }
-
-    #[test]
-    fn the_url_format_is_the_import_link_alone() {
-        let url = whole(minted(), MintFormat::Url);
-        let minted = minted();
-        let lines: Vec<_> = url.lines().collect();
-        let prefix =
-            "openvpn://import-profile/https://vpn.example.com/rest/GetProfileViaToken?token=";
-        assert_eq!(lines[0], format!("{prefix}{}", minted[0].token.as_str()));
-        assert_eq!(lines.len(), 2);
-    }
-
-    #[test]
-    fn its_csv_orders_the_same_again() {
-        let orders = [
-            Order { uses: UseLimit::Unlimited, ..order("=1+1") },
-            Order { uses: UseLimit::Limited(NonZeroU32::new(3).unwrap()), ..order("bob") },
-            Order { network: Some("192.0.2.0/24".parse().unwrap()), ..order("carol") },
-            Order { kind: ProfileKind::Autologin, ..order("J\u{fc}rgen, \"J\"") },
-        ];
-        let mut file = tempfile::NamedTempFile::new().unwrap();
-        file.write_all(whole(mint(&orders, NOW), MintFormat::Csv).as_bytes()).unwrap();
-        let check = OrderCheck::offline(Permissions::Vouched);
-        let order_for = |user: &NewUserName| order(user.name().as_str());
-        let again =
-            orders_csv::read(file.path(), order_for, &check, UnixSeconds::new(NOW)).unwrap();
-        assert_eq!(again.rows.map(|row| row.unwrap().0).collect::<Vec<_>>(), orders);
-    }
-
-    #[test]
-    fn the_json_format_has_one_object_a_line() {
-        let json = whole(minted(), MintFormat::Json);
-        let minted = minted();
-        let first: serde_json::Value = serde_json::from_str(json.lines().next().unwrap()).unwrap();
-        for (field, value) in [
-            ("id", "AQEBAQICAgICAgICAgICAg"),
-            ("batch", "01010101"),
-            ("user", "alice"),
-            ("profile_type", "user-locked"),
-            ("issued_at", "2026-11-23T12:00:00Z"),
-            ("expires_at", "2026-11-23T13:00:00Z"),
-            ("token", minted[0].token.as_str()),
-        ] {
-            assert_eq!(first[field], value, "{field}");
-        }
-        assert!(first["uses"].is_null() && first["network"].is_null(), "{first}");
-        assert_eq!(json.lines().count(), 2);
-    }
-
-    #[test]
-    fn the_text_format_has_the_links_and_the_expiry() {
-        let text = whole(minted(), MintFormat::Text);
-        let minted = minted();
-        let plain = anstream::adapter::strip_str(&text).to_string();
-        let share = format!("share     https://vpn.example.com/t/{}", minted[0].token.as_str());
-        for line in [share.as_str(), "user      alice", "user      bob", "uses      unlimited"] {
-            assert!(plain.lines().any(|found| found == line), "{line} in {plain}");
-        }
-        assert!(plain.contains("expires   2026-11-23T13:00:00Z"), "{plain}");
-    }
 }

@@ -1,0 +1,73 @@
+//! The names that jeton, directories and people give to columns, each as [`key`] returns it.
+
+/// The columns that override an option of the command line.
+pub(super) const OPTIONS: [&str; 4] = ["profile_type", "expires", "uses", "network"];
+
+/// The columns that jeton writes into tables. Here they mean nothing: each order makes a new link.
+pub(super) const WRITTEN: &str = "id key_id batch used uses_left state note issued_at expires_at \
+    import_url download_url share_url token autologin profile kinds problem download made_at \
+    not_after serial node ended_at last_seen";
+
+/// The name with which a person signs in: in Entra ID, Okta, Active Directory, LDAP and databases.
+pub(super) const LOGIN: &str = "users username usernames usename userprincipalname upn \
+    samaccountname login loginname userlogin logonname userlogonname signinname uid accountname \
+    vpnuser benutzer benutzername benutzerprinzipalname anmeldename utilisateur nomdutilisateur \
+    identifiant usuario usu\u{e1}rio nombredeusuario utente nomeutente gebruiker gebruikersnaam \
+    u\u{17c}ytkownik anv\u{e4}ndarnamn";
+
+/// A person's address, the most certain name first.
+pub(super) const EMAIL: &str = "email mail emailaddress primaryemail primaryemailaddress useremail \
+    primarysmtpaddress mailaddress workemail emails emailadresse mailadresse emailadres courriel \
+    adresseemail adressemail correo correoelectr\u{f3}nico";
+
+/// What is the user only in a table that has neither a login nor an address.
+pub(super) const IDENTIFIER: &str = "userid account";
+
+/// An address, if the table has no column of [`EMAIL`].
+pub(super) const ADDRESS_AS_LOGIN: &str = "userprincipalname upn login userlogin username user";
+
+pub(super) const FULL_NAME: &str = "displayname userdisplayname fullname name anzeigename";
+pub(super) const FIRST_NAME: &str = "firstname givenname userfirstname vorname pr\u{e9}nom";
+pub(super) const LAST_NAME: &str = "lastname surname familyname userlastname sn nachname nom";
+pub(super) const LANGUAGE: &str =
+    "language preferredlanguage lang locale userlocale sprache langue idioma";
+
+/// Whether an account may sign in.
+pub(super) const ENABLED: &str = "enabled accountenabled active status userstatus";
+
+/// Further words that head a list, and that no person has as a name.
+const HEADINGS: &str = "id names namen nombre people persons person personen employee employees \
+    staff members member mitarbeiter kennung recipients accounts logins";
+
+/// Returns a name in lower case, with only its letters and digits, and without a remark in
+/// brackets, as in Google's `Email Address [Required]`.
+pub(super) fn key(name: &str) -> String {
+    // No name of a column is that long, and a label such as `User:` is none.
+    if name.len() > 200 || name.ends_with(':') {
+        return String::new();
+    }
+    let name = name.split_once(" [").map_or(name, |(name, _remark)| name);
+    let is_joint = |c: &char| " _-.'\u{2019}\u{a0}*".contains(*c);
+    name.chars().filter(|c| !is_joint(c)).flat_map(char::to_lowercase).collect()
+}
+
+/// Returns `true` if `key` is one of `names`.
+pub(super) fn is_in(names: &str, key: &str) -> bool {
+    !key.is_empty() && names.split(' ').any(|name| name == key)
+}
+
+/// Returns the place among `keys` of the first of `names` that is there.
+pub(super) fn find(names: &str, keys: &[String]) -> Option<usize> {
+    names.split(' ').find_map(|name| keys.iter().position(|key| key == name))
+}
+
+/// Returns `true` if a column with this key may name the users.
+pub(super) fn may_be_user(key: &str) -> bool {
+    ["user", LOGIN, EMAIL, IDENTIFIER].iter().any(|names| is_in(names, key))
+}
+
+/// Returns `true` if `key` is the name of a column, rather than of a person.
+pub(super) fn is_known(key: &str) -> bool {
+    let names = ["profiletype expires uses network", FULL_NAME, FIRST_NAME, LAST_NAME, HEADINGS];
+    may_be_user(key) || names.iter().any(|names| is_in(names, key))
+}

@@ -1,0 +1,202 @@
+//! Tells the people of a table from its other lines, which get no link.
+//!
+//! A line that is certainly no person is passed over. One that may be a person is refused, so that
+//! the operator decides.
+
+use super::column_names::{is_in, is_known, key};
+use super::records::{TableLine, TableLines};
+use super::table_error::{TableError, excerpt};
+use crate::text::cell::without_apostrophe;
+
+/// The labels of a row of totals in Excel and LibreOffice, as [`key`] returns them.
+const TOTALS: &str = "total totals grandtotal subtotal sum count summe gesamt gesamtsumme \
+    gesamtergebnis ergebnis zwischensumme insgesamt anzahl totalg\u{e9}n\u{e9}ral somme totale \
+    totaal totalgeneral suma summa razem \u{438}\u{442}\u{43e}\u{433}\u{43e} \u{5408}\u{8a08} \
+    \u{5408}\u{8ba1}";
+
+/// What a footer counts, as in `2 rows in set`.
+const COUNTED: &str = "row rows record records user users entries people zeile zeilen";
+
+/// What stands in a cell for a missing value.
+const MISSING: [&str; 8] = ["NULL", "\\N", "(null)", "<null>", "None", "NaN", "n/a", "N/A"];
+
+/// What a line of a table is.
+pub(super) enum LineKind {
+    Person,
+    /// It is passed over with a remark, which says what it is.
+    Other(&'static str),
+    /// It is refused for this reason.
+    Doubtful(String),
+}
+
+/// The lines below the header, without blank ones and rules.
+pub(super) struct People<'a> {
+    lines: TableLines<'a>,
+    /// The names of the columns; empty without a header.
+    header: &'a [String],
+    user: usize,
+    /// Whether the names so far have blanks; `None` before the first.
+    names_have_blanks: Option<bool>,
+}
+
+impl<'a> People<'a> {
+    pub(super) const fn new(lines: TableLines<'a>, header: &'a [String], user: usize) -> Self {
+        Self { lines, header, user, names_have_blanks: None }
+    }
+
+    fn kind(&mut self, line: &TableLine<'_>, is_after_gap: bool) -> LineKind {
+        let (user, first) = (line.cell(Some(self.user)), line.filled().next().unwrap_or_default());
+        let is_alone = line.filled().count() == 1;
+        // A first column may have numbers such as `#1001`, and a cell an error such as `#N/A`.
+        let is_number =
+            first.strip_prefix('#').is_some_and(is_number) && first != user && !is_alone;
+        if is_comment(line.cell(Some(0))) && !is_number && !is_error(first) {
+            return LineKind::Other("a comment");
+        }
+        if let Some(kind) = self.as_header(line) {
+            return kind;
+        }
+        let has_only_numbers =
+            || line.filled().skip(1).all(|cell| !cell.contains(char::is_alphabetic));
+        if (is_alone && is_count(first))
+            || (is_total(first) && has_only_numbers())
+            || is_total(user)
+        {
+            return LineKind::Other("a total");
+        }
+        let name = user_name(user);
+        let words = name.split(' ').count();
+        let is_quoted = line.text.contains('"');
+        let is_sentence = name.ends_with(':')
+            || (words > 1 && self.names_have_blanks == Some(false))
+                && (is_after_gap
+                    || name.rsplit(' ').next().is_some_and(|last| {
+                        words > 2 && last.starts_with(char::is_lowercase)
+                            || last.starts_with(char::is_numeric)
+                    }));
+        let doubt = if MISSING.contains(&name) || is_error(name) || is_punctuation(name) {
+            "stands for a missing value"
+        } else if name.starts_with('#') {
+            "looks like a comment"
+        } else if name.ends_with("...") || name.ends_with('\u{2026}') {
+            "is cut off"
+        } else if name.split_once("E+").is_some_and(|(digits, _)| is_decimal(digits)) {
+            "is a number that a spreadsheet has rounded"
+        } else if is_alone && !is_quoted && name.contains([';', '\t', '|']) {
+            "looks like several cells, with another separator than the first line's"
+        } else if is_alone && !is_quoted && (is_sentence || name.contains(": ")) {
+            "looks like a remark; if it is a user, put it in double quotes"
+        } else {
+            self.names_have_blanks = Some(words > 1 || self.names_have_blanks == Some(true));
+            return LineKind::Person;
+        };
+        LineKind::Doubtful(format!("`{}` {doubt}", excerpt(name)))
+    }
+
+    /// Recognizes the header of a second table, as `cat a.csv b.csv` leaves it.
+    fn as_header(&self, line: &TableLine<'_>) -> Option<LineKind> {
+        let first = line.filled().next()?;
+        if first.len() <= 5 && first.to_ascii_lowercase().starts_with("sep=") {
+            return Some(LineKind::Other("a header"));
+        }
+        let named = self.header.iter().filter(|name| !name.is_empty());
+        let same = |cell: &str, name: &str| cell.eq_ignore_ascii_case(name);
+        let user = self.header.get(self.user).map_or("user", String::as_str);
+        if !line.filled().any(|cell| same(cell, user) || same(cell, "username")) {
+            return None;
+        }
+        let mut pairs = line.cells.iter().zip(self.header);
+        if !self.header.is_empty()
+            && line.filled().count() == named.clone().count()
+            && pairs.all(|(cell, name)| same(cell, name))
+        {
+            return Some(LineKind::Other("the header again"));
+        }
+        let is_name =
+            |cell: &&str| is_known(&key(cell)) || named.clone().any(|name| same(cell, name));
+        let names = line.filled().take(100).filter(is_name).count();
+        (names * 2 > line.filled().take(100).count())
+            .then(|| LineKind::Doubtful("it looks like the header of another table".to_owned()))
+    }
+}
+
+impl<'a> Iterator for People<'a> {
+    type Item = Result<(TableLine<'a>, LineKind), TableError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let mut is_after_gap = false;
+        loop {
+            let line = match self.lines.next()? {
+                Ok(line) => line,
+                Err(error) => return Some(Err(error)),
+            };
+            if line.filled().next().is_some() && !is_rule(line.text) {
+                let kind = self.kind(&line, is_after_gap);
+                return Some(Ok((line, kind)));
+            }
+            is_after_gap = true;
+        }
+    }
+}
+
+/// Returns the name in a cell, without what keeps a spreadsheet from evaluating it: an apostrophe,
+/// or `="007"`.
+pub(super) fn user_name(cell: &str) -> &str {
+    let formula = cell.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
+    formula.filter(|text| !text.contains('"')).unwrap_or_else(|| without_apostrophe(cell))
+}
+
+/// Returns `true` if the first cell of a line makes it a comment.
+pub(super) fn is_comment(cell: &str) -> bool {
+    ["#", "//", "-- ", ";"].iter().any(|start| cell.starts_with(start))
+}
+
+/// Returns `true` for a line that only draws a table, such as `+----+----+`.
+pub(super) fn is_rule(line: &str) -> bool {
+    let is_box = |c: char| matches!(c, '\u{2500}'..='\u{257f}');
+    line.chars().all(|c| is_box(c) || "-=+|:,; \t".contains(c))
+        && (line.contains("--") || line.contains("==") || line.contains('\u{2500}'))
+}
+
+fn is_punctuation(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|c| "-_.?*\"'\u{2013}\u{2014}".contains(c))
+}
+
+/// Returns `true` for the result of a formula that failed, such as `#N/A` or `#REF!`.
+fn is_error(cell: &str) -> bool {
+    cell.strip_prefix('#').is_some_and(|word| {
+        ["N/A", "NV"].contains(&word)
+            || (word.ends_with(['!', '?'])
+                && !word.contains(|c: char| c.is_lowercase() || c == ' '))
+    })
+}
+
+fn is_number(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn is_decimal(text: &str) -> bool {
+    text.split(['.', ',']).all(is_number)
+}
+
+/// Returns `true` for a database's footer, such as `(2 rows)` or `2 rows in set (0.00 sec)`.
+fn is_count(cell: &str) -> bool {
+    let mut words = cell.trim_start_matches('(').split(' ');
+    let is_bracketed = cell.starts_with('(') && cell.ends_with(')');
+    words.next().is_some_and(is_decimal)
+        && words.next().is_some_and(|word| is_bracketed || is_in(COUNTED, &key(word)))
+}
+
+/// Returns `true` for a label such as `Total`, `TOTAL:` or `Total: 12 users`. A name in lower
+/// case, such as `sum`, is a person's.
+fn is_total(cell: &str) -> bool {
+    if cell.starts_with(char::is_lowercase) && !cell.starts_with("total") {
+        return false;
+    }
+    let label = cell.split([':', '(']).next().unwrap_or(cell);
+    let label = label
+        .rsplit_once(' ')
+        .filter(|(_, last)| is_number(last) || is_in(COUNTED, &key(last)))
+        .map_or(label, |(label, _)| label);
+    is_in(TOTALS, &key(label))
+}

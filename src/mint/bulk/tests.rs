@@ -1,0 +1,277 @@
+//! Tables of orders, read as a whole.
+
+use std::path::Path;
+
+use proptest::prelude::*;
+
+use super::orders_csv::{parse, read};
+use super::*;
+use crate::cli::terminal::table::{Column, Table};
+use crate::mint::Order;
+use crate::mint::order_check::OrderCheck;
+use crate::mint::permission::Permissions;
+use crate::mint::tests::{minter, order};
+use crate::text::plain_text::error_chain;
+use crate::token::{NewUserName, ProfileKind, UseLimit};
+
+const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
+
+/// What tables are made of.
+const PARTS: [&str; 20] = [
+    "user",
+    "uses",
+    "expires",
+    "network",
+    "profile_type",
+    "alice",
+    "7d",
+    "3",
+    "sep=;",
+    "'",
+    "\"",
+    ",",
+    ",",
+    ";",
+    "\t",
+    "\r\n",
+    "\n",
+    "\n",
+    "\u{feff}",
+    "\u{e9}",
+];
+
+fn parsed(text: &str) -> Result<Vec<Order>, String> {
+    let order_for =
+        |user: &NewUserName| Order { uses: UseLimit::Unlimited, ..order(user.name().as_str()) };
+    parse(
+        text.as_bytes(),
+        &TableOptions::default(),
+        order_for,
+        &OrderCheck::offline(Permissions::Vouched),
+        NOW,
+    )
+    .map(|read| read.rows().map(|row| row.unwrap().order).collect())
+    .map_err(|error| error_chain(&error))
+}
+
+#[test]
+fn keeps_the_columns_that_it_does_not_know() {
+    let text = "E-Mail,user,id,Department,\na@b.example,alice,7,'=1+1,\n,bob,,,\n";
+    let check = OrderCheck::offline(Permissions::Unknown);
+    let read = parse(
+        text.as_bytes(),
+        &TableOptions::default(),
+        |user| order(user.name().as_str()),
+        &check,
+        NOW,
+    )
+    .unwrap();
+    assert_eq!(read.other_columns, ["E-Mail", "Department"]);
+    let cells: Vec<_> = read.rows().map(|row| row.unwrap().other_cells).collect();
+    assert_eq!(cells, [["a@b.example", "=1+1"], ["", ""]]);
+}
+
+#[test]
+fn rejects_a_misspelled_column_in_any_case() {
+    for column in ["networks", "NETWORKS", "Netwrk"] {
+        let error = parsed(&format!("user,{column}\nalice,192.0.2.0/24\n")).unwrap_err();
+        assert!(error.contains("`network`"), "{error}");
+    }
+}
+
+#[test]
+fn requires_only_the_user_and_takes_the_rest_from_the_command_line() {
+    for text in ["user\nalice\nbob\n", "\u{feff}user\r\nalice\r\nbob", "user\n\n alice \nbob"] {
+        let orders = parsed(text).unwrap();
+        let users: Vec<_> = orders.iter().map(|order| order.user.name().as_str()).collect();
+        assert_eq!(users, ["alice", "bob"], "{text:?}");
+        assert!(orders.iter().all(|order| order.uses == UseLimit::Unlimited));
+    }
+}
+
+#[test]
+fn accepts_any_order_of_columns_and_empty_cells() {
+    let text = "uses,expires,user,profile_type\n\
+                3,7d,\"smith, al\",autologin\n\
+                ,2026-11-24T12:00Z,bob,\n\
+                unlimited,,carol,server-locked\n";
+    let orders = parsed(text).unwrap();
+    assert_eq!(orders[0].user.name().as_str(), "smith, al");
+    assert_eq!((orders[0].kind, orders[0].uses.count()), (ProfileKind::Autologin, Some(3)));
+    assert_eq!(orders[0].lifetime.seconds(), 7 * 86_400);
+    assert_eq!((orders[1].kind, orders[1].uses.count()), (ProfileKind::UserLocked, None));
+    assert_eq!(orders[1].lifetime.seconds(), 86_400);
+    assert_eq!(orders[2].lifetime.seconds(), 3_600);
+}
+
+#[test]
+fn errors_name_the_line_and_the_column() {
+    for (text, message) in [
+        ("", "the line with the names of the columns is missing"),
+        ("user\n", "no line after the first"),
+        ("name\nalice\n", "line 1 has no column `user`"),
+        ("uses\n1\n", "line 1 has no column `user`"),
+        ("user,network\nalice,10.0.0.0/99\n", "line 2, column `network`: "),
+        ("user\nalice\n\"bob\ncarol\n", "line 3 has an opening quote without a closing one"),
+        ("user,uses\n\"a\"\"b,1\n", "line 2 has an opening quote without a closing one"),
+        ("user,User\na,b\n", "has the column `user` twice"),
+        ("user,Networks\na,b\n", "the column `Networks`: did you mean `network`?"),
+        ("user,profil type\na,b\n", "did you mean `profile_type`?"),
+        ("user\nalice\na/b\n", "line 3, column `user`: "),
+        ("user\na\u{202e}b\n", "line 2, column `user`: the user name holds U+202E"),
+        ("user,uses\nalice,\n\"two\nlines\",1\n", "line 3, column `user`: "),
+        ("user,uses\nalice,1\nbob,0\n", "line 3, column `uses`: uses are a number from 1"),
+        ("user,expires\nalice,7\n", "line 2, column `expires`: 7 has no unit"),
+        ("user,expires\nalice,400d\n", "line 2, column `expires`: a token can be valid for"),
+        ("user,profile_type\nalice,both\n", "line 2, column `profile_type`: `both` is no"),
+        ("user,uses\nalice\n", "line 2: 1 cells, but the first line has 2"),
+    ] {
+        let error = parsed(text).unwrap_err();
+        assert!(error.contains(message), "{text:?}: {error}");
+    }
+}
+
+#[test]
+fn counts_lines_as_an_editor_does() {
+    for end in ["\n", "\r\n", "\r"] {
+        for bad in ["a/b,", "\"open", "nul\0"] {
+            let lines = ["", "user,remark", "alice,\"one", "", "two\"", "", "", bad];
+            let error = parsed(&lines.join(end)).unwrap_err();
+            assert!(error.starts_with("line 8"), "{end:?}: {error}");
+        }
+    }
+}
+
+#[test]
+fn the_hint_for_another_encoding_names_the_format() {
+    let check = OrderCheck::offline(Permissions::Unknown);
+    let orders = parse(
+        &b"user\nj\xfcrgen\n"[..],
+        &TableOptions::default(),
+        |user| order(user.name().as_str()),
+        &check,
+        NOW,
+    );
+    assert!(orders.err().unwrap().hint().contains("`CSV UTF-8`"));
+}
+
+#[test]
+fn skips_what_spreadsheets_add() {
+    for text in [
+        "sep=;\r\nuser;uses\r\nalice;2\r\n",
+        "user;uses;;\nalice;2;;\n;;;\n",
+        "user,uses\nalice,2,,\n   \n,\n",
+    ] {
+        let orders = parsed(text).unwrap();
+        assert_eq!(orders.len(), 1, "{text:?}");
+        assert_eq!((orders[0].user.name().as_str(), orders[0].uses.count()), ("alice", Some(2)));
+    }
+    let error = parsed("user,uses\nalice,2,x\n").unwrap_err();
+    assert_eq!(error, "line 2: 3 cells, but the first line has 2");
+}
+
+#[test]
+fn reads_the_tables_that_jeton_writes() {
+    let names = ["=1+1", "+49151", "-rf", "@home", "'quoted'", "'+49151", "a=b", "J\u{fc}rgen"];
+    let columns: [Column<&str>; 3] = [
+        ("id", |_| "AQEBAQICAgICAgICAgICAg".into()),
+        ("user", |name| (*name).into()),
+        ("expires_at", |_| "2026-11-23T13:00:00Z".into()),
+    ];
+    let csv = Table::of(&names, &columns).to_csv().unwrap();
+    let orders = parsed(&csv).unwrap();
+    let users: Vec<_> = orders.iter().map(|order| order.user.name().as_str()).collect();
+    assert_eq!(users, names);
+}
+
+#[test]
+fn accepts_semicolons_and_tabs_and_names_in_any_case() {
+    for text in ["User;USES\n\"smith; al\";3\n", "user\tUses\nsmith; al\t3\n"] {
+        let orders = parsed(text).unwrap();
+        assert_eq!(orders[0].user.name().as_str(), "smith; al", "{text:?}");
+        assert_eq!(orders[0].uses.count(), Some(3));
+    }
+    let orders = parsed("user,network\nalice,192.0.2.0/24\nbob;x,\n").unwrap();
+    assert_eq!(orders[0].network, Some("192.0.2.0/24".parse().unwrap()));
+    assert_eq!((orders[1].user.name().as_str(), orders[1].network), ("bob;x", None));
+}
+
+#[test]
+fn reports_five_errors_and_counts_the_rest() {
+    let error = parsed("user,uses\na/b,0\nalice,x\n,1\nbob,0\nalice\ncarol,0\n").unwrap_err();
+    for first in ["line 2, column `user`", "line 2, column `uses`", "line 3, column `uses`"] {
+        assert!(error.contains(first), "{error}");
+    }
+    assert_eq!(error.matches("line ").count() - error.matches("first line").count(), 5);
+    assert!(error.ends_with("; and 2 more"), "{error}");
+}
+
+proptest! {
+    #[test]
+    fn any_text_gives_at_most_one_order_a_line(
+        parts in prop::collection::vec(prop::sample::select(&PARTS[..]), 0..40),
+    ) {
+        let text = format!("user{}", parts.concat());
+        if let Ok(orders) = parsed(&text) {
+            prop_assert!(orders.len() <= text.lines().count(), "{text:?}");
+        }
+    }
+}
+
+#[test]
+fn the_error_of_autologin_without_permission_names_the_line() {
+    let text = "user,profile_type\nalice,\nbob,autologin\n";
+    let order_for = |user: &NewUserName| order(user.name().as_str());
+    let check = OrderCheck::offline(Permissions::Unknown);
+    let error =
+        parse(text.as_bytes(), &TableOptions::default(), order_for, &check, NOW).err().unwrap();
+    assert_eq!(error.to_string(), "line 3, column `profile_type`: need autologin");
+}
+
+#[test]
+fn the_error_names_a_missing_file() {
+    let message = read(
+        Path::new("/nonexistent.csv"),
+        &TableOptions::default(),
+        |user| order(user.name().as_str()),
+        &OrderCheck::offline(Permissions::Unknown),
+        NOW,
+    )
+    .err()
+    .unwrap()
+    .to_string();
+    assert!(message.contains("/nonexistent.csv: cannot be read: No such file"), "{message}");
+    assert!(!message.contains("column"), "{message}");
+}
+
+#[test]
+fn all_parts_are_of_one_batch_and_keep_the_order_and_the_cells() {
+    let names = || (0..=PART_LEN).map(|number| number.to_string());
+    let rows =
+        names().map(|name| Ok(OrderRow { other_cells: vec![name.clone()], ..order(&name).into() }));
+    let (minter, batch) = (minter(), Batch([1; 4]));
+    let parts = mint_in_parts(&minter, rows, batch, UnixSeconds::new(1_000)).map(Result::unwrap);
+    let found = parts.flat_map(|part| part.links.into_iter().zip(part.other_cells));
+    let found = found.map(|(Minted { claims, .. }, cells)| {
+        (claims.nonce.batch(), claims.user.to_string(), cells)
+    });
+    assert!(found.eq(names().map(|name| (batch, name.clone(), vec![name]))));
+}
+
+#[test]
+fn finds_the_address_the_name_and_the_language_of_an_export() {
+    for text in [
+        "user,email,name,language\nal,a@x.example,Al Smith,de\n",
+        "First Name [Required],Last Name [Required],Email Address [Required],Locale\nAl,Smith,a@x.example,de\n",
+        "userPrincipalName,displayName,preferredLanguage\na@x.example,Al Smith,de\n",
+    ] {
+        let check = OrderCheck::offline(Permissions::Unknown);
+        let order_for = |user: &NewUserName| order(user.name().as_str());
+        let orders =
+            parse(text.as_bytes(), &TableOptions::default(), order_for, &check, NOW).unwrap();
+        let Recipient { line, email, name, language, .. } =
+            orders.rows().next().unwrap().unwrap().recipient;
+        assert!(orders.has_email && line == 2, "{text}");
+        assert_eq!([email, name, language].map(Option::unwrap), ["a@x.example", "Al Smith", "de"]);
+    }
+}
