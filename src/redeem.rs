@@ -279,7 +279,9 @@ impl Redeemer {
 
         let dates =
             profile.has_download_keys().then(|| self.dates_of_keys(token, now)).transpose()?;
-        let certificate = profile.authority().zip(profile.certificate_until(now));
+        let latest = claims.user.is_doctor().then(|| now.plus(UserName::DOCTOR_LIFETIME));
+        let until = profile.certificate_until(now).map(|until| until.min(latest.unwrap_or(until)));
+        let certificate = profile.authority().zip(until);
         if attempt.public_key.is_some() && certificate.is_none() {
             return Err(Refusal::NotSigned);
         }

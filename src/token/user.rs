@@ -59,6 +59,23 @@ impl UserName {
     }
 }
 
+/// The name for which `jeton doctor` downloads. With its two blanks, no new user can have it.
+#[cfg(feature = "server")]
+impl UserName {
+    /// How long its certificates are valid, in seconds.
+    pub(crate) const DOCTOR_LIFETIME: u64 = 300;
+
+    const DOCTOR: &str = "jeton  doctor";
+
+    pub(crate) fn doctor() -> Self {
+        Self(Self::DOCTOR.into())
+    }
+
+    pub(crate) fn is_doctor(&self) -> bool {
+        self.as_str() == Self::DOCTOR
+    }
+}
+
 /// Writes the name for people. What does not show, or looks like another name, is written as an
 /// escape that `$'...'` reads in a shell, such as `alice\u0020`. [`UserName::as_str`] returns the
 /// name itself.
