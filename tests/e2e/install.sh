@@ -50,7 +50,7 @@ missing_packages() {
     fi
     if wants system; then
         lacking iptables mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin
-        lacking mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs
+        lacking mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs ping:iputils-ping setfacl:acl
     fi
     if wants long; then lacking valgrind g++; fi
     if wants bench; then
