@@ -38,6 +38,8 @@ const TARGETS: &[(&str, Body)] = &[
     ("node_message", jeton::ledger::raft::fuzzing::message),
     #[cfg(feature = "server")]
     ("orders_csv", jeton::cli::fuzzing::orders),
+    #[cfg(feature = "server")]
+    ("server_config", jeton::config::fuzzing::server_config),
 ];
 
 fn fuzz_path(name: &str) -> PathBuf {

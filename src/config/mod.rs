@@ -14,6 +14,7 @@ mod error;
 pub mod fuzzing;
 mod limits;
 mod log;
+mod openvpn;
 mod profiles;
 mod setting;
 mod signing_dir;
@@ -38,6 +39,7 @@ pub use document::Environment;
 pub use error::{ConfigError, ConfigFault, Origin};
 pub use limits::Limits;
 pub use log::{LogConfig, LogFormat, LogLevel};
+pub use openvpn::OpenVpnConfig;
 pub use profiles::{ControlKey, ProfilesConfig};
 
 /// Every key with its default and a comment, as `jeton config example` prints it.
@@ -72,6 +74,8 @@ pub struct Config {
     pub keys: Keys,
     /// Where profiles come from.
     pub profiles: Option<ProfilesConfig>,
+    /// The VPN servers of this machine.
+    pub openvpn: OpenVpnConfig,
     /// The directory of the ledger.
     pub ledger: LedgerConfig,
     /// How this node takes part in a cluster.
@@ -235,6 +239,7 @@ impl Config {
             public,
             keys: Keys::read(settings),
             profiles: ProfilesConfig::read(settings),
+            openvpn: OpenVpnConfig::read(settings),
             ledger,
             cluster: ClusterConfig::read(settings),
             limits: Limits::read(settings),

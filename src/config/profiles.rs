@@ -35,7 +35,9 @@ pub enum ProfilesConfig {
         ca_key: Option<PathBuf>,
         /// For how many days a certificate is valid.
         certificate_days: NonZeroU32,
-        /// Whether the server lets clients with one common name connect at the same time.
+        /// Whether the common name of a certificate is the user's name, without a suffix.
+        plain_names: bool,
+        /// Whether the server is said to let clients with one common name connect at the same time.
         duplicate_cn: bool,
         /// The client configuration without certificates and keys.
         template: PathBuf,
@@ -92,12 +94,22 @@ impl ProfilesConfig {
         }
     }
 
+    /// Returns `true` if the common name in each certificate is the user's name.
+    #[must_use]
+    pub const fn has_plain_names(&self) -> bool {
+        match self {
+            Self::Issue { plain_names, .. } => *plain_names,
+            Self::EasyRsa { .. } | Self::Directory { .. } => true,
+        }
+    }
+
     pub(super) fn read(settings: &mut Settings<'_>) -> Option<Self> {
         let origin = settings.origin("profiles.source");
         let source: Option<String> = settings.take("profiles.source");
         let passwords = read_passwords(settings);
         let certificate_days = settings.take("profiles.certificate_days");
         let duplicate_cn = settings.take("profiles.duplicate_cn").unwrap_or_default();
+        let plain_names = read_plain_names(settings).unwrap_or(duplicate_cn);
         let mut given = Given::take(settings, origin.clone());
         let profiles = match source.as_deref() {
             Some("easy-rsa") => {
@@ -122,6 +134,7 @@ impl ProfilesConfig {
                     ca_cert,
                     ca_key,
                     certificate_days: certificate_days.unwrap_or(CERTIFICATE_DAYS),
+                    plain_names,
                     duplicate_cn,
                     template,
                     control_key,
@@ -143,6 +156,20 @@ impl ProfilesConfig {
         };
         given.reject_rest(source.as_deref());
         profiles
+    }
+}
+
+fn read_plain_names(settings: &mut Settings<'_>) -> Option<bool> {
+    let key = "profiles.common_name";
+    let origin = settings.origin(key);
+    match settings.take::<String>(key)?.as_str() {
+        "user" => Some(true),
+        "per-download" => Some(false),
+        other => {
+            let what = format!("`{key}` must be \"user\" or \"per-download\", not \"{other}\"");
+            settings.fault(key, origin, what);
+            None
+        }
     }
 }
 

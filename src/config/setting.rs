@@ -143,7 +143,7 @@ impl FromSetting for HostNames {
 }
 
 /// Returns the elements of a list, which a variable separates with commas.
-fn list(raw: &Raw<'_>, example: &str) -> Result<Vec<String>, String> {
+pub(super) fn list(raw: &Raw<'_>, example: &str) -> Result<Vec<String>, String> {
     match raw {
         Raw::File(value) => value
             .as_array()

@@ -90,7 +90,7 @@ pub(super) fn profiles(config: &Config) -> Result<Box<dyn ProfileSource>, Failur
 /// Opens the authority for downloads, if this node has its key. The passphrase of an encrypted key
 /// is in JETON_PASSPHRASE.
 pub(super) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
-    let Some(ProfilesConfig::Issue { ca_cert, ca_key, duplicate_cn, certificate_days, .. }) =
+    let Some(ProfilesConfig::Issue { ca_cert, ca_key, plain_names, certificate_days, .. }) =
         &config.profiles
     else {
         return Ok(None);
@@ -106,7 +106,7 @@ pub(super) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
     })?;
     Ok(authority.map(|authority| Issuer {
         authority,
-        duplicate_cn: *duplicate_cn,
+        duplicate_cn: *plain_names,
         days_max: *certificate_days,
     }))
 }

@@ -9,7 +9,7 @@ use super::certificate::Certificate;
 use super::index::{CertificateStatus, Index};
 use super::pem::{self, Pem};
 use super::render::Material;
-use super::server::ServerConfig;
+use super::server::FingerprintServer;
 use super::shared_files::SharedFiles;
 use super::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource, file, kind, revoked};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
@@ -75,8 +75,7 @@ impl EasyRsaFiles {
     fn read_clients(&self) -> Result<ClientList, ProfileError> {
         let path = self.clients();
         if self.fingerprints.is_some() {
-            let server = ServerConfig::parse(&file::read_text(&path)?);
-            return server.map(ClientList::OfServer).ok_or(ProfileError::NotAServer { path });
+            return FingerprintServer::read(&path).map(ClientList::OfServer);
         }
         let index = Index::parse(&file::read_text_verbatim(&path)?);
         index.map(ClientList::OfAuthority).map_err(|source| ProfileError::Index { path, source })
@@ -85,12 +84,9 @@ impl EasyRsaFiles {
     /// The file with the certificate by which clients recognize their server: its authority's, or
     /// its own.
     fn server(&self, clients: &ClientList) -> PathBuf {
-        match (&self.fingerprints, clients) {
-            (Some(config), ClientList::OfServer(server)) => match &server.cert {
-                Some(cert) => config.with_file_name(cert),
-                None => config.clone(),
-            },
-            _ => self.ca(),
+        match clients {
+            ClientList::OfServer(server) => server.certificate_file.clone(),
+            ClientList::OfAuthority(_) => self.ca(),
         }
     }
 
@@ -98,7 +94,12 @@ impl EasyRsaFiles {
     /// without the text dump above them, or the server's fingerprint.
     fn read_server(&self, clients: &ClientList) -> Result<ServerBlock, ProfileError> {
         let path = self.server(clients);
-        let text = file::read_text(&path)?;
+        let text = match clients {
+            ClientList::OfServer(FingerprintServer { inline_certificate: Some(text), .. }) => {
+                text.clone()
+            }
+            ClientList::OfServer(_) | ClientList::OfAuthority(_) => file::read_text(&path)?,
+        };
         let certificate = Certificate::first_in(&text, &path)?;
         Ok(match clients {
             ClientList::OfAuthority(_) => ServerBlock {
@@ -129,7 +130,7 @@ enum ClientList {
     /// The index of the authority.
     OfAuthority(Index),
     /// The server, which lists their fingerprints.
-    OfServer(ServerConfig),
+    OfServer(FingerprintServer),
 }
 
 impl ClientList {
@@ -142,6 +143,14 @@ impl ClientList {
             }
             // The files of a removed user may be kept.
             Self::OfServer(_) => Some(CertificateStatus::Revoked),
+        }
+    }
+
+    /// Returns the files that the server's configuration includes.
+    fn included(&self) -> &[PathBuf] {
+        match self {
+            Self::OfAuthority(_) => &[],
+            Self::OfServer(server) => server.files.get(1..).unwrap_or_default(),
         }
     }
 
@@ -192,8 +201,10 @@ impl EasyRsa {
     /// Returns the list of valid certificates. It may have 100,000 lines, so it is parsed once for
     /// each change.
     fn clients(&self) -> Result<Arc<ClientList>, ProfileError> {
-        let fingerprint = file::fingerprint(&[self.files.clients()]);
         let mut known = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut paths = vec![self.files.clients()];
+        paths.extend(known.iter().flat_map(|(_, clients)| clients.included()).cloned());
+        let fingerprint = file::fingerprint(&paths);
         if let Some((_, clients)) = known.as_ref().filter(|(of, _)| *of == fingerprint) {
             return Ok(Arc::clone(clients));
         }
@@ -333,6 +344,7 @@ impl ProfileSource for EasyRsa {
         let files = &self.files;
         let mut paths = vec![files.clients(), files.certificate(user), files.key(user)];
         let clients = files.fingerprints.as_ref().and_then(|_| self.clients().ok());
+        paths.extend(clients.iter().flat_map(|clients| clients.included()).cloned());
         paths.push(clients.map_or_else(|| files.ca(), |clients| files.server(&clients)));
         paths.extend(files.shared.paths());
         paths

@@ -77,7 +77,7 @@ pub(super) fn file_stems(directory: &Path, suffix: &str) -> Result<Vec<UserName>
     Ok(users)
 }
 
-fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, ProfileError> {
+pub(super) fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, ProfileError> {
     let io = |source| ProfileError::Io { path: path.to_owned(), source };
     let too_long = || ProfileError::FileTooLong { path: path.to_owned(), len_max: FILE_LEN_MAX };
     // Checked before opening, because opening a named pipe could block forever.

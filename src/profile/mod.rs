@@ -32,7 +32,7 @@ mod pem;
 mod render;
 mod revoked;
 mod serial;
-mod server;
+pub(crate) mod server;
 mod shared_files;
 mod tls_crypt_v2;
 mod tls_key;
@@ -65,6 +65,8 @@ pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;
 pub use lint::{Subject, lint};
+#[cfg(feature = "server")]
+pub(crate) use render::dropped_lines;
 pub use server::{ServerConfig, ServerTlsKey};
 pub use shared_files::SharedFiles;
 pub use tls_key::{TlsKeyFile, TlsKeyKind};

@@ -55,6 +55,26 @@ pub(super) fn render(
     text
 }
 
+/// Returns the number and the name of each option in `template` that no profile with a certificate
+/// gets, besides a certificate and a key.
+#[cfg(feature = "server")]
+pub(crate) fn dropped_lines(template: &str, passwords: Passwords) -> Vec<(usize, String)> {
+    let kind = ProfileKind::UserLocked;
+    let document = OvpnDocument::parse(template);
+    let dropped = document.items.iter().filter(|item| !is_kept(kind, passwords, item, &[]));
+    let named = dropped.filter_map(|item| match &item.kind {
+        ItemKind::Block { name, .. } => Some((item.line, format!("<{name}>"))),
+        ItemKind::Directive(line) => {
+            let is_written_again = line.name() == "auth-user-pass"
+                && line.arg(0).is_none()
+                && passwords.are_asked_by(kind);
+            (!is_written_again).then(|| (item.line, line.name().to_owned()))
+        }
+        ItemKind::Fault(_) | ItemKind::Meta { .. } | ItemKind::Plain => None,
+    });
+    named.collect()
+}
+
 fn is_kept(
     kind: ProfileKind,
     passwords: Passwords,

@@ -8,6 +8,7 @@ pub(crate) mod gate_crl;
 mod gate_faults;
 mod gate_file;
 pub(crate) mod gate_rules;
+pub(crate) mod server;
 pub(crate) mod status;
 
 pub(crate) use gate_faults::GateFaults;

@@ -1,25 +1,29 @@
-//! What the configuration of an OpenVPN server says about the profiles of its clients. Only the
-//! text is read, not the files that it names.
+//! The configuration of an OpenVPN server: its syntax, and what it says about the profiles of its
+//! clients. `vpn::server` has all else that it means.
+
+pub(crate) mod option_list;
+pub(crate) mod syntax;
 
 use std::collections::HashSet;
 use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
 
-use super::Passwords;
-use super::document::{Directive, OvpnDocument};
+use self::option_list::{OptionList, ServerError, plugin_checks_passwords};
+use self::syntax::{ConfigOption, parse_options};
 use super::tls_key::TlsKeyKind;
+use super::{Passwords, ProfileError};
 
 /// What a client needs, too, or it cannot connect or no packet arrives.
-const COPIED: [&str; 10] = [
-    "proto",
-    "port",
-    "dev",
-    "auth",
-    "cipher",
-    "data-ciphers",
-    "comp-lzo",
-    "compress",
-    "fragment",
-    "tun-mtu",
+const COPIED: [&[&str]; 9] = [
+    &["proto"],
+    &["port", "lport"],
+    &["dev", "dev-type"],
+    &["auth"],
+    &["cipher"],
+    &["data-ciphers", "ncp-ciphers"],
+    &["comp-lzo", "compress"],
+    &["fragment"],
+    &["tun-mtu"],
 ];
 
 /// The configuration of an OpenVPN server.
@@ -57,49 +61,47 @@ pub struct ServerTlsKey {
 }
 
 impl ServerConfig {
-    /// Reads the configuration; `None` if it is not a server's.
+    /// Reads the configuration; `None` if it is not a server's, or if OpenVPN cannot split it into
+    /// options. Only the text is read, not the files that it names or includes.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let document = OvpnDocument::parse(text);
-        let find = |name: &str| document.directives().map(|(_, d)| d).find(|d| d.name() == name);
-        let first = |name: &str| find(name).and_then(|d| d.arg(0)).map(str::to_owned);
-        let is_server = ["server", "server-ipv6", "server-bridge", "tls-server"];
-        if !is_server.iter().any(|name| find(name).is_some()) {
+        let options = parse_options(text.as_bytes(), Path::new("")).ok()?;
+        let list = OptionList { options, files: Vec::new(), directory: PathBuf::new() };
+        if !list.is_server() {
             return None;
         }
-        let kinds = [
-            ("tls-crypt-v2", TlsKeyKind::CryptV2Server),
-            ("tls-crypt", TlsKeyKind::Crypt),
-            ("tls-auth", TlsKeyKind::Auth),
-        ];
-        let tls_key = kinds.into_iter().find_map(|(name, kind)| {
-            let file = first(name);
-            let is_there = file.is_some() || document.block(name).is_some();
-            let direction =
-                find("key-direction").or_else(|| find(name).filter(|d| d.arg(1).is_some()));
-            let has_no_direction = kind == TlsKeyKind::Auth && direction.is_none();
-            is_there.then_some(ServerTlsKey { kind, file, has_no_direction })
+        let has = |names: &[&str]| list.last(names).is_some();
+        let file = |name: &str| {
+            let option = list.last(&[name]).filter(|option| !option.is_inline);
+            option.and_then(|option| option.arg(0)).map(str::to_owned)
+        };
+        let kinds = [TlsKeyKind::CryptV2Server, TlsKeyKind::Crypt, TlsKeyKind::Auth];
+        let tls_key = kinds.into_iter().find(|kind| has(&[kind.block()])).map(|kind| {
+            let has_no_direction = kind == TlsKeyKind::Auth && list.key_direction().is_none();
+            ServerTlsKey { kind, file: file(kind.block()), has_no_direction }
         });
-        let checks = ["auth-user-pass-verify", "plugin", "management-client-auth"];
-        let asks = checks.iter().any(|name| find(name).is_some());
-        let certificates = find("verify-client-cert").and_then(|d| d.arg(0)).unwrap_or("require");
-        let passwords = match (asks, certificates) {
+        let asks = has(&["auth-user-pass-verify", "management-client-auth"])
+            || list.all(&["plugin"]).any(|one| plugin_checks_passwords(one.value()) != Some(false));
+        let passwords = match (asks, list.last(&["verify-client-cert"]).map(ConfigOption::value)) {
             (false, _) => Passwords::None,
-            (true, "none" | "optional") => Passwords::Asked,
+            (true, Some("none" | "optional")) => Passwords::Asked,
             (true, _) => Passwords::AskedWithCertificate,
         };
-        let copied = COPIED.iter().filter_map(|name| find(name)).filter_map(client_line);
+        // With a second argument, it names a directory of serial numbers.
+        let is_directory = list.all(&["crl-verify"]).any(|option| option.arg(1).is_some());
+        let copied = COPIED.iter().filter_map(|names| match names {
+            ["dev", _] => list.last(&["dev-type"]).or_else(|| list.last(&["dev"])),
+            _ => list.last(names),
+        });
         Some(Self {
-            ca: first("ca"),
-            cert: first("cert"),
-            // With a second argument, it names a directory of serial numbers.
-            crl: first("crl-verify")
-                .filter(|_| find("crl-verify").is_some_and(|d| d.arg(1).is_none())),
-            duplicate_cn: find("duplicate-cn").is_some(),
+            ca: file("ca"),
+            cert: file("cert"),
+            crl: file("crl-verify").filter(|_| !is_directory),
+            duplicate_cn: has(&["duplicate-cn"]),
             tls_key,
             passwords,
-            fingerprints: fingerprints(&document),
-            client_lines: copied.collect(),
+            fingerprints: list.fingerprints("peer-fingerprint").into_iter().collect(),
+            client_lines: copied.filter_map(client_line).collect(),
         })
     }
 
@@ -107,11 +109,6 @@ impl ServerConfig {
     #[must_use]
     pub fn has_fingerprints(&self) -> bool {
         !self.fingerprints.is_empty()
-    }
-
-    /// Returns `true` if it accepts the client certificate with this fingerprint.
-    pub(super) fn accepts(&self, fingerprint: &str) -> bool {
-        self.fingerprints.contains(fingerprint)
     }
 
     /// Returns a template for clients that connect to `host`.
@@ -131,31 +128,62 @@ impl ServerConfig {
     }
 }
 
-/// Returns the fingerprints in `peer-fingerprint`, which is a directive or a block with one of them
-/// in each line.
-fn fingerprints(document: &OvpnDocument<'_>) -> HashSet<String> {
-    let name = "peer-fingerprint";
-    let directives = document.directives().filter(|(_, d)| d.name() == name);
-    let inline = directives.filter_map(|(_, d)| d.arg(0).map(str::to_ascii_uppercase));
-    let lines = document.block(name).unwrap_or_default().lines().map(str::trim);
-    let listed = lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
-    inline.chain(listed.map(str::to_ascii_uppercase)).collect()
-}
-
 /// Returns the client's line for one of the server: `tun0` is a device there, and its `tcp-server`
 /// is the client's `tcp-client`. A client that is told no version of IP uses what its network has.
-fn client_line(directive: &Directive) -> Option<String> {
-    let name = directive.name();
-    let value = match (name, directive.arg(0)) {
-        ("dev", Some(device)) => device.trim_end_matches(|c: char| c.is_ascii_digit()),
-        ("proto", Some(proto)) if proto.starts_with("tcp") => "tcp-client",
-        ("proto", Some(_)) => "udp",
+fn client_line(option: &ConfigOption) -> Option<String> {
+    let (name, value) = match (option.name(), option.arg(0)) {
+        ("dev" | "dev-type", Some(device)) => ("dev", device.get(..3)?),
+        ("lport", port) => ("port", port?),
+        ("ncp-ciphers", ciphers) => ("data-ciphers", ciphers?),
+        ("proto", Some(proto)) if proto.starts_with("tcp") => ("proto", "tcp-client"),
+        ("proto", Some(_)) => ("proto", "udp"),
         // It makes the server accept clients with and without compression.
         ("compress", Some("migrate")) => return None,
-        ("comp-lzo" | "compress", None) => return Some(name.to_owned()),
-        (_, value) => value?,
+        (name @ ("comp-lzo" | "compress"), None) => return Some(name.to_owned()),
+        (name, value) => (name, value?),
     };
     Some(format!("{name} {value}"))
+}
+
+/// A server without an authority, which lists the fingerprints of its clients.
+#[derive(Debug)]
+pub(super) struct FingerprintServer {
+    /// Its configuration, and the files that this includes.
+    pub(super) files: Vec<PathBuf>,
+    /// The file with its own certificate.
+    pub(super) certificate_file: PathBuf,
+    /// That certificate, if it is inline. The file may have others before it.
+    pub(super) inline_certificate: Option<zeroize::Zeroizing<String>>,
+    fingerprints: HashSet<String>,
+}
+
+impl FingerprintServer {
+    pub(super) fn read(path: &Path) -> Result<Self, ProfileError> {
+        let invalid = |what: String| ProfileError::Io {
+            path: path.to_owned(),
+            source: std::io::Error::new(std::io::ErrorKind::InvalidData, what),
+        };
+        let list = OptionList::read(path).map_err(|error| match error {
+            ServerError::File(source) | ServerError::Include { source, .. } => source,
+            ServerError::Line(line) => invalid(line.to_string()),
+            ServerError::NotAServer(_) => ProfileError::NotAServer { path: path.to_owned() },
+        })?;
+        let (certificate_file, inline_certificate) = match list.last(&["cert"]) {
+            Some(cert) if cert.is_inline => {
+                let text = super::pem::matching(cert.value(), |pem| pem.label == "CERTIFICATE");
+                (cert.place.file.clone(), Some(text))
+            }
+            Some(cert) => (list.path(cert, 0).map_err(|line| invalid(line.to_string()))?, None),
+            None => (path.to_owned(), None),
+        };
+        let fingerprints = list.fingerprints("peer-fingerprint").into_iter().collect();
+        Ok(Self { files: list.files, certificate_file, inline_certificate, fingerprints })
+    }
+
+    /// Returns `true` if it accepts the client certificate with this fingerprint.
+    pub(super) fn accepts(&self, fingerprint: &str) -> bool {
+        self.fingerprints.contains(fingerprint)
+    }
 }
 
 #[cfg(test)]
@@ -223,8 +251,8 @@ mod tests {
         let block = "<peer-fingerprint>\n# alice\nab:CD\n\n</peer-fingerprint>";
         let server = ServerConfig::parse(&format!("tls-server\npeer-fingerprint 01:02\n{block}\n"));
         let server = server.unwrap();
-        assert!(server.has_fingerprints() && server.accepts("AB:CD") && server.accepts("01:02"));
-        assert!(!server.accepts("# alice") && !server.accepts(""));
+        assert!(server.has_fingerprints());
+        assert_eq!(server.fingerprints, HashSet::from(["AB:CD", "01:02"].map(str::to_owned)));
     }
 
     #[test]
@@ -240,6 +268,8 @@ mod tests {
             ),
             "{text}"
         );
+        let text = template("port 1\nlport 2\ndev-type tap\ndev office1");
+        assert!(text.starts_with("client\nremote h 2\ndev tap\n"), "{text}");
         assert!(template("proto udp6").contains("\nproto udp\n"));
         assert!(!template("compress migrate").contains("compress"));
     }

@@ -1,0 +1,58 @@
+//! `[openvpn]`.
+
+use std::path::PathBuf;
+
+use super::document::Settings;
+use super::setting::{FromSetting, Raw, list};
+
+/// The most instances of OpenVPN on one machine.
+const SERVERS_MAX: usize = 64;
+
+/// `[openvpn]`: the VPN servers of this machine.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct OpenVpnConfig {
+    /// The configuration of each instance.
+    pub config: Vec<PathBuf>,
+    /// The names of the findings that are not reported.
+    pub ignore: Vec<String>,
+}
+
+impl OpenVpnConfig {
+    pub(super) fn read(settings: &mut Settings<'_>) -> Self {
+        let ServerFiles(files) = settings.take("openvpn.config").unwrap_or_default();
+        let FindingNames(ignore) = settings.take("openvpn.ignore").unwrap_or_default();
+        Self { config: files.iter().map(|file| settings.resolve(file)).collect(), ignore }
+    }
+}
+
+/// A list of paths, or one path.
+#[derive(Default)]
+struct ServerFiles(Vec<String>);
+
+impl FromSetting for ServerFiles {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        let files = list(raw, "/etc/openvpn/server/server.conf")
+            .or_else(|why| raw.text().map(|one| vec![one.to_owned()]).map_err(|_| why))?;
+        if files.len() > SERVERS_MAX {
+            return Err(format!("must have at most {SERVERS_MAX} files"));
+        }
+        for (at, file) in files.iter().enumerate() {
+            if file.is_empty() {
+                return Err("contains an empty path".to_owned());
+            }
+            if files.iter().take(at).any(|earlier| earlier == file) {
+                return Err(format!("contains \"{file}\" twice"));
+            }
+        }
+        Ok(Self(files))
+    }
+}
+
+#[derive(Default)]
+struct FindingNames(Vec<String>);
+
+impl FromSetting for FindingNames {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        list(raw, "port-differs").map(Self)
+    }
+}

@@ -1,0 +1,159 @@
+//! The options of a server in the order in which OpenVPN meets them, through `config` and `cd`.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use zeroize::Zeroizing;
+
+use super::syntax::{ConfigLine, ConfigOption, RefusedLine, parse_options};
+use crate::profile::{ProfileError, file};
+
+/// The most files that include each other in a row (`max_recursive_levels`).
+const DEPTH_MAX: usize = 10;
+
+/// The most files of one configuration.
+const FILES_MAX: usize = 256;
+
+/// The most options of one configuration. A server may list a fingerprint for each client.
+const OPTIONS_MAX: usize = 200_000;
+
+/// Why the configuration of a server cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ServerError {
+    #[error(transparent)]
+    File(ProfileError),
+    #[error("{place}: cannot include a file")]
+    Include { place: ConfigLine, source: ProfileError },
+    #[error(transparent)]
+    Line(#[from] RefusedLine),
+    #[error("{} is not the configuration of an OpenVPN server", .0.display())]
+    NotAServer(PathBuf),
+}
+
+/// The options of a configuration and of the files that it includes.
+pub(crate) struct OptionList {
+    /// Without `config` and `cd`.
+    pub(crate) options: Vec<ConfigOption>,
+    /// The files, in the order in which they were first opened.
+    pub(crate) files: Vec<PathBuf>,
+    /// The working directory after the last `cd`. OpenVPN opens an included file at once, and all
+    /// others at the end.
+    pub(crate) directory: PathBuf,
+}
+
+/// Returns the content of a file.
+pub(crate) type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Zeroizing<Vec<u8>>, ProfileError>;
+
+impl OptionList {
+    /// Reads the server that is started with `path`, in the directory of that file, as the systemd
+    /// units `openvpn-server@` and `openvpn@` start it.
+    pub(crate) fn read(path: &Path) -> Result<Self, ServerError> {
+        Self::read_with(path, &file::read_bytes)
+    }
+
+    /// Does the same with the files that `read` returns.
+    pub(crate) fn read_with(path: &Path, read: ReadFile<'_>) -> Result<Self, ServerError> {
+        let io = |source: io::Error| ProfileError::Io { path: path.to_owned(), source };
+        let path = std::path::absolute(path).map_err(io).map_err(ServerError::File)?;
+        let text = read(&path).map_err(ServerError::File)?;
+        let directory = path.parent().unwrap_or(&path).to_owned();
+        let mut list = Self { options: Vec::new(), files: Vec::new(), directory };
+        list.add(&text, &path, 1, read)?;
+        let all = std::mem::take(&mut list.files);
+        for file in all {
+            if !list.files.contains(&file) {
+                list.files.push(file);
+            }
+        }
+        if list.is_server() { Ok(list) } else { Err(ServerError::NotAServer(path)) }
+    }
+
+    fn add(
+        &mut self,
+        text: &[u8],
+        path: &Path,
+        depth: usize,
+        read: ReadFile<'_>,
+    ) -> Result<(), ServerError> {
+        self.files.push(path.to_owned());
+        for option in parse_options(text, path)? {
+            let has_path = !option.is_inline && option.args().count() == 1;
+            match option.name() {
+                "cd" if has_path => self.directory = self.path(&option, 0)?,
+                "config" if has_path => {
+                    if depth == DEPTH_MAX || self.files.len() == FILES_MAX {
+                        let what = "includes too many files; does one include itself?";
+                        return Err(option.refused(what).into());
+                    }
+                    if option.value() == "stdin" {
+                        return Err(option.refused("reads what only the server has seen").into());
+                    }
+                    let included = self.path(&option, 0)?;
+                    let text = read(&included)
+                        .map_err(|source| ServerError::Include { place: option.place, source })?;
+                    self.add(&text, &included, depth + 1, read)?;
+                }
+                _ if self.options.len() == OPTIONS_MAX => {
+                    let what = format!("follows more than {OPTIONS_MAX} options");
+                    return Err(RefusedLine { place: option.place, what }.into());
+                }
+                _ => self.options.push(option),
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_server(&self) -> bool {
+        self.last(&["server", "server-ipv6", "server-bridge", "tls-server"]).is_some()
+    }
+
+    /// Returns the options with one of these names, in their order.
+    pub(crate) fn all<'a>(
+        &'a self,
+        names: &[&str],
+    ) -> impl DoubleEndedIterator<Item = &'a ConfigOption> {
+        self.options.iter().filter(move |option| names.contains(&option.name()))
+    }
+
+    /// Returns the last option with one of these names, which is the one that counts.
+    pub(crate) fn last(&self, names: &[&str]) -> Option<&ConfigOption> {
+        self.options.iter().rfind(|option| names.contains(&option.name()))
+    }
+
+    /// Returns argument `index` of `option` as a path from the working directory.
+    pub(crate) fn path(&self, option: &ConfigOption, index: usize) -> Result<PathBuf, RefusedLine> {
+        let path = option.arg(index).unwrap_or_default();
+        if path.contains(char::REPLACEMENT_CHARACTER) {
+            return Err(option.refused("has a path that is not UTF-8"));
+        }
+        // Collecting drops each `.`.
+        Ok(self.directory.join(path).components().collect())
+    }
+
+    /// Returns the direction of a `tls-auth` key, and the option that sets it. A later `tls-auth`
+    /// without one does not take it back.
+    pub(crate) fn key_direction(&self) -> Option<(&str, &ConfigOption)> {
+        self.all(&["key-direction", "tls-auth"]).rev().find_map(|option| {
+            Some((option.arg(usize::from(option.name() == "tls-auth"))?, option))
+        })
+    }
+
+    /// Returns the fingerprints of all options `name`, in upper case. A block has one on each line.
+    pub(crate) fn fingerprints(&self, name: &str) -> Vec<String> {
+        let options = self.options.iter().filter(|option| option.name() == name);
+        let lines = options.flat_map(|option| option.value().lines()).map(str::trim);
+        let listed = lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
+        listed.map(str::to_ascii_uppercase).collect()
+    }
+}
+
+/// Returns whether the plugin in the file `path` checks passwords; `None` if its name does not
+/// show that.
+pub(crate) fn plugin_checks_passwords(path: &str) -> Option<bool> {
+    let name = path.rsplit('/').next().unwrap_or(path).to_ascii_lowercase().replace('_', "-");
+    if name.contains("down-root") {
+        return Some(false);
+    }
+    let checkers = ["auth", "pam", "ldap", "radius", "otp", "duo", "okta"];
+    checkers.iter().any(|part| name.contains(part)).then_some(true)
+}

@@ -1,0 +1,110 @@
+//! Whom a server lets in: logins, checks of certificates, the gate, and rules for names. Pure.
+
+use super::argument::{line, located, number, text};
+use super::known::may_key_on_name;
+use super::value::{GateLines, LoginRules, NameRule, PeerChecks};
+use crate::profile::server::option_list::{OptionList, plugin_checks_passwords};
+use crate::profile::server::syntax::{ConfigOption, RefusedLine, split_words};
+
+pub(super) fn login(list: &OptionList) -> Result<LoginRules, RefusedLine> {
+    let plugin = |checks: Option<bool>| {
+        list.all(&["plugin"]).find(|plugin| plugin_checks_passwords(plugin.value()) == checks)
+    };
+    let checker = list.last(&["auth-user-pass-verify", "management-client-auth"]);
+    let certificates = list.last(&["verify-client-cert", "client-cert-not-required"]);
+    let (is_optional, ignores_certificates) = match certificates {
+        None => (false, false),
+        Some(option) => match (option.name(), option.arg(0)) {
+            ("client-cert-not-required", _) | (_, Some("none")) => (true, true),
+            (_, Some("optional")) => (true, false),
+            (_, None | Some("require")) => (false, false),
+            (_, Some(_)) => return Err(option.refused("takes none, optional or require")),
+        },
+    };
+    let file_name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
+    Ok(LoginRules {
+        checker: checker
+            .or_else(|| plugin(Some(true)))
+            .map(|option| located(option, option.name().to_owned())),
+        unknown_plugin: plugin(None).map(|option| located(option, file_name(option.value()))),
+        password_optional: line(list, "auth-user-pass-optional"),
+        certificate_optional: certificates.filter(|_| is_optional).map(|one| one.place.clone()),
+        ignores_certificates,
+        username_as_common_name: line(list, "username-as-common-name"),
+        generates_tokens: line(list, "auth-gen-token"),
+    })
+}
+
+pub(super) fn peer(list: &OptionList) -> Result<PeerChecks, RefusedLine> {
+    let fingerprints = |name: &str| {
+        let first = list.options.iter().find(|option| option.name() == name)?;
+        // Whatever else is in such a block may be a secret.
+        let mut listed = list.fingerprints(name);
+        listed.retain(|one| one.split(':').all(|byte| byte.len() == 2) && one.contains(':'));
+        Some(located(first, listed))
+    };
+    let x509_name =
+        list.last(&["verify-x509-name"]).map(|option| match option.arg(1).unwrap_or("subject") {
+            part @ ("subject" | "name" | "name-prefix") => {
+                Ok(located(option, (option.value().to_owned(), part.to_owned())))
+            }
+            _ => Err(option.refused("takes subject, name or name-prefix after the name")),
+        });
+    let usage = list.last(&["remote-cert-eku", "remote-cert-tls"]).map(|option| {
+        let usage = match (option.name(), option.value()) {
+            ("remote-cert-eku", usage) => usage,
+            (_, "client") => "TLS Web Client Authentication",
+            (_, "server") => "TLS Web Server Authentication",
+            _ => return Err(option.refused("takes client or server")),
+        };
+        Ok(located(option, usage.to_owned()))
+    });
+    let key_usage = list.last(&["remote-cert-ku", "remote-cert-tls"]).map(|option| {
+        let bits = |hex: &str| u32::from_str_radix(hex.trim_start_matches("0x"), 16).ok();
+        located(option, option.args().filter_map(bits).collect::<Vec<_>>())
+    });
+    let fields = list.last(&["x509-username-field"]).filter(|option| !is_common_name(option));
+    Ok(PeerChecks {
+        fingerprints: fingerprints("peer-fingerprint"),
+        issuer_fingerprints: fingerprints("verify-hash"),
+        x509_name: x509_name.transpose()?,
+        username_fields: fields.map(|one| located(one, one.args().map(str::to_owned).collect())),
+        extended_key_usage: usage.transpose()?,
+        key_usage,
+        ns_cert_type: text(list, "ns-cert-type"),
+        script: line(list, "tls-verify"),
+    })
+}
+
+fn is_common_name(fields: &ConfigOption) -> bool {
+    fields.arg(1).is_none() && matches!(fields.value(), "CN" | "cn" | "commonName")
+}
+
+pub(super) fn gate(list: &OptionList) -> GateLines {
+    let command = list.last(&["tls-crypt-v2-verify"]).map(|option| {
+        let words = split_words(option.value().as_bytes()).unwrap_or_default();
+        let is_gate = words.get(1).is_some_and(|second| second.as_str() == "gate");
+        let kept = words.iter().take(if is_gate { words.len() } else { 1 });
+        located(option, kept.map(|word| word.as_str().to_owned()).collect::<Vec<_>>())
+    });
+    GateLines {
+        command,
+        script_security: number(list, "script-security"),
+        max_age_days: number(list, "tls-crypt-v2-max-age"),
+    }
+}
+
+pub(super) fn name_rules(list: &OptionList) -> Vec<NameRule> {
+    let is_rule = |option: &&ConfigOption| match option.name() {
+        "plugin" => plugin_checks_passwords(option.value()) != Some(false),
+        // A file that the server writes itself has suggestions, and one that it only reads, rules.
+        "ifconfig-pool-persist" => option.arg(1) == Some("0"),
+        "x509-username-field" => !is_common_name(option),
+        name => may_key_on_name(name),
+    };
+    let rule = |option: &ConfigOption| NameRule {
+        option: option.name().to_owned(),
+        place: option.place.clone(),
+    };
+    list.options.iter().filter(is_rule).map(rule).collect()
+}

@@ -1,0 +1,27 @@
+//! The arguments of options, as values with their lines. Pure.
+
+use super::value::Located;
+use crate::profile::server::option_list::OptionList;
+use crate::profile::server::syntax::{ConfigLine, ConfigOption};
+
+pub(super) fn located<T>(option: &ConfigOption, value: T) -> Located<T> {
+    Located { value, place: option.place.clone() }
+}
+
+/// Returns the last line with the option `name`.
+pub(super) fn line(list: &OptionList, name: &str) -> Option<ConfigLine> {
+    list.last(&[name]).map(|option| option.place.clone())
+}
+
+/// Returns the first argument of the last option `name`.
+pub(super) fn text(list: &OptionList, name: &str) -> Option<Located<String>> {
+    list.last(&[name]).map(|option| located(option, option.value().to_owned()))
+}
+
+/// Returns it as `positive_atoi` of OpenVPN 2.6 does: the digits at its start, or 0.
+pub(super) fn number(list: &OptionList, name: &str) -> Option<Located<u32>> {
+    let option = list.last(&[name])?;
+    let text = option.value().trim_start();
+    let digits = text.strip_prefix('+').unwrap_or(text).split(|c: char| !c.is_ascii_digit()).next();
+    Some(located(option, digits.and_then(|digits| digits.parse().ok()).unwrap_or(0)))
+}

@@ -1,0 +1,29 @@
+//! The configuration of an OpenVPN server, as OpenVPN 2.6 and 2.7 read it.
+//!
+//! [`VpnServer::read`] is the only reader. `profile::server` splits the files into options, through
+//! `config` and `cd`. `options.txt` says what each option bears on, and `read`, `transport`,
+//! `admission` and `paths` say what it means. The result is plain data without secrets (`value`),
+//! so root can publish it for a node that may not read the files.
+
+mod admission;
+mod argument;
+pub(crate) mod fuzzing;
+mod key_digest;
+mod known;
+mod paths;
+mod read;
+#[cfg(test)]
+mod tests;
+mod transport;
+mod value;
+
+pub(crate) use key_digest::key_digest;
+pub(crate) use transport::port_number;
+pub(crate) use value::{
+    Compression, ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, GateLines, IpFamily,
+    Located, LoginRules, ManagementAddress, ManagementInterface, ManagementPassword, NameRule,
+    Negotiation, PeerChecks, PemSource, StatusOutput, VpnListener, VpnProtocol, VpnServer,
+};
+
+pub(crate) use crate::profile::server::option_list::ServerError;
+pub(crate) use crate::profile::server::syntax::ConfigLine;

@@ -1,0 +1,108 @@
+//! Where the files that a server names are on this machine.
+
+use std::path::{Component, Path, PathBuf};
+
+use super::value::{PemSource, VpnServer};
+use crate::profile::server::option_list::OptionList;
+use crate::profile::server::syntax::{ConfigOption, RefusedLine};
+
+/// Resolves the paths in the options of a server.
+pub(super) struct ServerPaths<'a> {
+    list: &'a OptionList,
+    /// For a server in a container: the directory of its configuration as it sees it, and as this
+    /// machine does.
+    pub(super) mount: Option<(PathBuf, PathBuf)>,
+    chroot: Option<PathBuf>,
+}
+
+impl<'a> ServerPaths<'a> {
+    pub(super) fn new(
+        list: &'a OptionList,
+        mount: Option<(PathBuf, PathBuf)>,
+    ) -> Result<Self, RefusedLine> {
+        let paths = Self { list, mount, chroot: None };
+        let chroot = list.last(&["chroot"]).map(|option| paths.at_start(option, 0)).transpose()?;
+        Ok(Self { chroot, ..paths })
+    }
+
+    /// Returns argument `index` of `option`, a file that the server opens before `chroot`.
+    pub(super) fn at_start(
+        &self,
+        option: &ConfigOption,
+        index: usize,
+    ) -> Result<PathBuf, RefusedLine> {
+        let path = self.list.path(option, index)?;
+        let outside = self.mount.as_ref().and_then(|(inside, outside)| {
+            Some(outside.join(path.strip_prefix(inside).ok()?).components().collect())
+        });
+        Ok(outside.unwrap_or(path))
+    }
+
+    /// Returns the argument of `option`, a file that the server opens for each client. After
+    /// `chroot`, its working directory is the new root, and `..` does not lead out of that.
+    pub(super) fn while_running(&self, option: &ConfigOption) -> Result<PathBuf, RefusedLine> {
+        let outside = self.at_start(option, 0)?;
+        let Some(root) = &self.chroot else { return Ok(outside) };
+        let mut inside = PathBuf::new();
+        for component in Path::new(option.value()).components() {
+            match component {
+                Component::Normal(name) => inside.push(name),
+                Component::ParentDir => _ = inside.pop(),
+                Component::Prefix(_) | Component::RootDir | Component::CurDir => {}
+            }
+        }
+        Ok(root.join(inside).components().collect())
+    }
+}
+
+/// Returns the files of `ca` and `cert` if there are both and this machine has neither. The server
+/// could not start like that, so it sees other paths than jeton assumed.
+fn missing_certificates(server: &VpnServer) -> Option<[&Path; 2]> {
+    let [ca, cert] = [&server.ca, &server.cert].map(|source| match &source.as_ref()?.value {
+        PemSource::File(path) => matches!(path.try_exists(), Ok(false)).then_some(path.as_path()),
+        PemSource::Inline(_) => None,
+    });
+    Some([ca?, cert?])
+}
+
+/// Returns the directory above that of the configuration, if the server's certificates are found
+/// only from there: it is started with `--cd /etc/openvpn --config server/server.conf`.
+pub(super) fn other_directory(server: &VpnServer) -> Option<PathBuf> {
+    let (own, files) = (server.file.parent()?, missing_certificates(server)?);
+    let above = own.parent().filter(|_| server.directory == own)?;
+    let is_above =
+        |file: &Path| file.strip_prefix(own).is_ok_and(|rest| above.join(rest).is_file());
+    files.into_iter().all(is_above).then(|| above.to_owned())
+}
+
+/// Returns where a container has the directory of the configuration, and that directory, if the
+/// server's certificates are found only by that.
+pub(super) fn mount(server: &VpnServer) -> Option<(PathBuf, PathBuf)> {
+    let (outside, files @ [ca, _]) = (server.file.parent()?, missing_certificates(server)?);
+    let is_mount = |inside: &&Path| {
+        let is_there =
+            |file: &Path| file.strip_prefix(inside).is_ok_and(|rest| outside.join(rest).is_file());
+        // Otherwise the files were deleted, and these are copies.
+        let is_elsewhere = !inside.starts_with(outside) && !outside.starts_with(inside);
+        is_elsewhere && files.into_iter().all(is_there)
+    };
+    ca.ancestors().find(is_mount).map(|inside| (inside.to_owned(), outside.to_owned()))
+}
+
+/// Returns the status file and the file with the process id that the systemd unit for the
+/// configuration `file` names on the command line.
+///
+/// Source: `openvpn-server@.service` of OpenVPN, and `openvpn@.service` of Debian.
+pub(super) fn of_unit(file: &Path) -> (Option<PathBuf>, Option<PathBuf>) {
+    let name = file.file_name().and_then(|name| name.to_str()?.strip_suffix(".conf"));
+    match (file.parent().and_then(Path::to_str), name) {
+        (Some("/etc/openvpn/server"), Some(name)) => {
+            (Some(format!("/run/openvpn-server/status-{name}.log").into()), None)
+        }
+        (Some("/etc/openvpn"), Some(name)) => (
+            Some(format!("/run/openvpn/{name}.status").into()),
+            Some(format!("/run/openvpn/{name}.pid").into()),
+        ),
+        _ => (None, None),
+    }
+}

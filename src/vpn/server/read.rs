@@ -1,0 +1,278 @@
+//! Reads the configuration of a server into its value.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use zeroize::Zeroizing;
+
+use super::argument::{line, located, number, text};
+use super::key_digest::key_digest;
+use super::paths::{self, ServerPaths};
+use super::value::{
+    ControlChannelKey, ControlChannelKind, CrlVerify, Located, ManagementAddress,
+    ManagementInterface, ManagementPassword, PemSource, StatusOutput, VpnServer,
+};
+use super::{admission, known, transport};
+use crate::failure::Failure;
+use crate::os::input;
+use crate::profile::ProfileError;
+use crate::profile::server::option_list::{OptionList, ServerError};
+use crate::profile::server::syntax::{ConfigOption, RefusedLine};
+
+/// The default of `reneg-sec` and of `tran-window`, in seconds.
+const HOUR: u32 = 3600;
+
+/// The default of `hand-window`, in seconds.
+const HANDSHAKE: u32 = 60;
+
+/// With these options the server needs its management interface for another program, or a
+/// connection to that interface signals it.
+const RESERVING: [&str; 6] = [
+    "management-client-auth",
+    "management-external-cert",
+    "management-external-key",
+    "management-hold",
+    "management-query-passwords",
+    "management-signal",
+];
+
+impl VpnServer {
+    /// Reads the server that is started with the file at `path`.
+    pub(crate) fn read(path: &Path) -> Result<Self, ServerError> {
+        let mut list = OptionList::read(path)?;
+        let unknown_options = known::sift(&mut list.options)?;
+        let mut server = interpret(&list, None)?;
+        if let Some(directory) = paths::other_directory(&server) {
+            list.directory = directory;
+            server = interpret(&list, None)?;
+        } else if let Some(mount) = paths::mount(&server) {
+            server = interpret(&list, Some(mount))?;
+        }
+        Ok(Self { unknown_options, ..server })
+    }
+
+    /// Reads the password of the management interface; `None` if it has none. OpenVPN takes it only
+    /// from a file or from the terminal, never from its configuration.
+    pub(crate) fn management_password(&self) -> io::Result<Option<Zeroizing<String>>> {
+        match self.management.as_ref().and_then(|management| management.value.password.as_ref()) {
+            None => Ok(None),
+            Some(ManagementPassword::Typed) => {
+                Err(io::Error::other("it was typed when the server started, and is in no file"))
+            }
+            Some(ManagementPassword::File(path)) => {
+                let bytes = input::bytes(path, input::KEY_MAX)?;
+                let first = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
+                let text = Zeroizing::new(String::from_utf8_lossy(first).into_owned());
+                Ok(Some(Zeroizing::new(text.trim_end_matches('\r').to_owned())))
+            }
+        }
+    }
+}
+
+/// Returns what the options mean that `known::sift` has kept.
+pub(super) fn interpret(
+    list: &OptionList,
+    mount: Option<(PathBuf, PathBuf)>,
+) -> Result<VpnServer, RefusedLine> {
+    let paths = ServerPaths::new(list, mount)?;
+    let file = list.files.first().cloned().unwrap_or_default();
+    let at_start = |name: &str| {
+        list.last(&[name]).map(|one| paths.at_start(one, 0).map(|at| located(one, at))).transpose()
+    };
+    let while_running = |name: &str| {
+        let option = list.last(&[name]);
+        option.map(|one| paths.while_running(one).map(|at| located(one, at))).transpose()
+    };
+    let pem = |name: &str| list.last(&[name]).map(|one| pem_source(one, &paths)).transpose();
+    let seconds = |name: &str, default: u32| number(list, name).map_or(default, |one| one.value);
+    let (unit_status, unit_pid_file) = paths::of_unit(&file);
+    let status = at_start("status")?
+        .map(|status| StatusOutput { file: status.value, place: Some(status.place) })
+        .or_else(|| unit_status.map(|file| StatusOutput { file, place: None }));
+    let port_share = list.last(&["port-share"]).map(|one| {
+        located(one, (one.value().to_owned(), one.arg(1).unwrap_or_default().to_owned()))
+    });
+    Ok(VpnServer {
+        file,
+        files: list.files.clone(),
+        directory: list.directory.clone(),
+        mounted_at: paths.mount.as_ref().map(|(inside, _)| inside.clone()),
+        unknown_options: Vec::new(),
+        listeners: transport::listeners(list)?,
+        device: transport::device(list)?,
+        negotiation: transport::negotiation(list)?,
+        control_keys: control_keys(list, &paths)?,
+        ca: pem("ca")?,
+        ca_directory: while_running("capath")?,
+        cert: pem("cert")?,
+        extra_certs: pem("extra-certs")?,
+        pkcs12: line(list, "pkcs12"),
+        crl: list.last(&["crl-verify"]).map(|one| crl(one, list, &paths)).transpose()?,
+        crl_is_relative: list
+            .last(&["crl-verify"])
+            .is_some_and(|one| !one.is_inline && Path::new(one.value()).is_relative()),
+        secret_files: secret_files(list, &paths)?,
+        user: text(list, "user"),
+        group: text(list, "group"),
+        chroot: at_start("chroot")?,
+        management: list
+            .last(&["management"])
+            .map(|one| management(one, list, &paths))
+            .transpose()?,
+        gate: admission::gate(list),
+        login: admission::login(list)?,
+        peer: admission::peer(list)?,
+        name_rules: admission::name_rules(list),
+        duplicate_cn: line(list, "duplicate-cn"),
+        client_config_dir: while_running("client-config-dir")?,
+        ccd_exclusive: line(list, "ccd-exclusive"),
+        pool_file: at_start("ifconfig-pool-persist")?,
+        status,
+        port_share,
+        pid_file: at_start("writepid")?.map(|file| file.value).or(unit_pid_file),
+        reneg_seconds: seconds("reneg-sec", HOUR),
+        transition_seconds: seconds("tran-window", HOUR),
+        handshake_seconds: seconds("hand-window", HANDSHAKE),
+        max_clients: number(list, "max-clients"),
+        is_multi_client: list.last(&["server", "server-ipv6", "server-bridge"]).is_some()
+            || list.last(&["mode"]).is_some_and(|mode| mode.value() == "server"),
+    })
+}
+
+fn secret_files(list: &OptionList, paths: &ServerPaths<'_>) -> Result<Vec<PathBuf>, RefusedLine> {
+    let mut files = Vec::new();
+    for option in &list.options {
+        let index = match option.name() {
+            "key" | "pkcs12" | "askpass" | "auth-gen-token-secret" | "secret" => 0,
+            "management" => 2,
+            _ if option.is_inline && option.value().contains("PRIVATE KEY-----") => 0,
+            _ => continue,
+        };
+        if option.is_inline {
+            files.push(option.place.file.clone());
+        } else if option.arg(index).is_some_and(|file| file != "stdin") {
+            files.push(paths.at_start(option, index)?);
+        }
+    }
+    files.sort();
+    files.dedup();
+    Ok(files)
+}
+
+fn pem_source(
+    option: &ConfigOption,
+    paths: &ServerPaths<'_>,
+) -> Result<Located<PemSource>, RefusedLine> {
+    let source = if option.is_inline {
+        PemSource::Inline(option.public_blocks())
+    } else {
+        PemSource::File(paths.at_start(option, 0)?)
+    };
+    Ok(located(option, source))
+}
+
+fn crl(
+    option: &ConfigOption,
+    list: &OptionList,
+    paths: &ServerPaths<'_>,
+) -> Result<Located<CrlVerify>, RefusedLine> {
+    if option.arg(1).is_some_and(|flag| flag != "dir") {
+        return Err(option.refused("takes only `dir` after the path"));
+    }
+    // A later line without `dir` does not take it back.
+    let is_directory = list.all(&["crl-verify"]).any(|one| one.arg(1).is_some());
+    let crl = match (option.is_inline, is_directory) {
+        (true, _) => CrlVerify::Inline(option.public_blocks()),
+        (false, true) => CrlVerify::Directory(paths.while_running(option)?),
+        (false, false) => CrlVerify::File(paths.while_running(option)?),
+    };
+    Ok(located(option, crl))
+}
+
+fn control_keys(
+    list: &OptionList,
+    paths: &ServerPaths<'_>,
+) -> Result<Vec<ControlChannelKey>, RefusedLine> {
+    let direction = match list.key_direction() {
+        None => None,
+        Some(("0", _)) => Some(0),
+        Some(("1", _)) => Some(1),
+        Some((_, option)) => return Err(option.refused("has a direction other than 0 and 1")),
+    };
+    if let (Some(_), Some(crypt)) = (list.last(&["tls-auth"]), list.last(&["tls-crypt"])) {
+        return Err(crypt.refused("cannot be combined with `tls-auth`"));
+    }
+    let mut keys = Vec::new();
+    for kind in [ControlChannelKind::CryptV2, ControlChannelKind::Crypt, ControlChannelKind::Auth] {
+        let Some(option) = list.last(&[&kind.to_string()]) else { continue };
+        let (file, inline_digest) = if option.is_inline {
+            let digest = key_digest(option.value()).ok_or_else(|| option.refused("has no key"))?;
+            (option.place.file.clone(), Some(digest))
+        } else {
+            (paths.at_start(option, 0)?, None)
+        };
+        let direction = direction.filter(|_| kind == ControlChannelKind::Auth);
+        let place = option.place.clone();
+        keys.push(ControlChannelKey { kind, direction, file, inline_digest, place });
+    }
+    Ok(keys)
+}
+
+fn management(
+    option: &ConfigOption,
+    list: &OptionList,
+    paths: &ServerPaths<'_>,
+) -> Result<Located<ManagementInterface>, RefusedLine> {
+    // A later line takes back neither `unix` nor a password.
+    let address = if list.all(&["management"]).any(|one| one.arg(1) == Some("unix")) {
+        ManagementAddress::Unix(paths.at_start(option, 0)?)
+    } else {
+        ManagementAddress::Tcp {
+            host: option.value().to_owned(),
+            port: transport::port(option, 1)?,
+        }
+    };
+    let password = match list.all(&["management"]).rfind(|one| one.arg(2).is_some()) {
+        None => None,
+        Some(one) if one.arg(2) == Some("stdin") => Some(ManagementPassword::Typed),
+        Some(one) => Some(ManagementPassword::File(paths.at_start(one, 2)?)),
+    };
+    let interface = ManagementInterface {
+        address,
+        password,
+        connects_out: list.last(&["management-client"]).is_some(),
+        is_reserved: list.last(&RESERVING).is_some(),
+        client_user: text(list, "management-client-user").map(|user| user.value),
+        client_group: text(list, "management-client-group").map(|group| group.value),
+    };
+    Ok(located(option, interface))
+}
+
+impl ServerError {
+    /// Returns `true` if this user may not read one of the files.
+    pub(crate) fn is_permission_denied(&self) -> bool {
+        let (Self::File(error) | Self::Include { source: error, .. }) = self else { return false };
+        matches!(error, ProfileError::Io { source, .. }
+            if source.kind() == io::ErrorKind::PermissionDenied)
+    }
+}
+
+impl From<ServerError> for Failure {
+    fn from(error: ServerError) -> Self {
+        let hint = match &error {
+            ServerError::File(_) | ServerError::Include { .. } if error.is_permission_denied() => {
+                "run this as root, or as the user of the server"
+            }
+            ServerError::File(_) | ServerError::NotAServer(_) => {
+                "name the file that the server is started with, such as \
+                 /etc/openvpn/server/server.conf"
+            }
+            ServerError::Include { .. } => {
+                "correct that line; if the server starts in another directory, name that with `cd` \
+                 above it"
+            }
+            ServerError::Line(_) => "correct that line",
+        };
+        Self::new(&error, hint)
+    }
+}

@@ -1,0 +1,467 @@
+//! What jeton knows of an OpenVPN server. Pure.
+//!
+//! Every path is absolute and as this machine sees it: resolved through the working directory, `cd`
+//! and, where OpenVPN opens the file after it, `chroot`. Symbolic links are not followed. A `None`
+//! or an empty list means that the configuration does not have the option.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use crate::profile::Passwords;
+use crate::profile::server::syntax::ConfigLine;
+
+/// One instance of OpenVPN. It has no secret.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct VpnServer {
+    /// The file that the server is started with.
+    pub(crate) file: PathBuf,
+    /// That file, then all that it includes.
+    pub(crate) files: Vec<PathBuf>,
+    /// The working directory, after the last `cd`.
+    pub(crate) directory: PathBuf,
+    /// For a server in a container: the path that the directory of `file` has in there.
+    pub(crate) mounted_at: Option<PathBuf>,
+    /// The lines with options that neither 2.6 nor 2.7 has. These versions do not start with them.
+    pub(crate) unknown_options: Vec<ConfigLine>,
+    /// Where it listens: at least one, and several only in 2.7.
+    pub(crate) listeners: Vec<VpnListener>,
+    /// From `dev-type`, or else from the name in `dev`.
+    pub(crate) device: Option<Located<DeviceType>>,
+    /// Ciphers and the like.
+    pub(crate) negotiation: Negotiation,
+    /// `tls-auth`, `tls-crypt` and `tls-crypt-v2`. A server may have the last beside one of the
+    /// others, and then takes clients with either. `tls-crypt-v2` comes first.
+    pub(crate) control_keys: Vec<ControlChannelKey>,
+    /// `ca`.
+    pub(crate) ca: Option<Located<PemSource>>,
+    /// `capath`.
+    pub(crate) ca_directory: Option<Located<PathBuf>>,
+    /// `cert`.
+    pub(crate) cert: Option<Located<PemSource>>,
+    /// `extra-certs`.
+    pub(crate) extra_certs: Option<Located<PemSource>>,
+    /// `pkcs12`, which has the server's certificate and, without `ca`, the authorities. jeton does
+    /// not look into it.
+    pub(crate) pkcs12: Option<ConfigLine>,
+    /// `crl-verify`.
+    pub(crate) crl: Option<Located<CrlVerify>>,
+    /// Whether its path is relative, so that the server needs no access above its working directory.
+    pub(crate) crl_is_relative: bool,
+    /// The files with a private key, a passphrase or a password of the server, inline ones too. The
+    /// key of the control channel does not count: clients have it.
+    pub(crate) secret_files: Vec<PathBuf>,
+    /// `user`: a name.
+    pub(crate) user: Option<Located<String>>,
+    /// `group`: a name.
+    pub(crate) group: Option<Located<String>>,
+    /// `chroot`.
+    pub(crate) chroot: Option<Located<PathBuf>>,
+    /// `management`.
+    pub(crate) management: Option<Located<ManagementInterface>>,
+    /// The lines through which the server asks `jeton gate`.
+    pub(crate) gate: GateLines,
+    /// What it asks of a login.
+    pub(crate) login: LoginRules,
+    /// What it asks of a client's certificate, besides a chain to `ca`.
+    pub(crate) peer: PeerChecks,
+    /// Every option that may key on the common name, except `duplicate-cn`.
+    pub(crate) name_rules: Vec<NameRule>,
+    /// `duplicate-cn`.
+    pub(crate) duplicate_cn: Option<ConfigLine>,
+    /// `client-config-dir`.
+    pub(crate) client_config_dir: Option<Located<PathBuf>>,
+    /// `ccd-exclusive`.
+    pub(crate) ccd_exclusive: Option<ConfigLine>,
+    /// `ifconfig-pool-persist`, which has an address for each common name.
+    pub(crate) pool_file: Option<Located<PathBuf>>,
+    /// `status`, or else the file that the systemd unit of this configuration names.
+    pub(crate) status: Option<StatusOutput>,
+    /// `port-share`: the host and the port that get all other connections.
+    pub(crate) port_share: Option<Located<(String, String)>>,
+    /// `writepid`, or else the file that the systemd unit of this configuration names.
+    pub(crate) pid_file: Option<PathBuf>,
+    /// The upper bound of `reneg-sec`, in seconds; 0 if the server never renegotiates.
+    pub(crate) reneg_seconds: u32,
+    /// `tran-window`, in seconds.
+    pub(crate) transition_seconds: u32,
+    /// `hand-window`, in seconds.
+    pub(crate) handshake_seconds: u32,
+    /// `max-clients`.
+    pub(crate) max_clients: Option<Located<u32>>,
+    /// Whether it takes many clients (`mode server`), and not one peer (only `tls-server`).
+    pub(crate) is_multi_client: bool,
+}
+
+/// A value, and the line that decides it.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Located<T> {
+    pub(crate) value: T,
+    pub(crate) place: ConfigLine,
+}
+
+/// A socket on which the server takes clients.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct VpnListener {
+    /// The address or name in `local`; `None` for all addresses.
+    pub(crate) local: Option<String>,
+    /// 0 if the system chooses one.
+    pub(crate) port: u16,
+    pub(crate) protocol: VpnProtocol,
+    /// The `4` or `6` of `proto`.
+    pub(crate) family: Option<IpFamily>,
+    /// `bind ipv6only`: a socket for IPv6 takes no clients over IPv4.
+    pub(crate) is_ipv6_only: bool,
+    /// The line that sets the port; `None` for the default.
+    pub(crate) port_place: Option<ConfigLine>,
+    /// The line that sets the protocol; `None` for the default.
+    pub(crate) protocol_place: Option<ConfigLine>,
+}
+
+/// It displays as `udp` or `tcp`.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum VpnProtocol {
+    Udp,
+    Tcp,
+}
+
+impl VpnProtocol {
+    /// Parses a protocol as OpenVPN spells it, such as `tcp6-server`.
+    pub(crate) fn parse(name: &str) -> Option<(Self, Option<IpFamily>)> {
+        let (protocol, rest) = match name.split_at_checked(3)? {
+            ("udp", rest) => (Self::Udp, rest),
+            ("tcp", rest) => {
+                let role = ["-server", "-client"].iter().find_map(|role| rest.strip_suffix(role));
+                (Self::Tcp, role.unwrap_or(rest))
+            }
+            _ => return None,
+        };
+        match rest {
+            "" => Some((protocol, None)),
+            "4" => Some((protocol, Some(IpFamily::V4))),
+            "6" => Some((protocol, Some(IpFamily::V6))),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for VpnProtocol {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Udp => "udp",
+            Self::Tcp => "tcp",
+        })
+    }
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum IpFamily {
+    V4,
+    V6,
+}
+
+/// It displays as `tun`, `tap` or `null`.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum DeviceType {
+    Tun,
+    Tap,
+    Null,
+}
+
+impl DeviceType {
+    /// Returns the type that the name of a device begins with, as in `tun0`.
+    pub(crate) fn of_name(name: &str) -> Option<Self> {
+        [Self::Tun, Self::Tap, Self::Null]
+            .into_iter()
+            .find(|one| name.starts_with(&one.to_string()))
+    }
+}
+
+impl fmt::Display for DeviceType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Tun => "tun",
+            Self::Tap => "tap",
+            Self::Null => "null",
+        })
+    }
+}
+
+/// What client and server must agree on. Names are spelled as in the configuration.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Negotiation {
+    /// `data-ciphers` or `ncp-ciphers`; see [`VpnServer::data_ciphers`].
+    pub(crate) data_ciphers: Option<Located<Vec<String>>>,
+    /// `data-ciphers-fallback`.
+    pub(crate) fallback_cipher: Option<Located<String>>,
+    /// `cipher`, which 2.6 does not offer to clients.
+    pub(crate) cipher: Option<Located<String>>,
+    /// `compat-mode`: major and minor version.
+    pub(crate) compat_mode: Option<(u32, u32)>,
+    /// `auth`; the default is SHA1. It matters with `tls-auth`, and with ciphers that are no AEAD.
+    pub(crate) auth: Option<Located<String>>,
+    /// `tls-groups`. With OpenSSL 3, OpenVPN ignores `ecdh-curve`.
+    pub(crate) groups: Option<Located<Vec<String>>>,
+    /// `tls-version-min`, as the minor version: 2 for TLS 1.2, which is the default.
+    pub(crate) tls_min: Option<Located<u8>>,
+    /// `tls-version-max`, as the minor version.
+    pub(crate) tls_max: Option<Located<u8>>,
+    /// `tls-cipher`, for TLS up to 1.2.
+    pub(crate) tls_ciphers: Option<Located<Vec<String>>>,
+    /// `tls-ciphersuites`, for TLS 1.3.
+    pub(crate) tls_suites: Option<Located<Vec<String>>>,
+    /// `tls-cert-profile`.
+    pub(crate) cert_profile: Option<Located<String>>,
+    /// The later one of `comp-lzo` and `compress`.
+    pub(crate) compression: Option<Located<Compression>>,
+    /// Whether it pushes `comp-lzo` or `compress`, so that clients need no line of their own.
+    pub(crate) pushes_compression: bool,
+    /// `fragment`, which both sides must have or lack.
+    pub(crate) fragment: Option<Located<u32>>,
+    /// `tun-mtu`.
+    pub(crate) tun_mtu: Option<Located<u32>>,
+}
+
+/// How packets are framed for compression.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Compression {
+    /// `comp-lzo`, with its argument.
+    CompLzo(Option<String>),
+    /// `compress`, with its argument.
+    Compress(Option<String>),
+    /// `compress migrate`: clients may have any framing, or none.
+    Migrate,
+}
+
+/// A key that protects the control channel.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct ControlChannelKey {
+    pub(crate) kind: ControlChannelKind,
+    /// The server's direction of a `tls-auth` key, 0 or 1. Clients need the other one, or none if
+    /// the server has none.
+    pub(crate) direction: Option<u8>,
+    /// The file that has the key: for an inline key, the configuration's file with the block.
+    pub(crate) file: PathBuf,
+    /// Only for an inline key: its [`key_digest`](super::key_digest).
+    pub(crate) inline_digest: Option<String>,
+    pub(crate) place: ConfigLine,
+}
+
+/// It displays as the name of the option.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ControlChannelKind {
+    Auth,
+    Crypt,
+    CryptV2,
+}
+
+impl fmt::Display for ControlChannelKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Auth => "tls-auth",
+            Self::Crypt => "tls-crypt",
+            Self::CryptV2 => "tls-crypt-v2",
+        })
+    }
+}
+
+/// Where certificates are.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum PemSource {
+    /// It may have a private key, too.
+    File(PathBuf),
+    /// The certificates and lists of an inline block, and nothing else of it.
+    Inline(String),
+}
+
+/// What `crl-verify` names.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum CrlVerify {
+    /// A file of lists, which the server reads again when it changes.
+    File(PathBuf),
+    /// A directory with a file for each revoked serial number, named in decimal.
+    Directory(PathBuf),
+    /// The lists of an inline block, which only a restart changes.
+    Inline(String),
+}
+
+/// The management interface.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct ManagementInterface {
+    pub(crate) address: ManagementAddress,
+    /// [`VpnServer::management_password`] reads it.
+    pub(crate) password: Option<ManagementPassword>,
+    /// `management-client`: the server connects to the address, and does not listen on it.
+    pub(crate) connects_out: bool,
+    /// Whether another program has to stay connected (`management-client-auth`, `management-hold`,
+    /// `management-external-key`), or leaving signals the server (`management-signal`). The server
+    /// talks to one program at a time.
+    pub(crate) is_reserved: bool,
+    /// `management-client-user`.
+    pub(crate) client_user: Option<String>,
+    /// `management-client-group`.
+    pub(crate) client_group: Option<String>,
+}
+
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ManagementAddress {
+    Unix(PathBuf),
+    /// The host may be `tunnel`, for the server's address in the VPN.
+    Tcp {
+        host: String,
+        port: u16,
+    },
+}
+
+/// Where the password of the management interface is.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ManagementPassword {
+    /// In the first line of this file.
+    File(PathBuf),
+    /// It was typed when the server started.
+    Typed,
+}
+
+/// The options that the gate needs.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct GateLines {
+    /// `tls-crypt-v2-verify`, split into words. If the second one is not `gate`, only the program
+    /// is kept: the arguments of other programs may be secrets. See [`VpnServer::asks_gate`].
+    pub(crate) command: Option<Located<Vec<String>>>,
+    /// `script-security`; the default is 1, and the gate needs 2.
+    pub(crate) script_security: Option<Located<u32>>,
+    /// `tls-crypt-v2-max-age` of 2.7, in days.
+    pub(crate) max_age_days: Option<Located<u32>>,
+}
+
+/// What the server asks of a login. See [`VpnServer::passwords`].
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct LoginRules {
+    /// `auth-user-pass-verify`, `management-client-auth`, or a plugin that is known to check
+    /// passwords; the value is the option's name.
+    pub(crate) checker: Option<Located<String>>,
+    /// A plugin of which jeton does not know whether it checks passwords; the value is its file
+    /// name.
+    pub(crate) unknown_plugin: Option<Located<String>>,
+    /// `auth-user-pass-optional`.
+    pub(crate) password_optional: Option<ConfigLine>,
+    /// `verify-client-cert none` or `optional`.
+    pub(crate) certificate_optional: Option<ConfigLine>,
+    /// `verify-client-cert none`: the server asks for no certificate, so no list applies.
+    pub(crate) ignores_certificates: bool,
+    /// `username-as-common-name`.
+    pub(crate) username_as_common_name: Option<ConfigLine>,
+    /// `auth-gen-token`.
+    pub(crate) generates_tokens: Option<ConfigLine>,
+}
+
+/// What the server asks of a client's certificate.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct PeerChecks {
+    /// `peer-fingerprint`: SHA-256 in upper case with colons. The place is the first line.
+    pub(crate) fingerprints: Option<Located<Vec<String>>>,
+    /// `verify-hash`: the fingerprints, of which the certificate just above the client's must have
+    /// one; SHA-1 or SHA-256, spelled as above.
+    pub(crate) issuer_fingerprints: Option<Located<Vec<String>>>,
+    /// `verify-x509-name`: the name, and `subject`, `name` or `name-prefix`.
+    pub(crate) x509_name: Option<Located<(String, String)>>,
+    /// `x509-username-field`, unless it is just `CN`: the fields that make the common name.
+    pub(crate) username_fields: Option<Located<Vec<String>>>,
+    /// `remote-cert-eku`, or what `remote-cert-tls` stands for: `TLS Web Client Authentication`.
+    pub(crate) extended_key_usage: Option<Located<String>>,
+    /// `remote-cert-ku`: the certificate must have all bits of one of them. It is empty if any key
+    /// usage will do, as with `remote-cert-tls`.
+    pub(crate) key_usage: Option<Located<Vec<u32>>>,
+    /// `ns-cert-type`: `client` or `server`.
+    pub(crate) ns_cert_type: Option<Located<String>>,
+    /// `tls-verify`: a script decides, too.
+    pub(crate) script: Option<ConfigLine>,
+}
+
+/// An option that may key on the common name.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct NameRule {
+    /// Such as `client-config-dir`.
+    pub(crate) option: String,
+    pub(crate) place: ConfigLine,
+}
+
+/// The file in which the server lists its clients.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct StatusOutput {
+    pub(crate) file: PathBuf,
+    /// `None` if the systemd unit names the file; a server that is started otherwise has none.
+    pub(crate) place: Option<ConfigLine>,
+}
+
+impl VpnServer {
+    /// Returns the name of its file, such as `server.conf`.
+    pub(crate) fn name(&self) -> String {
+        self.file.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Returns the file of `crl-verify FILE`.
+    pub(crate) fn crl_file(&self) -> Option<&PathBuf> {
+        match &self.crl.as_ref()?.value {
+            CrlVerify::File(file) => Some(file),
+            CrlVerify::Directory(_) | CrlVerify::Inline(_) => None,
+        }
+    }
+
+    /// Returns the control channel key of this kind.
+    pub(crate) fn control_key(&self, kind: ControlChannelKind) -> Option<&ControlChannelKey> {
+        self.control_keys.iter().find(|key| key.kind == kind)
+    }
+
+    /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
+    /// `gate` in its path, and `script-security` allows that.
+    pub(crate) fn asks_gate(&self) -> bool {
+        let is_gate = |words: &[String]| match words {
+            [_, second, ..] => second == "gate",
+            [script] => script.contains("jeton") && script.contains("gate"),
+            [] => false,
+        };
+        self.gate.command.as_ref().is_some_and(|command| is_gate(&command.value))
+            && self.gate.script_security.as_ref().is_some_and(|level| level.value >= 2)
+    }
+
+    /// Returns what `profiles.passwords` should be. An unknown plugin counts as checking passwords.
+    pub(crate) const fn passwords(&self) -> Passwords {
+        let login = &self.login;
+        if login.checker.is_none() && login.unknown_plugin.is_none() {
+            Passwords::None
+        } else if login.certificate_optional.is_some() {
+            Passwords::Asked
+        } else {
+            Passwords::AskedWithCertificate
+        }
+    }
+
+    /// Returns the ciphers that it offers for the data channel, in upper case, with the defaults
+    /// and what `compat-mode` adds.
+    pub(crate) fn data_ciphers(&self) -> Vec<String> {
+        const DEFAULT: [&str; 3] = ["AES-256-GCM", "AES-128-GCM", "CHACHA20-POLY1305"];
+        let Negotiation { data_ciphers, cipher, compat_mode, .. } = &self.negotiation;
+        let default = ["DEFAULT".to_owned()];
+        let listed = data_ciphers.as_ref().map_or(default.as_slice(), |list| list.value.as_slice());
+        let old = cipher.as_ref().filter(|_| compat_mode.is_some_and(|version| version < (2, 5)));
+        let mut ciphers = Vec::new();
+        for name in listed.iter().chain(old.map(|cipher| &cipher.value)) {
+            match name.trim_start_matches('?') {
+                "DEFAULT" => ciphers.extend(DEFAULT.map(str::to_owned)),
+                name => ciphers.push(name.to_ascii_uppercase()),
+            }
+        }
+        ciphers
+    }
+}
