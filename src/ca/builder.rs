@@ -27,10 +27,12 @@ use crate::token::UnixSeconds;
 pub(super) enum CertificateUsage {
     /// A client of the VPN.
     Client,
-    /// An authority that may issue certificates for clients and servers only, not for authorities.
+    /// An authority that may issue certificates for clients only, not for authorities.
     LastAuthority,
-    /// An authority without one above it.
+    /// An authority without one above it, below which only clients are valid.
     Root,
+    /// An authority without one above it, below which servers are valid, too.
+    UnlimitedRoot,
 }
 
 /// The names in a certificate, and what it is for.
@@ -79,9 +81,9 @@ impl BuilderProfile for Content {
         let constraints = BasicConstraints { ca: is_ca, path_len_constraint };
         let usages = match self.usage {
             CertificateUsage::Client => KeyUsages::DigitalSignature.into(),
-            CertificateUsage::LastAuthority | CertificateUsage::Root => {
-                KeyUsages::KeyCertSign | KeyUsages::CRLSign
-            }
+            CertificateUsage::LastAuthority
+            | CertificateUsage::Root
+            | CertificateUsage::UnlimitedRoot => KeyUsages::KeyCertSign | KeyUsages::CRLSign,
         };
         let mut all = vec![
             (&constraints).to_extension(&self.subject, &[])?,
@@ -89,7 +91,9 @@ impl BuilderProfile for Content {
             (&issuer).to_extension(&self.subject, &[])?,
             (&KeyUsage(usages)).to_extension(&self.subject, &[])?,
         ];
-        if !is_ca {
+        // OpenSSL checks the purpose of each certificate in a chain. So a thief of an authority's
+        // key cannot pass for the VPN server.
+        if self.usage != CertificateUsage::UnlimitedRoot {
             let for_clients = ExtendedKeyUsage(vec![ID_KP_CLIENT_AUTH]);
             all.push((&for_clients).to_extension(&self.subject, &[])?);
         }

@@ -190,7 +190,7 @@ fn is_root(certificate: &Certificate) -> bool {
 }
 
 /// Returns `true` if the key of `issuer` signed `certificate`.
-pub(super) fn has_issued(issuer: &Certificate, certificate: &Certificate) -> bool {
+pub(crate) fn has_issued(issuer: &Certificate, certificate: &Certificate) -> bool {
     let (issuer, content) = (issuer.tbs_certificate(), certificate.tbs_certificate());
     issuer.subject() == content.issuer()
         && content.to_der().is_ok_and(|content| {

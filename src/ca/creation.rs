@@ -6,6 +6,7 @@ use std::path::Path;
 
 use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _, EncodePem as _};
+use x509_cert::ext::pkix::ExtendedKeyUsage;
 use x509_cert::name::Name;
 use x509_cert::request::{CertReq, RequestBuilder};
 use zeroize::Zeroizing;
@@ -21,6 +22,40 @@ use crate::token::UnixSeconds;
 
 /// How long before its creation an authority is valid, in seconds.
 const BACKDATED: u64 = 60 * 60;
+
+/// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
+pub(crate) const NAME_LEN_MAX: usize = 64;
+
+/// What a new authority is called.
+#[derive(Clone, Copy, Debug)]
+pub enum AuthorityName<'a> {
+    /// Exactly this.
+    Given(&'a str),
+    /// `jeton CA`, the host of the links if it fits, and the start of the key's identifier. OpenVPN
+    /// finds revocation lists by name, so two authorities must not share one.
+    ForHost(Option<&'a str>),
+}
+
+impl<'a> From<&'a str> for AuthorityName<'a> {
+    fn from(name: &'a str) -> Self {
+        Self::Given(name)
+    }
+}
+
+impl AuthorityName<'_> {
+    fn of(self, signer: &Signer) -> Result<Name, CaError> {
+        let host = match self {
+            Self::Given(name) => return builder::common_name(name),
+            Self::ForHost(host) => host,
+        };
+        let identifier = builder::identifier_of(&signer.public_key()?)?;
+        let start = identifier.0.as_bytes().iter().take(4);
+        let start: String = start.map(|byte| format!("{byte:02x}")).collect();
+        let named = host.map(|host| format!("jeton CA {host} {start}"));
+        let named = named.filter(|name| name.len() <= NAME_LEN_MAX);
+        builder::common_name(&named.unwrap_or_else(|| format!("jeton CA {start}")))
+    }
+}
 
 /// A new authority, in memory only.
 pub struct NewAuthority {
@@ -42,9 +77,13 @@ impl NewAuthority {
     /// # Errors
     ///
     /// An error of signing or encoding.
-    pub fn root(name: &str, now: UnixSeconds, until: UnixSeconds) -> Result<Self, CaError> {
+    pub fn root<'a>(
+        name: impl Into<AuthorityName<'a>>,
+        now: UnixSeconds,
+        until: UnixSeconds,
+    ) -> Result<Self, CaError> {
         let signer = Signer::generate()?;
-        let subject = builder::common_name(name)?;
+        let subject = name.into().of(&signer)?;
         let key = signer.public_key()?;
         let content = Content {
             subject: subject.clone(),
@@ -63,9 +102,9 @@ impl NewAuthority {
     /// # Errors
     ///
     /// An error of signing or encoding.
-    pub fn under(
+    pub fn under<'a>(
         parent: &CertificateAuthority,
-        name: &str,
+        name: impl Into<AuthorityName<'a>>,
         now: UnixSeconds,
         until: UnixSeconds,
     ) -> Result<Self, CaError> {
@@ -79,9 +118,9 @@ impl NewAuthority {
     /// # Errors
     ///
     /// An error of signing or encoding.
-    pub fn requested(name: &str) -> Result<Self, CaError> {
+    pub fn requested<'a>(name: impl Into<AuthorityName<'a>>) -> Result<Self, CaError> {
         let signer = Signer::generate()?;
-        let certificates = request(&signer, builder::common_name(name)?)?;
+        let certificates = request(&signer, name.into().of(&signer)?)?;
         Ok(Self { certificates, key: signer.to_der() })
     }
 }
@@ -121,7 +160,12 @@ pub fn renew(
         return Err(CaError::OtherIssuer(certificate.issuer()));
     }
     let (usage, until) = if certificate.is_root() {
-        (CertificateUsage::Root, until)
+        // It may have issued the VPN server's certificate, which a limit would make invalid.
+        let usage = certificate.own().tbs_certificate().get_extension::<ExtendedKeyUsage>()?;
+        (
+            if usage.is_some() { CertificateUsage::Root } else { CertificateUsage::UnlimitedRoot },
+            until,
+        )
     } else {
         (CertificateUsage::LastAuthority, until.min(parent.not_after()))
     };

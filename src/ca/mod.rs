@@ -28,8 +28,12 @@ mod signer;
 
 pub use authority::CertificateAuthority;
 pub use chain::CertificateChain;
+pub(crate) use chain::has_issued;
 pub use client_key::{ClientKey, ClientPublicKey, REQUEST_LEN_MAX, RequestError};
-pub use creation::{NewAuthority, certificate_request, renew, request_renewal, sign_request};
+pub(crate) use creation::NAME_LEN_MAX;
+pub use creation::{
+    AuthorityName, NewAuthority, certificate_request, renew, request_renewal, sign_request,
+};
 #[cfg(test)]
 pub(crate) use crl_file::put_crl_after;
 pub use crl_file::{count_revoked, put_crl, signed_crl};

@@ -14,6 +14,7 @@ use crate::failure::Failure;
 use crate::keyring;
 use crate::os::clock::Clock;
 use crate::os::random;
+use crate::text::shell;
 use crate::token::url::PublicUrl;
 use crate::token::{KeyId, KeyPurpose, SigningKey};
 
@@ -38,7 +39,7 @@ pub(crate) enum Vpn {
     /// An OpenVPN PKI is created as well.
     Demo,
     /// `--openvpn`
-    Found(FoundServer),
+    Found(Box<FoundServer>),
 }
 
 #[derive(Debug)]
@@ -58,7 +59,7 @@ pub(crate) fn create(
     match &plan.vpn {
         Vpn::Demo => names.push("openvpn"),
         Vpn::Found(found) => {
-            names.extend(found.template.as_ref().map(|_| "client-template.txt"));
+            names.extend(found.files.iter().map(|(name, _)| *name));
             names.extend(found.authority.as_ref().map(|_| authority::files::DIR));
         }
         Vpn::Unknown => {}
@@ -76,8 +77,8 @@ pub(crate) fn create(
             demo::openvpn::write(&staging, "openvpn")?;
         }
         Vpn::Found(found) => {
-            if let Some(template) = &found.template {
-                staging.write("client-template.txt", 0o600, template)?;
+            for (name, text) in &found.files {
+                staging.write(name, 0o600, text)?;
             }
             if let Some(new) = &found.authority {
                 let dir = Path::new(authority::files::DIR);
@@ -197,13 +198,15 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
         steps.push(format!("jeton config check{named}"));
     }
     steps.push(layout.start_command());
-    if let Vpn::Found(FoundServer { authority: Some(_), crl: Some(crl), .. }) = &plan.vpn
+    if let Vpn::Found(server) = &plan.vpn
+        && let Some(crl) = &server.crl
         && layout.service
     {
-        let crl = crl.display();
+        let crl = shell::path(crl);
         steps.push(format!("systemctl enable --now jeton-crl@$(systemd-escape --path {crl})"));
     }
-    steps.push(format!("jeton mint{named} --user alice"));
+    let user = if let Vpn::Found(server) = &plan.vpn { server.user.as_str() } else { "alice" };
+    steps.push(format!("jeton mint{named} {}", shell::option("--user", user)));
     format!("{found}\nNext:\n  {}", steps.join("\n  "))
 }
 

@@ -1,10 +1,10 @@
 //! `jeton init`: creates everything that a node needs, or nothing.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 
-use crate::ca::NewAuthority;
+use crate::ca::{AuthorityName, NewAuthority};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::failure::Failure;
@@ -13,6 +13,7 @@ use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::authority::parent::Parent;
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{Plan, Vpn, admin_beside, create, listen, next_steps};
+use crate::setup::openvpn_server::{FoundServer, ServerSearch};
 use crate::setup::{authority, openvpn_server};
 use crate::token::url::PublicUrl;
 
@@ -22,6 +23,8 @@ Examples:
                                      for the OpenVPN server of this machine
   jeton init --openvpn /etc/openvpn/server --issue ...
                                      with a certificate of its own for each download
+  jeton init --openvpn /etc/openvpn/server --pki ~/easy-rsa/pki --template ~/base.conf ...
+                                     if these are not near the server
   jeton init --public-url https://vpn.example.com:8443
                                      set [profiles] by hand
   jeton init --dir node1 ...         in a directory, and not as the service of the packages
@@ -51,10 +54,23 @@ pub(crate) struct InitArgs {
 
     /// Serve the profiles of this OpenVPN server: its configuration, or the directory with it
     ///
-    /// This reads the configuration and looks for the easy-rsa PKI, the client template and the TLS
-    /// key beside it. It changes none of them.
+    /// This reads the configuration and looks for the PKI, the client template and the TLS key near
+    /// it. It changes none of them. A directory stands for all its instances that trust the same
+    /// authority. Repeat the option to name several.
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
-    openvpn: Option<PathBuf>,
+    openvpn: Vec<PathBuf>,
+
+    /// PKI of the server's clients, if it is not near the configuration
+    ///
+    /// With --issue, any directory with the certificate and the key of the authority will do, or
+    /// the certificate itself if NAME.key is beside it.
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::AnyPath, requires = "openvpn")]
+    pki: Option<PathBuf>,
+
+    /// Client configuration that all profiles are made from [default: that of the installer, or a
+    /// new one]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "openvpn")]
+    template: Option<PathBuf>,
 
     /// Give each download a certificate of its own, instead of one for each user
     ///
@@ -74,34 +90,38 @@ pub(crate) struct InitArgs {
 
 pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
     let layout = Layout::choose(args.dir.as_deref());
-    let vpn = match &args.openvpn {
-        Some(path) => {
-            let host = args.public_url.host();
-            let mut found = openvpn_server::find(path, host, args.issue, &layout)?;
-            if args.issue {
-                found.authority = Some(new_authority(&found.pki, &args)?);
-            }
-            Vpn::Found(found)
+    let mut listen = listen(&args.public_url);
+    let vpn = if args.demo {
+        Vpn::Demo
+    } else if args.openvpn.is_empty() {
+        Vpn::Unknown
+    } else {
+        let search = ServerSearch {
+            paths: &args.openvpn,
+            pki: args.pki.as_deref(),
+            template: args.template.as_deref(),
+            host: args.public_url.host(),
+            port: listen.port(),
+            issues: args.issue,
+        };
+        let mut found = openvpn_server::find(&search, &layout)?;
+        if args.issue {
+            found.authority = Some(new_authority(&found, &args)?);
         }
-        None if args.demo => Vpn::Demo,
-        None => Vpn::Unknown,
+        listen = found.shared_port.unwrap_or(listen);
+        Vpn::Found(Box::new(found))
     };
-    let plan = Plan {
-        listen: listen(&args.public_url),
-        admin: admin_beside(listen(&args.public_url)),
-        public_url: args.public_url,
-        vpn,
-    };
+    let plan = Plan { listen, admin: admin_beside(listen), public_url: args.public_url, vpn };
     let keys = create(&layout, &plan, &SystemClock)?;
     output::show(&keys.paths(&layout))?;
     output::remark(&next_steps(&layout, &plan));
     Ok(())
 }
 
-/// Creates the authority for downloads under that of `pki`.
-fn new_authority(pki: &Path, args: &InitArgs) -> Result<NewAuthority, Failure> {
+/// Creates the authority for downloads under that of the server's PKI.
+fn new_authority(server: &FoundServer, args: &InitArgs) -> Result<NewAuthority, Failure> {
     let now = SystemClock.now();
-    let parent = Parent::open(pki, &args.passphrase.read()?, now)?;
-    let name = authority::default_name(Some(args.public_url.host()));
-    authority::under(&parent, &name, now, authority::end(now, authority::DAYS))
+    let parent = Parent::open(&server.pki, &args.passphrase.read()?, now)?.below(&server.trusted);
+    let name = AuthorityName::ForHost(Some(args.public_url.host()));
+    authority::under(&parent, name, now, authority::end(now, authority::DAYS))
 }

@@ -9,14 +9,11 @@ use std::path::Path;
 
 use self::files::KEY;
 use self::parent::Parent;
-use crate::ca::NewAuthority;
+use crate::ca::{AuthorityName, NAME_LEN_MAX, NewAuthority};
 use crate::failure::Failure;
 use crate::keyring::{Encryption, encode_any_private};
 use crate::setup::staging::Staging;
 use crate::token::UnixSeconds;
-
-/// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
-const NAME_LEN_MAX: usize = 64;
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -40,7 +37,7 @@ pub(crate) fn authority_name(text: &str) -> Result<String, String> {
 /// Creates an authority under `parent`.
 pub(crate) fn under(
     parent: &Parent,
-    name: &str,
+    name: AuthorityName<'_>,
     now: UnixSeconds,
     until: UnixSeconds,
 ) -> Result<NewAuthority, Failure> {
@@ -63,21 +60,12 @@ pub(crate) fn write(
     staging.write(&name(first), 0o644, &new.certificates)
 }
 
-/// Returns the name of an authority for the VPN of `host`.
-pub(crate) fn default_name(host: Option<&str>) -> String {
-    let named = host.map(|host| format!("jeton CA {host}"));
-    named.filter(|name| name.len() <= NAME_LEN_MAX).unwrap_or_else(|| "jeton CA".to_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_name_fits_into_a_certificate() {
-        assert_eq!(default_name(Some("vpn.example.com")), "jeton CA vpn.example.com");
-        assert_eq!(default_name(Some(&"a".repeat(56))), "jeton CA");
-        assert_eq!(default_name(None), "jeton CA");
         assert!(authority_name(&"a".repeat(64)).is_ok());
         for name in [&"a".repeat(65), "", " a", "a\n"] {
             assert!(authority_name(name).is_err(), "{name}");

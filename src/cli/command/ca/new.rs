@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueHint};
 
 use super::options::{DirArgs, LifetimeArgs};
-use crate::ca::NewAuthority;
+use crate::ca::{AuthorityName, NewAuthority};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::failure::Failure;
@@ -14,7 +14,7 @@ use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::authority::files::{AuthorityFiles, CERTIFICATE, KEY, REQUEST};
 use crate::setup::authority::parent::Parent;
-use crate::setup::authority::{authority_name, default_name, under, write};
+use crate::setup::authority::{authority_name, under, write};
 use crate::setup::layout::Layout;
 use crate::setup::staging::Staging;
 use crate::token::UnixSeconds;
@@ -52,7 +52,8 @@ pub(super) struct NewAuthorityArgs {
     #[command(flatten)]
     dir: DirArgs,
 
-    /// Name of the authority [default: jeton CA and the host of `public_url`]
+    /// Name of the authority [default: jeton CA, the host of `public_url`, and the start of the key's
+    /// identifier]
     #[arg(long, value_parser = authority_name)]
     name: Option<String>,
 
@@ -75,23 +76,24 @@ pub(super) fn run(
     let passphrase = own.read()?;
     let encryption = is_encrypted.then(|| passphrase.encryption()).transpose()?;
     let host = files.config.as_ref().and_then(|config| config.public_url.as_ref());
-    let name = args.name.clone().unwrap_or_else(|| default_name(host.map(|url| url.host())));
+    let name = AuthorityName::ForHost(host.map(|url| url.host()));
+    let name = args.name.as_deref().map_or(name, AuthorityName::Given);
 
     let first = if args.request { REQUEST } else { CERTIFICATE };
     let names = [KEY, first];
     // It fails before a passphrase is typed.
     let staging = Staging::begin(&Layout::in_one(&files.dir), &names)?;
     let new = if args.request {
-        NewAuthority::requested(&name)?
+        NewAuthority::requested(name)?
     } else if let Some(pki) = &args.parent {
         let passphrase = match &args.parent_passphrase_file {
             Some(path) => PassphraseArgs::file(path.clone()).read()?,
             None if is_encrypted => Passphrase::none(),
             None => passphrase.clone(),
         };
-        under(&Parent::open(pki, &passphrase, now)?, &name, now, args.lifetime.end(now))?
+        under(&Parent::open(pki, &passphrase, now)?, name, now, args.lifetime.end(now))?
     } else {
-        NewAuthority::root(&name, now, args.lifetime.end(now))?
+        NewAuthority::root(name, now, args.lifetime.end(now))?
     };
     write(&staging, Path::new(""), first, &new, encryption.as_ref())?;
     staging.publish(&names)?;
@@ -113,7 +115,8 @@ pub(super) fn after_request(files: &AuthorityFiles) -> String {
          or, with easy-rsa alone, which writes pki/issued/jeton.crt:\n  \
          easyrsa import-req {REQUEST} jeton && easyrsa --days=3650 sign-req ca jeton\n\
          Then here, with the PKI's ca.crt if easy-rsa signed it:\n  \
-         jeton ca install answer.crt",
+         jeton ca install answer.crt\n\
+         Prefer the first: only that limits the authority to certificates of clients.",
         files.dir.join(REQUEST).display()
     )
 }
