@@ -237,6 +237,10 @@ vectors: ## regenerate the token vectors and check that they did not change
 client-options: ## read what clients do with each option: make client-options OPENVPN=DIR OPENVPN3=DIR
 	python3 -B xtask/client_options.py $(OPENVPN) $(OPENVPN3)
 
+bots: ## update the names of preview bots from the npm package crawler-user-agents
+	dir=$$(mktemp -d) && (cd $$dir && npm pack --silent crawler-user-agents && tar xf *.tgz) && \
+		python3 -B xtask/bots.py $$dir/package && rm -r $$dir
+
 ## Measurements
 
 bench: bench-deps build ## write docs/performance.md (root). Some parts: PARTS="downloads one_node". Other builds: BESIDE="old=PATH"

@@ -23,6 +23,9 @@ install -d "$share/bash-completion/completions" "$share/zsh/site-functions" \
 "$program" config example | install -D -m 644 /dev/stdin "$share/doc/jeton/jeton.toml"
 install -m 644 "$here"/../{README.md,CHANGELOG.md,SECURITY.md,LICENSE-MIT,LICENSE-APACHE} \
     "$share/doc/jeton/"
+# The program contains this list, whose license asks for its notice.
+sed -n 's/^# \{0,1\}//p' "$here/../src/public/bots.txt" |
+    install -m 644 /dev/stdin "$share/doc/jeton/LICENSE-crawler-user-agents"
 cp -r "$here/../docs" "$share/doc/jeton/"
 
 install -D -m 644 -t "$root/usr/lib/systemd/system" "$here"/system/jeton*.{service,socket}

@@ -129,6 +129,8 @@ mod node;
 #[cfg(feature = "server")]
 mod setup;
 #[cfg(feature = "server")]
+mod share;
+#[cfg(feature = "server")]
 mod vpn;
 
 // The paths that these modules have in 0.1.0.

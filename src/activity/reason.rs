@@ -69,6 +69,8 @@ reasons! {
     OutcomeUnknown = "outcome-unknown",
     /// The client is outside the token's network.
     OutsideNetwork = "outside-network",
+    /// A VPN client asked for the share page.
+    PageInClient = "page-in-client",
     /// The request is a prefetch. It is counted, but not recorded as an event.
     Prefetch = "prefetch",
     /// The profile cannot be read.

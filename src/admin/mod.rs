@@ -121,6 +121,7 @@ fn server(connections: NonZeroUsize, tls: Option<Arc<ServerConfig>>) -> HttpServ
         admit: Box::new(|_| Some(false)),
         proxies: TrustedProxies::default(),
         on_connect: Box::new(|_| {}),
+        on_unserved: Box::new(|_, _| {}),
         handshake_time: HEAD_TIME,
         head_time: HEAD_TIME,
         keep_alive: HEAD_TIME,

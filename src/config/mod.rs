@@ -17,6 +17,7 @@ mod log;
 mod openvpn;
 mod profiles;
 mod setting;
+mod share;
 mod signing_dir;
 pub(crate) mod source;
 
@@ -29,6 +30,7 @@ use rustix::process::geteuid;
 
 use crate::failure::Failure;
 use crate::os::file_access;
+use crate::share::ShareConfig;
 use crate::token::IpNetwork;
 use crate::token::url::PublicUrl;
 use document::Settings;
@@ -66,6 +68,8 @@ pub struct Config {
     pub public_url: Option<PublicUrl>,
     /// The public door.
     pub public: Public,
+    /// What recipients see of the sender.
+    pub(crate) share: ShareConfig,
     /// The admin door.
     pub admin: Admin,
     /// Where to listen for monitoring systems, besides the admin door.
@@ -237,6 +241,7 @@ impl Config {
             admin: Admin::read(settings, &public, &ledger),
             metrics,
             public,
+            share: share::read(settings),
             keys: Keys::read(settings),
             profiles: ProfilesConfig::read(settings),
             openvpn: OpenVpnConfig::read(settings),

@@ -1,4 +1,4 @@
-//! What each kind of profile is, for users and for operators.
+//! What each kind of profile is, for operators.
 
 use crate::profile::Passwords;
 use crate::token::ProfileKind;
@@ -7,14 +7,10 @@ use crate::token::ProfileKind;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KindWords {
     pub(crate) name: &'static str,
-    /// In three words.
-    pub(crate) short: &'static str,
     /// For operators: what the profile holds and what it asks for.
     pub(crate) asks: &'static str,
     /// Whether an admin must permit it first.
     pub(crate) needs_permission: bool,
-    /// In a sentence.
-    pub(crate) long: &'static str,
 }
 
 impl ProfileKind {
@@ -30,8 +26,7 @@ impl KindWords {
         let words = Self::of(kind);
         match (kind, passwords) {
             (ProfileKind::UserLocked, Passwords::None) => {
-                let Self { short, asks, long, .. } = Self::of(ProfileKind::Autologin);
-                Self { short, asks, long, ..words }
+                Self { asks: Self::of(ProfileKind::Autologin).asks, ..words }
             }
             _ => words,
         }
@@ -41,27 +36,18 @@ impl KindWords {
         match kind {
             ProfileKind::UserLocked => Self {
                 name: "User-locked",
-                short: "With your password",
                 asks: "Own certificate, asks for the password",
                 needs_permission: false,
-                long: "It is made for this user only and asks for the password \
-                       when you connect.",
             },
             ProfileKind::Autologin => Self {
                 name: "Autologin",
-                short: "No password needed",
                 asks: "Own certificate, asks for nothing",
                 needs_permission: true,
-                long: "It is made for this user only and connects without a password, \
-                       so keep it to yourself.",
             },
             ProfileKind::ServerLocked => Self {
                 name: "Server-locked",
-                short: "Name and password",
                 asks: "No certificate of its own, asks for name and password",
                 needs_permission: false,
-                long: "It works for every user of this server and asks for user name \
-                       and password when you connect.",
             },
         }
     }

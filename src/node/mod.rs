@@ -288,6 +288,11 @@ impl Services {
             Box::new(RandomRequestIds),
             self.log.clone(),
         );
+        // Links must work, and be revocable, without a logo.
+        let door = door.with_sender(self.config.share.open().unwrap_or_else(|failure| {
+            tracing::error!(error = failure.reason(), "the pages have no logo");
+            self.config.share.without_logo()
+        }));
         let limits = PublicLimits { connections, ..self.config.limits.public };
         let tls = tls.transpose().map_err(io::Error::other)?;
         public::run(listener, tls, Arc::new(door), limits, None, stop).await

@@ -106,6 +106,7 @@ impl Services {
         let sections = [
             ("public_url", config.public_url != new.public_url),
             ("[public]", config.public != new.public),
+            ("[share]", config.share != new.share),
             ("[admin]", config.admin != new.admin),
             ("[metrics]", config.metrics != new.metrics),
             ("[ledger]", config.ledger != new.ledger),

@@ -187,13 +187,16 @@ pub enum Rule {
     NoUsername,
     /// Advice: phones do not support layer 2 devices.
     Tap,
+    /// Advice: the network settings of Linux desktops cannot import the profile.
+    NetworkManager,
 }
 
 impl Rule {
     /// Returns the clients that reject or misread a profile because of it, if it is not about a
     /// directive. What they read differently is rejected for all.
     pub(super) const fn refused_by(self) -> Clients {
-        if matches!(self, Self::NoServerCheck | Self::NoUsername | Self::Tap) {
+        if matches!(self, Self::NoServerCheck | Self::NoUsername | Self::Tap | Self::NetworkManager)
+        {
             Clients::NONE
         } else if matches!(self, Self::NameTooLong | Self::ProfileTooLong) {
             Clients::CONNECT
@@ -277,6 +280,10 @@ impl Rule {
                 "nothing locks the profile to its user: add # OVPN_ACCESS_SERVER_USERNAME=NAME"
             }
             Self::Tap => "phones do not support `dev tap`",
+            Self::NetworkManager => {
+                "NetworkManager cannot import a profile with this, so Linux users must run \
+                 `openvpn` themselves: push it from the server, or write it in a plainer form"
+            }
         }
     }
 }

@@ -15,7 +15,7 @@ use super::file::PROFILE_LEN_MAX;
 use super::finding::{Finding, Findings, Rule};
 use super::pem::{self, Pem};
 use super::render::TLS_KEYS;
-use super::{Passwords, Profile, ProfileError, kind, options, values};
+use super::{Passwords, Profile, ProfileError, kind, network_manager, options, values};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most bytes in a line, comments included: OpenVPN 2 stops at the 255th (measured with
@@ -70,6 +70,12 @@ pub(super) fn lint_document(
     }
     if let Subject::Profile { kind, passwords, user } = subject {
         lint.kind(document, kind, passwords, user);
+        for (line, name) in network_manager::refusals(document) {
+            if lint.findings.iter().all(|it| it.line != Some(line) || it.refused_by != Clients::ALL)
+            {
+                lint.report(line, name, Rule::NetworkManager);
+            }
+        }
     }
     // The sort is stable: findings of one line keep their order.
     lint.findings.sort_by_key(|finding| finding.line);

@@ -27,6 +27,7 @@ mod issued;
 mod key_metadata;
 mod kind;
 mod lint;
+mod network_manager;
 mod options;
 mod pem;
 mod render;
@@ -313,6 +314,12 @@ impl Profile {
     pub fn needs(&self) -> Option<String> {
         let clients = self.clients();
         (clients != Clients::ALL).then(|| clients.names("or"))
+    }
+
+    /// Returns `true` if the network settings of Linux desktops cannot import it.
+    #[must_use]
+    pub fn is_refused_by_network_manager(&self) -> bool {
+        self.findings.0.iter().any(|finding| finding.rule == Rule::NetworkManager)
     }
 
     /// Returns the text of the `.ovpn` file.

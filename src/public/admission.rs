@@ -38,7 +38,7 @@ pub(super) async fn redeem_for_key<'a>(
 ) -> Result<Delivery, Denial> {
     let client = door.client(request);
     let mut context = RequestContext { client: client.ok(), request_id, intent };
-    let admitted = admit(request, door, client, intent);
+    let admitted = admit(request, door, client, context);
     match admitted.and_then(|client| Ok((asked()?, client))) {
         Ok(((token, key), client)) => {
             if let Some(key) = &key {
@@ -59,12 +59,17 @@ fn admit(
     request: &HttpRequest,
     door: &PublicDoor,
     client: Result<IpAddr, UnknownClient>,
-    intent: Intent,
+    RequestContext { intent, request_id, .. }: RequestContext,
 ) -> Result<IpAddr, Denial> {
-    let client = client.map_err(|UnknownClient| Denial::UnknownClient)?;
+    let client = client.map_err(Denial::UnknownClient)?;
     door.admit(client).map_err(Denial::TooManyRequests)?;
     if intent != Intent::Look {
-        intent::check(request, door.public_url())?;
+        match intent::check(request, door.public_url()) {
+            // A download that the button began has an id of its own, so asking again spends nothing.
+            // It gets the whole file.
+            Err(Denial::Range) if intent != Intent::Spend(request_id) => {}
+            checked => checked?,
+        }
     }
     Ok(client)
 }

@@ -10,11 +10,12 @@ use actix_web::{HttpRequest, HttpResponse};
 use serde::Deserialize;
 
 use super::door::PublicDoor;
-use super::page::{self, ConnectPage};
+use super::page::{ConnectPage, Site};
 use super::response;
 use super::route::Route;
 use crate::net::http_server::body::read_form;
-use crate::token::url::{SHARE_PATH, token_in_pasted};
+use crate::token::pasted;
+use crate::token::url::SHARE_PATH;
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.
 const WEB_AUTH: HeaderName = HeaderName::from_static("ovpn-webauth");
@@ -25,22 +26,24 @@ struct Pasted {
     link: String,
 }
 
-pub(super) fn show(door: &PublicDoor) -> HttpResponse {
-    answer(door, false)
+pub(super) fn show(request: &HttpRequest, door: &PublicDoor) -> HttpResponse {
+    answer(request, door, false)
 }
 
 pub(super) async fn find(request: &HttpRequest, body: Payload, door: &PublicDoor) -> HttpResponse {
     let link = read_form(request, body).await.map(|Pasted { link }| link).unwrap_or_default();
-    match token_in_pasted(&link) {
+    match pasted::find(&link).map(|found| found.token) {
         Ok(token) => response::see_other(&door.public_path(&format!("{SHARE_PATH}/{token}"))),
-        Err(_) => answer(door, true),
+        Err(_) => answer(request, door, true),
     }
 }
 
-fn answer(door: &PublicDoor, is_wrong: bool) -> HttpResponse {
+fn answer(request: &HttpRequest, door: &PublicDoor, is_wrong: bool) -> HttpResponse {
     let url = door.public_url();
     let action = door.public_path(Route::Connect.pattern());
-    let mut response = page::ok(&ConnectPage { site: url.host(), action: &action, is_wrong });
+    let site = Site::of(request, door);
+    let page = ConnectPage { site, language: site.language, action: &action, is_wrong };
+    let mut response = site.render(HttpResponse::Ok(), &page);
     if let Ok(value) = format!("{},external", url.host()).parse() {
         response.headers_mut().insert(WEB_AUTH, value);
     }

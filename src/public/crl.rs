@@ -21,7 +21,7 @@ pub(super) async fn get(request: &HttpRequest, door: &PublicDoor) -> HttpRespons
     if let Ok(client) = door.client(request)
         && door.admit(client).is_err()
     {
-        return response::unavailable(request);
+        return response::unavailable(request, door);
     }
     match door.crl().await {
         Ok(pem) => HttpResponse::Ok().content_type("application/x-pem-file").body(in_pieces(pem)),
@@ -32,7 +32,7 @@ pub(super) async fn get(request: &HttpRequest, door: &PublicDoor) -> HttpRespons
                 let error = error_chain(&error);
                 tracing::warn!(error, "cannot sign the list of revoked certificates");
             }
-            response::unavailable(request)
+            response::unavailable(request, door)
         }
     }
 }

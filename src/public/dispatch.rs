@@ -16,37 +16,61 @@ use super::{connect, crl, health, profile, request_log, response, share};
 use crate::ledger::RequestId;
 use crate::token::url::SHARE_PATH;
 
-/// Adds all routes. The first one that matches gets a request.
+/// Adds all routes, below the path of the public URL and without it. The first one that matches gets
+/// a request.
 pub(super) fn configure(app: &mut ServiceConfig, door: &WorkerDoor) {
-    for route in [Route::ProfileByQuery, Route::ProfileByPath] {
-        add(app, door, route, async |request, _, door, id| profile::get(request, door, id).await);
+    let base = door.public_url().path();
+    if !base.is_empty() {
+        add_all(app, door, base);
     }
-    // The scope of the share page matches its prefix alone, too.
-    let nothing = || endpoint(door, None, async |request, _, _, _| response::no_such_page(request));
-    app.service(web::service(SHARE_PATH).finish(nothing())).default_service(nothing());
-    add(app, door, Route::Share, async |request, body, door, id| match *request.method() {
+    add_all(app, door, "");
+}
+
+fn add_all(app: &mut ServiceConfig, door: &WorkerDoor, base: &str) {
+    let app = &mut Routes { app, door, base };
+    for route in [Route::ProfileByQuery, Route::ProfileByPath] {
+        app.add(route, async |request, _, door, id| profile::get(request, door, id).await);
+    }
+    if base.is_empty() {
+        // The scope of the share page matches its prefix alone, too.
+        let nothing = || {
+            endpoint(door, None, async |request, _, door, _| response::no_such_page(request, door))
+        };
+        app.app.service(web::service(SHARE_PATH).finish(nothing())).default_service(nothing());
+    }
+    app.add(Route::Share, async |request, body, door, id| match *request.method() {
         Method::POST => share::press(request, body, door, id).await,
         _ => share::view(request, door, id).await,
     });
-    add(app, door, Route::Connect, async |request, body, door, _| match *request.method() {
+    app.add(Route::Connect, async |request, body, door, _| match *request.method() {
         Method::POST => connect::find(request, body, door).await,
-        _ => connect::show(door),
+        _ => connect::show(request, door),
     });
-    add(app, door, Route::Crl, async |request, _, door, _| crl::get(request, door).await);
-    add(app, door, Route::Alive, async |_, _, _, _| health::alive());
-    add(app, door, Route::Ready, async |_, _, door, _| health::ready(door));
+    app.add(Route::Crl, async |request, _, door, _| crl::get(request, door).await);
+    app.add(Route::Alive, async |_, _, _, _| health::alive());
+    app.add(Route::Ready, async |_, _, door, _| health::ready(door));
 }
 
-fn add<H>(app: &mut ServiceConfig, door: &WorkerDoor, route: Route, handler: H)
-where
-    H: AsyncFn(&HttpRequest, Payload, &WorkerDoor, RequestId) -> HttpResponse + Copy + 'static,
-{
-    let endpoint = endpoint(door, Some(route), handler);
-    match route.prefix() {
-        // A scope compares a prefix. A pattern would run a regular expression over the token.
-        Some(prefix) => app.service(web::scope(prefix).default_service(endpoint)),
-        None => app.service(web::service(route.pattern()).finish(endpoint)),
-    };
+/// Registers routes below the path `base`.
+struct Routes<'a> {
+    app: &'a mut ServiceConfig,
+    door: &'a WorkerDoor,
+    base: &'a str,
+}
+
+impl Routes<'_> {
+    fn add<H>(&mut self, route: Route, handler: H)
+    where
+        H: AsyncFn(&HttpRequest, Payload, &WorkerDoor, RequestId) -> HttpResponse + Copy + 'static,
+    {
+        let endpoint = endpoint(self.door, Some(route), handler);
+        let path = [self.base, route.prefix().unwrap_or_else(|| route.pattern())].concat();
+        match route.prefix() {
+            // A scope compares a prefix. A pattern would run a regular expression over the token.
+            Some(_) => self.app.service(web::scope(&path).default_service(endpoint)),
+            None => self.app.service(web::service(path).finish(endpoint)),
+        };
+    }
 }
 
 /// Returns a service that gives a request an id, checks its method and body, passes it to `handler`,
@@ -75,14 +99,14 @@ where
                 Ok(id) => id,
                 Err(error) => {
                     tracing::error!(target: "jeton::request", %error, "no randomness for a request id");
-                    let response = response::unavailable(&request);
+                    let response = response::unavailable(&request, &door);
                     return Ok(ServiceResponse::new(request, response));
                 }
             };
             let response = if has_unwanted_body(&request) {
-                response::unwanted_body(&request)
+                response::unwanted_body(&request, &door)
             } else if let Some(Err(allowed)) = route.map(|route| route.check(request.method())) {
-                response::not_allowed(&request, allowed)
+                response::not_allowed(&request, &door, allowed)
             } else {
                 handler(&request, body, &door, id).await
             };

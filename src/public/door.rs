@@ -14,14 +14,16 @@ use super::limits::PublicLimits;
 use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
+use super::route::Route;
 use crate::ca::ClientPublicKey;
 use crate::cache::QrCodes;
 use crate::issuing::IssuingError;
 use crate::ledger::{Ledger, LedgerError, OutcomeUnknown};
-use crate::net::http_server::{TrustedProxies, UnknownClient};
+use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
 use crate::net::rate_limit::{Subnet, SubnetRates};
 use crate::profile::Passwords;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
+use crate::share::Sender;
 use crate::token::url::PublicUrl;
 use crate::token::{KeyPurpose, UnixSeconds};
 
@@ -33,6 +35,8 @@ pub struct PublicDoor {
     redeemer: Arc<Redeemer>,
     ledger: Arc<dyn Ledger>,
     public_url: PublicUrl,
+    pub(super) sender: Sender,
+    unserved: UnservedLog,
     pub(super) proxies: TrustedProxies,
     pub(super) qr_codes: QrCodes,
     /// The minute since 1970 in which the list of revoked certificates last failed.
@@ -65,6 +69,8 @@ impl PublicDoor {
             redeemer,
             ledger,
             public_url,
+            sender: Sender::default(),
+            unserved: UnservedLog::default(),
             proxies,
             qr_codes: QrCodes::new(),
             crl_failed_in: AtomicU64::new(0),
@@ -72,6 +78,11 @@ impl PublicDoor {
             connection_rate: SubnetRates::new(limits.connection_rate(), limits.rate_clients),
             opened: Instant::now(),
         }
+    }
+
+    /// Sets whom the pages name.
+    pub(crate) fn with_sender(self, sender: Sender) -> Self {
+        Self { sender, ..self }
     }
 
     /// Returns the URL at which users reach this door.
@@ -82,6 +93,19 @@ impl PublicDoor {
     /// Returns `path` of this door as clients see it, after the path of the public URL.
     pub(super) fn public_path(&self, path: &str) -> String {
         format!("{}{path}", self.public_url.path())
+    }
+
+    /// Returns the path of a request as it was sent, but without that of the public URL, which some
+    /// proxies remove and others keep.
+    pub(super) fn own_path<'a>(&self, request: &'a HttpRequest) -> &'a str {
+        let path = request.uri().path();
+        let below = path.strip_prefix(self.public_url.path());
+        below.filter(|below| Route::has_path(below)).unwrap_or(path)
+    }
+
+    /// Logs why a request from `peer` reaches no route.
+    pub(super) fn log_unserved(&self, why: Unserved, peer: IpAddr) {
+        self.unserved.record(why, peer, self.proxies.is_trusted(peer));
     }
 
     /// Returns the time by which tokens are judged.

@@ -1,6 +1,6 @@
 //! The limits of the public door, each with its unit and its default.
 //!
-//! Two more limits are fixed: a request head has at most 16 KiB (`http_server/connection.rs`) and 96
+//! Two more limits are fixed: the length of a request head (`http_server/connection.rs`), and its 96
 //! header lines (actix).
 
 use std::num::{NonZeroU32, NonZeroUsize};
@@ -18,7 +18,8 @@ pub struct PublicLimits {
     pub head_time: Duration,
     /// How long the TLS handshake may take. Default 3 s.
     pub handshake_time: Duration,
-    /// How long a connection may be idle between two requests. Default 5 s.
+    /// How long a connection may be idle between two requests. Default 5 s. That of a listed proxy
+    /// is kept for longer.
     pub keep_alive: Duration,
     /// How long a client may accept none of the data sent to it before its connection is closed; on
     /// Linux only. Default 20 s.

@@ -10,6 +10,7 @@
 //! dispatch         registers those with the router; route has their paths
 //! admission        from a request to a redemption
 //! door             what all routes share; limits is what they allow
+//! agent            who asks: a bot, a VPN client, a browser; bots.txt has the names
 //! intent           whether a request may spend a use
 //! refusal          the table of refusals; notice is the same for people
 //! response, page   everything that is not a profile; platform is what a browser runs on
@@ -18,6 +19,7 @@
 //! ```
 
 mod admission;
+mod agent;
 mod attachment;
 mod connect;
 mod crl;
@@ -90,6 +92,7 @@ pub async fn run(
     socket2::SockRef::from(&listener).set_tcp_user_timeout(Some(limits.unread_time))?;
     let workers = workers.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN);
     let (admitting, metrics) = (Arc::clone(&door), Arc::clone(&door.log.metrics));
+    let logging = Arc::clone(&door);
     let server = HttpServer {
         tls: tls.map(Arc::new),
         workers,
@@ -102,6 +105,7 @@ pub async fn run(
             // `tls` offers no other version.
             Some(_) | None => {}
         }),
+        on_unserved: Box::new(move |why, peer| logging.log_unserved(why, peer)),
         handshake_time: limits.handshake_time,
         head_time: limits.head_time,
         keep_alive: limits.keep_alive,

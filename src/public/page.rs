@@ -1,13 +1,13 @@
 //! The pages for people, from the templates in `templates/`.
 //!
 //! Each page contains its style, which the policy allows by its hash. It has no script and loads
-//! nothing. Everything in a template but the style is escaped.
+//! nothing: the logo is a part of it. Everything from outside is escaped.
 
 use std::sync::{Arc, LazyLock};
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderName};
-use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
+use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use askama::Template;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -17,7 +17,9 @@ use super::door::PublicDoor;
 use super::notice::Notice;
 use super::platform::Platform;
 use crate::cache::QrCode;
-use crate::humanize::{KindWords, Moment};
+use crate::profile::Passwords;
+use crate::share::{Html, Language, LocalizedTime, Sender};
+use crate::token::ProfileKind;
 
 /// The style of all pages.
 const STYLE: &str =
@@ -34,22 +36,45 @@ static POLICY: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
+/// What all pages have: whose they are, and the language of their reader.
+#[derive(Clone, Copy)]
+pub(super) struct Site<'a> {
+    host: &'a str,
+    sender: &'a Sender,
+    pub(super) language: Language,
+}
+
+/// The messages that describe a kind of profile.
+pub(super) struct KindTexts {
+    name: &'static str,
+    asks: &'static str,
+    about: &'static str,
+}
+
 /// The page of a valid link.
 #[derive(Template)]
 #[template(path = "share.html")]
 pub(super) struct SharePage<'a> {
-    pub(super) site: &'a str,
+    pub(super) site: Site<'a>,
+    pub(super) language: Language,
     pub(super) user: &'a str,
-    pub(super) kind: KindWords,
+    pub(super) kind: KindTexts,
     /// Uses left; `None` if unlimited.
     pub(super) uses_left: Option<u32>,
-    pub(super) expires: Moment,
+    pub(super) uses_unit: String,
+    pub(super) expires: LocalizedTime,
     /// The network that the link is bound to.
     pub(super) network: Option<String>,
     /// The clients that accept the profile, unless all do.
     pub(super) needs: Option<String>,
+    pub(super) warns_of_network_manager: bool,
+    /// The browser is inside an app, and may not save a file.
+    pub(super) is_in_app: bool,
     /// The link from which OpenVPN Connect imports the profile; `None` if it would reject it.
     pub(super) import: Option<&'a str>,
+    /// The link for *Import from URL*, in pieces. It is one text for a person who copies it, and
+    /// none for a scanner that searches the page's source.
+    pub(super) address: Vec<&'a str>,
     /// The path to which the download form is sent.
     pub(super) action: &'a str,
     pub(super) qr: Option<Arc<QrCode>>,
@@ -58,19 +83,21 @@ pub(super) struct SharePage<'a> {
 /// The page that begins a download.
 #[derive(Template)]
 #[template(path = "download.html")]
-pub(super) struct InstructionsPage<'a> {
-    pub(super) site: &'a str,
+struct InstructionsPage<'a> {
+    site: Site<'a>,
+    language: Language,
     /// What the browser runs on.
-    pub(super) platform: Platform,
+    platform: Platform,
     /// The path of the file.
-    pub(super) file: &'a str,
+    file: &'a str,
 }
 
 /// The page where a person pastes a link.
 #[derive(Template)]
 #[template(path = "connect.html")]
 pub(super) struct ConnectPage<'a> {
-    pub(super) site: &'a str,
+    pub(super) site: Site<'a>,
+    pub(super) language: Language,
     /// The path to which the form is sent.
     pub(super) action: &'a str,
     /// What was pasted is not a link to a profile.
@@ -81,43 +108,84 @@ pub(super) struct ConnectPage<'a> {
 #[derive(Template)]
 #[template(path = "notice.html")]
 struct NoticePage<'a> {
-    site: &'a str,
+    site: Site<'a>,
+    language: Language,
     notice: &'a Notice,
 }
 
-/// Returns a page with the status 200.
-pub(super) fn ok(page: &impl Template) -> HttpResponse {
-    render(HttpResponse::Ok(), page)
-}
+impl<'a> Site<'a> {
+    pub(super) fn of(request: &HttpRequest, door: &'a PublicDoor) -> Self {
+        let lines = request.headers().get_all(header::ACCEPT_LANGUAGE);
+        let accepted: Vec<_> = lines.filter_map(|line| line.to_str().ok()).collect();
+        let language = door.sender.languages.negotiate(&accepted.join(","));
+        Self { host: door.public_url().host(), sender: &door.sender, language }
+    }
 
-/// Returns a page that begins a download.
-pub(super) fn download(page: &InstructionsPage<'_>) -> HttpResponse {
-    let mut head = HttpResponse::Ok();
-    head.insert_header((header::REFRESH, format!("0; url={}", page.file)));
-    render(head, page)
-}
+    fn name(self) -> &'a str {
+        self.sender.name.as_deref().unwrap_or(self.host)
+    }
 
-/// Returns a page with a notice. `head` has its status.
-pub(super) fn notice(
-    head: HttpResponseBuilder,
-    request: &HttpRequest,
-    notice: &Notice,
-) -> HttpResponse {
-    let door = request.app_data::<web::Data<PublicDoor>>();
-    let site = door.map_or("", |door| door.public_url().host());
-    render(head, &NoticePage { site, notice })
-}
+    /// Returns the sentence that says whom to ask.
+    fn contact(self) -> Option<Html> {
+        let contact = self.sender.contact.as_ref()?;
+        Some(self.language.message("contact").markup("contact", contact.html()).html())
+    }
 
-fn render(mut head: HttpResponseBuilder, page: &impl Template) -> HttpResponse {
-    match page.render() {
-        Ok(html) => head
-            .insert_header((header::CONTENT_TYPE, "text/html; charset=utf-8"))
-            .insert_header((header::CONTENT_SECURITY_POLICY, POLICY.as_str()))
-            .insert_header((X_ROBOTS_TAG, "noindex"))
-            .body(html),
-        Err(error) => {
-            tracing::error!(target: "jeton::request", %error, "a page cannot be rendered");
-            head.status(StatusCode::INTERNAL_SERVER_ERROR).finish()
+    /// Returns the page that begins the download of `file`.
+    pub(super) fn download(self, platform: Platform, file: &str) -> HttpResponse {
+        let mut head = HttpResponse::Ok();
+        head.insert_header((header::REFRESH, format!("0; url={file}")));
+        self.render(head, &InstructionsPage { site: self, language: self.language, platform, file })
+    }
+
+    /// Returns a page with a notice. `head` has its status.
+    pub(super) fn notice(self, head: HttpResponseBuilder, notice: &Notice) -> HttpResponse {
+        self.render(head, &NoticePage { site: self, language: self.language, notice })
+    }
+
+    pub(super) fn render(
+        self,
+        mut head: HttpResponseBuilder,
+        page: &impl Template,
+    ) -> HttpResponse {
+        let images = if self.sender.logo.is_some() { "; img-src data:" } else { "" };
+        match page.render() {
+            Ok(html) => head
+                .insert_header((header::CONTENT_TYPE, "text/html; charset=utf-8"))
+                .insert_header((header::CONTENT_LANGUAGE, self.language.tag()))
+                .insert_header((header::VARY, "Accept, Accept-Language, User-Agent"))
+                .insert_header((header::CONTENT_SECURITY_POLICY, format!("{}{images}", *POLICY)))
+                .insert_header((X_ROBOTS_TAG, "noindex"))
+                .body(html),
+            Err(error) => {
+                tracing::error!(target: "jeton::request", %error, "a page cannot be rendered");
+                head.status(StatusCode::INTERNAL_SERVER_ERROR).finish()
+            }
         }
     }
+}
+
+impl KindTexts {
+    /// Returns the messages for a kind of profile of a server that asks for passwords or does not.
+    pub(super) const fn of(kind: ProfileKind, passwords: Passwords) -> Self {
+        let (name, asks, about) = match kind {
+            ProfileKind::UserLocked if passwords.are_asked_by(kind) => {
+                ("kind-user-locked", "asks-password", "about-password")
+            }
+            ProfileKind::UserLocked => ("kind-user-locked", "asks-nothing", "about-nothing"),
+            ProfileKind::Autologin => ("kind-autologin", "asks-nothing", "about-nothing"),
+            ProfileKind::ServerLocked => ("kind-server-locked", "asks-name", "about-name"),
+        };
+        Self { name, asks, about }
+    }
+}
+
+/// Returns the command that connects without a desktop.
+fn command() -> Html {
+    Html::element("code", &[("dir", "ltr")], "sudo openvpn --config FILE")
+}
+
+/// Returns the end of the name of a profile.
+fn ending() -> Html {
+    Html::element("b", &[("dir", "ltr")], ".ovpn")
 }

@@ -1,7 +1,8 @@
 //! What a browser runs on, to say there what to do with a profile.
 
 use actix_web::HttpRequest;
-use actix_web::http::header;
+
+use super::agent::UserAgent;
 
 /// What a browser runs on.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -28,8 +29,7 @@ impl Platform {
     ];
 
     pub(super) fn of(request: &HttpRequest) -> Self {
-        let agent = request.headers().get(header::USER_AGENT);
-        Self::named(agent.and_then(|agent| agent.to_str().ok()).unwrap_or_default())
+        Self::named(UserAgent::of(request).name())
     }
 
     fn named(agent: &str) -> Self {

@@ -2,20 +2,29 @@
 //!
 //! - `GET /rest/GetProfileViaToken?token=T` and `.../T`: the profile, for one use
 //! - `HEAD` on both: the headers that `GET` would return; spends nothing
+//!
+//! Chat and mail programs find this link inside an import link. So a known preview bot gets the share
+//! page, and so does the browser inside an app, which may not save a file.
 
-use actix_web::http::{Method, Uri};
+use actix_web::http::Method;
 use actix_web::{HttpRequest, HttpResponse};
 
-use super::door::WorkerDoor;
+use super::agent::UserAgent;
+use super::door::{PublicDoor, WorkerDoor};
 use super::refusal::Denial;
-use super::{admission, attachment};
+use super::{admission, attachment, share};
 use crate::ledger::RequestId;
 use crate::redeem::Intent;
 use crate::token::url::{REST_PATH, UrlError, token_in_path, token_in_query};
 
 /// Answers `GET` and `HEAD`.
 pub(super) async fn get(request: &HttpRequest, door: &WorkerDoor, id: RequestId) -> HttpResponse {
-    let token = token_in(request.uri()).map_err(Denial::Link);
+    let token = token_in(request, door).map_err(Denial::Link);
+    let agent = UserAgent::of(request);
+    if agent.is_bot() || (agent.reads_pages() && agent.is_in_app()) {
+        // Boxed, so that the future of a download does not grow.
+        return Box::pin(share::show(request, door, id, token)).await;
+    }
     let is_head = request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(id) };
     attachment::respond(request, door, admission::redeem(request, door, id, intent, token).await)
@@ -23,10 +32,9 @@ pub(super) async fn get(request: &HttpRequest, door: &WorkerDoor, id: RequestId)
 
 /// Returns the token in the request target as it was sent. actix's copy of the path is
 /// percent-decoded, so it is not used.
-fn token_in(uri: &Uri) -> Result<&str, UrlError> {
-    if uri.path() == REST_PATH {
-        token_in_query(uri.query().unwrap_or_default())
-    } else {
-        token_in_path(uri.path(), REST_PATH)
+fn token_in<'a>(request: &'a HttpRequest, door: &PublicDoor) -> Result<&'a str, UrlError> {
+    match door.own_path(request) {
+        REST_PATH => token_in_query(request.uri().query().unwrap_or_default()),
+        path => token_in_path(path, REST_PATH),
     }
 }

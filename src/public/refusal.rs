@@ -11,6 +11,7 @@ use actix_web::http::StatusCode;
 
 use crate::activity::Reason;
 use crate::ca::RequestError;
+use crate::net::http_server::UnknownClient;
 use crate::redeem::{Refusal, RefusedAttempt};
 use crate::text::plain_text::error_chain;
 use crate::token::VerifiedToken;
@@ -34,7 +35,9 @@ pub(super) enum Denial {
     /// The client exceeds its rate and may ask again after this time.
     TooManyRequests(Duration),
     /// A listed proxy did not identify the client.
-    UnknownClient,
+    UnknownClient(UnknownClient),
+    /// A VPN client asks for the share page.
+    PageInClient,
     /// A page of another site sent the form.
     CrossSite,
     /// The body exceeds the size of the form.
@@ -119,7 +122,11 @@ impl Denial {
                 row(StatusCode::TOO_MANY_REQUESTS, text, Severity::Debug, Reason::TooManyRequests)
                     .retry_after(wait.as_secs().saturating_add(1))
             }
-            Self::UnknownClient => {
+            Self::PageInClient => {
+                let text = "this link is a web page; open it in a browser";
+                row(StatusCode::NOT_ACCEPTABLE, text, Severity::Info, Reason::PageInClient)
+            }
+            Self::UnknownClient(_) => {
                 let text = "the proxy did not identify the client; ask your administrator";
                 row(StatusCode::BAD_REQUEST, text, Severity::Error, Reason::UnknownClient)
             }
@@ -155,12 +162,9 @@ impl Denial {
         match self {
             Self::Redemption(refused) => refused.refusal.source().map(error_chain),
             Self::Link(error) => Some(error.to_string()),
-            Self::UnknownClient => {
-                let cause = "the address is in public.trusted_proxies, but X-Forwarded-For names no \
-                             client";
-                Some(cause.to_owned())
-            }
+            Self::UnknownClient(why) => Some(why.to_string()),
             Self::Prefetch
+            | Self::PageInClient
             | Self::Embedded
             | Self::Range
             | Self::Resume
@@ -319,7 +323,8 @@ mod tests {
             Denial::Range,
             Denial::Resume,
             Denial::TooManyRequests(Duration::ZERO),
-            Denial::UnknownClient,
+            Denial::UnknownClient(UnknownClient::NoHeader),
+            Denial::PageInClient,
             Denial::CrossSite,
             Denial::BodyTooLarge,
             Denial::BodyIncomplete,

@@ -1,20 +1,22 @@
 //! The responses that carry no profile.
 //!
-//! A refusal is Access Server's XML under `/rest/`. Elsewhere it is a page for browsers and one
-//! line of text for other clients.
+//! A refusal is a page for browsers. Other clients get Access Server's XML under `/rest/`, and one
+//! line of text elsewhere.
 
-use actix_web::http::StatusCode;
-use actix_web::http::header::{self, HeaderValue};
+use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 
+use super::agent::UserAgent;
 use super::door::PublicDoor;
 use super::notice::Notice;
-use super::page;
+use super::page::Site;
 use super::refusal::Denial;
+use crate::net::http_server::Unserved;
+use crate::share::Language;
 
 /// Returns the response to a request that is refused.
 pub(super) fn refusal(request: &HttpRequest, door: &PublicDoor, denial: &Denial) -> HttpResponse {
-    let row = denial.row();
+    let mut row = denial.row();
     let mut head = HttpResponse::build(row.status);
     if let Some(seconds) = row.retry_after_s {
         head.insert_header((header::RETRY_AFTER, seconds));
@@ -23,18 +25,27 @@ pub(super) fn refusal(request: &HttpRequest, door: &PublicDoor, denial: &Denial)
         // wget and lftp show only this.
         head.reason("Remove The Incomplete File And Try Again");
     }
+    if matches!(denial, Denial::PageInClient) {
+        head.reason("Open This Link In A Browser");
+        head.insert_header((header::VARY, "Accept-Language, User-Agent"));
+        row.text = Site::of(request, door).language.text("page-in-client").into();
+    }
     if row.text.is_empty() {
         return head.finish();
     }
-    if Form::of(request) == Form::Html {
-        return page::notice(head, request, &Notice::of(denial, door.now()));
-    }
-    one_line(head, request, row.status, &row.text)
+    let notice = |language| Notice::of(denial, language, door.now());
+    explain(request, door, (head, row.status), &row.text, notice)
 }
 
 /// Returns the response for a route that does not exist.
-pub(super) fn no_such_page(request: &HttpRequest) -> HttpResponse {
-    one_line(HttpResponse::NotFound(), request, StatusCode::NOT_FOUND, "there is no such page")
+pub(super) fn no_such_page(request: &HttpRequest, door: &PublicDoor) -> HttpResponse {
+    // Browsers ask for an icon by themselves.
+    if !request.uri().path().ends_with("/favicon.ico") {
+        log(request, door, Unserved::NoSuchPath);
+    }
+    let notice = |language| Notice::new(language, "no-page", "no-page-text");
+    let head = (HttpResponse::NotFound(), StatusCode::NOT_FOUND);
+    explain(request, door, head, "there is no such page", notice)
 }
 
 /// Leads to another path of this door.
@@ -43,72 +54,64 @@ pub(super) fn see_other(path: &str) -> HttpResponse {
 }
 
 /// Returns the response for a method that the route does not support.
-pub(super) fn not_allowed(request: &HttpRequest, allowed: &'static str) -> HttpResponse {
+pub(super) fn not_allowed(
+    request: &HttpRequest,
+    door: &PublicDoor,
+    allowed: &'static str,
+) -> HttpResponse {
+    log(request, door, Unserved::Method);
     let mut head = HttpResponse::MethodNotAllowed();
     head.insert_header((header::ALLOW, allowed));
-    one_line(head, request, StatusCode::METHOD_NOT_ALLOWED, "this method is not allowed here")
+    let head = (head, StatusCode::METHOD_NOT_ALLOWED);
+    explain(request, door, head, "this method is not allowed here", bad_request)
 }
 
 /// Returns the response to a `GET` or `HEAD` with a body. It closes the connection.
-pub(super) fn unwanted_body(request: &HttpRequest) -> HttpResponse {
+pub(super) fn unwanted_body(request: &HttpRequest, door: &PublicDoor) -> HttpResponse {
+    log(request, door, Unserved::UnwantedBody);
     let mut head = HttpResponse::BadRequest();
     head.force_close();
-    one_line(head, request, StatusCode::BAD_REQUEST, "this request must not have a body")
+    let line = "this request must not have a body";
+    explain(request, door, (head, StatusCode::BAD_REQUEST), line, bad_request)
 }
 
 /// Returns the response to a request that got no request id.
-pub(super) fn unavailable(request: &HttpRequest) -> HttpResponse {
+pub(super) fn unavailable(request: &HttpRequest, door: &PublicDoor) -> HttpResponse {
     let mut head = HttpResponse::ServiceUnavailable();
     head.insert_header((header::RETRY_AFTER, 5));
     let line = "try again shortly; nothing was used up";
-    one_line(head, request, StatusCode::SERVICE_UNAVAILABLE, line)
+    let notice = |language| Notice::new(language, "shortly", "shortly-text").unspent().try_again();
+    explain(request, door, (head, StatusCode::SERVICE_UNAVAILABLE), line, notice)
 }
 
-/// Returns one line in the form that the client reads.
-fn one_line(
-    mut head: HttpResponseBuilder,
-    request: &HttpRequest,
-    status: StatusCode,
-    line: &str,
-) -> HttpResponse {
-    let reason = status.canonical_reason().unwrap_or("Error");
-    let (content_type, body) = match Form::of(request) {
-        Form::Html => return page::notice(head, request, &Notice::plain(reason, line)),
-        Form::Xml => ("text/xml", xml(reason, line)),
-        Form::Text => ("text/plain; charset=utf-8", format!("{line}\n")),
-    };
-    head.insert_header((header::CONTENT_TYPE, content_type)).body(body)
+fn bad_request(language: Language) -> Notice {
+    Notice::new(language, "bad-request", "bad-request-text")
 }
 
-/// Returns `true` if the client reads pages, as browsers do.
-pub(super) fn wants_page(request: &HttpRequest) -> bool {
-    Form::of(request) == Form::Html
-}
-
-/// The form of a refusal that a client reads.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Form {
-    Html,
-    Text,
-    Xml,
-}
-
-impl Form {
-    fn of(request: &HttpRequest) -> Self {
-        if request.uri().path().starts_with("/rest/") {
-            return Self::Xml;
-        }
-        let accept = request.headers().get(header::ACCEPT);
-        if accept.is_some_and(accepts_html) { Self::Html } else { Self::Text }
+fn log(request: &HttpRequest, door: &PublicDoor, why: Unserved) {
+    if let Some(peer) = request.peer_addr() {
+        door.log_unserved(why, peer.ip());
     }
 }
 
-/// Returns `true` if an `Accept` header names `text/html`, as browsers do. `*/*` does not count.
-fn accepts_html(accept: &HeaderValue) -> bool {
-    let ranges = accept.to_str().unwrap_or_default().split(',');
-    ranges
-        .filter_map(|range| range.split(';').next())
-        .any(|range| range.trim().eq_ignore_ascii_case("text/html"))
+/// Returns `notice` to a browser, and `line` to other clients, in the form that they read.
+fn explain(
+    request: &HttpRequest,
+    door: &PublicDoor,
+    (mut head, status): (HttpResponseBuilder, StatusCode),
+    line: &str,
+    notice: impl FnOnce(Language) -> Notice,
+) -> HttpResponse {
+    if UserAgent::of(request).reads_pages() {
+        let site = Site::of(request, door);
+        return site.notice(head, &notice(site.language));
+    }
+    let (content_type, body) = if door.own_path(request).starts_with("/rest/") {
+        ("text/xml", xml(status.canonical_reason().unwrap_or("Error"), line))
+    } else {
+        ("text/plain; charset=utf-8", format!("{line}\n"))
+    };
+    head.insert_header((header::CONTENT_TYPE, content_type)).body(body)
 }
 
 /// Returns an error of Access Server's REST interface. openvpn3-linux looks for `Error`, `Type` and
@@ -131,22 +134,7 @@ fn escape(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use actix_web::test::TestRequest;
-
     use super::*;
-
-    #[test]
-    fn browsers_read_pages_and_programs_read_text_or_xml() {
-        let form = |uri: &str, accept: &'static str| {
-            let request = TestRequest::with_uri(uri).insert_header((header::ACCEPT, accept));
-            Form::of(&request.to_http_request())
-        };
-        assert_eq!(form("/t/x", "text/html,application/xhtml+xml,*/*;q=0.8"), Form::Html);
-        assert_eq!(form("/t/x", "application/xml;q=0.9, Text/HTML;q=0.5"), Form::Html);
-        assert_eq!(form("/t/x", "*/*"), Form::Text);
-        assert_eq!(form("/t/x", "text/htmlx"), Form::Text);
-        assert_eq!(form("/rest/x", "text/html"), Form::Xml);
-    }
 
     #[test]
     fn text_is_escaped_in_xml() {

@@ -2,7 +2,7 @@
 
 use actix_web::http::Method;
 
-use crate::token::url::REST_PATH;
+use crate::token::url::{REST_PATH, SHARE_PATH};
 
 /// What a path asks for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -17,6 +17,12 @@ pub(super) enum Route {
 }
 
 impl Route {
+    /// Returns `true` if `path` is that of a link.
+    pub(super) fn has_path(path: &str) -> bool {
+        let is_below = |prefix| path.strip_prefix(prefix).is_some_and(|it| it.starts_with('/'));
+        path == REST_PATH || is_below(REST_PATH) || is_below(SHARE_PATH)
+    }
+
     /// Returns the part of the path before a token. Any text may stand for one, so that text that is
     /// not a token is refused as such.
     pub(super) fn prefix(self) -> Option<&'static str> {

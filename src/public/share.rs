@@ -1,7 +1,7 @@
 //! The share page:
 //!
 //! - `GET /t/T`: describes the link and how to use it; spends nothing, and has no https link to the
-//!   profile that a scanner could follow
+//!   profile that a scanner could follow. A VPN client gets one line that says what to do
 //! - `HEAD /t/T`: the headers that `GET` would return
 //! - `POST /t/T`: its download button: spends nothing, and leads to `/t/T/R`
 //! - `POST /t/T` with a certificate request (PKCS #10, in DER or PEM): the profile for the client's own
@@ -19,20 +19,22 @@ use actix_web::http::{Method, StatusCode};
 use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
 
+use super::agent::UserAgent;
 use super::door::{PublicDoor, WorkerDoor};
-use super::page::{self, InstructionsPage, SharePage};
+use super::page::{KindTexts, SharePage, Site};
 use super::platform::Platform;
 use super::refusal::Denial;
 use super::{admission, attachment, intent, request_id, response};
 use crate::ca::{ClientPublicKey, REQUEST_LEN_MAX};
-use crate::humanize::{KindWords, Moment};
 use crate::ledger::RequestId;
 use crate::net::http_server::body;
+use crate::net::web_security::{SEC_FETCH_SITE, values};
 use crate::profile::Clients;
 use crate::redeem::{Delivery, Intent};
+use crate::share::Language;
 use crate::text::percent::{self, Plus};
 use crate::token::UnixSeconds;
-use crate::token::url::{SHARE_PATH, token_in_path};
+use crate::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;
@@ -40,23 +42,38 @@ const BODY_LEN_MAX: usize = 1024;
 /// The file of a download, below its id.
 const FILE: &str = "/profile.ovpn";
 
+/// The bytes in a piece of the address for *Import from URL*: less than `https://`.
+const PIECE_LEN: usize = 6;
+
 /// How far the clocks of two nodes may differ, in seconds: the one that made the id of a download,
 /// and the one that delivers it. A verdict is kept for longer than this and the id's time together.
 const CLOCKS_DIFFER: u64 = 10;
 
 /// Answers `GET` and `HEAD`.
 pub(super) async fn view(request: &HttpRequest, door: &WorkerDoor, id: RequestId) -> HttpResponse {
-    let (token, begun) = parts(request);
+    let (token, begun) = parts(request, door);
     if let Some(begun) = begun {
         return download(request, door, id, token, begun).await;
     }
     if token.is_err()
-        && let Some(page) = repaired(request.uri().path())
+        && let Some(page) = repaired(door.own_path(request))
     {
         return response::see_other(&door.public_path(&page));
     }
+    let is_client = UserAgent::of(request).is_vpn_client();
+    show(request, door, id, if is_client { Err(Denial::PageInClient) } else { token }).await
+}
+
+/// Returns the page of a link, or why it gives no profile. Spends nothing.
+pub(super) async fn show(
+    request: &HttpRequest,
+    door: &WorkerDoor,
+    id: RequestId,
+    token: Result<&str, Denial>,
+) -> HttpResponse {
+    let text = token.as_ref().ok().copied().unwrap_or_default();
     let delivery = admission::redeem(request, door, id, Intent::Look, token).await;
-    match delivery.and_then(|delivery| render(request, door, &delivery)) {
+    match delivery.and_then(|delivery| render(request, door, text, &delivery)) {
         Ok(page) => page,
         Err(denial) => response::refusal(request, door, &denial),
     }
@@ -76,15 +93,15 @@ pub(super) async fn press(
         Ok(_) => intent::check(request, door.public_url()),
         Err(denial) => Err(denial),
     };
-    let token = asked.and_then(|()| parts(request).0);
+    let token = asked.and_then(|()| parts(request, door).0);
     match admission::redeem(request, door, id, Intent::Look, token).await {
         Ok(_) => {
             // The address of the download is a secret, and the id of this request is in the log.
             let Ok(secret) = door.request_ids.next() else {
-                return response::unavailable(request);
+                return response::unavailable(request, door);
             };
             let begun = request_id::to_hex(secret.repeatable(door.now()));
-            response::see_other(&format!("{}/{begun}", door.public_path(request.uri().path())))
+            response::see_other(&format!("{}/{begun}", door.public_path(door.own_path(request))))
         }
         Err(denial) => response::refusal(request, door, &denial),
     }
@@ -106,7 +123,7 @@ async fn sign(
     let body = read_body(body, REQUEST_LEN_MAX).await;
     let asked = || {
         let key = ClientPublicKey::from_request(&body?).map_err(Denial::CertificateRequest)?;
-        Ok((parts(request).0?, Some(key)))
+        Ok((parts(request, door).0?, Some(key)))
     };
     let delivery = admission::redeem_for_key(request, door, id, Intent::Spend(id), asked).await;
     attachment::respond(request, door, delivery)
@@ -128,21 +145,22 @@ async fn download(
         let link = token.map_or_else(|_| "/".to_owned(), |token| format!("{SHARE_PATH}/{token}"));
         return response::see_other(&door.public_path(&link));
     }
-    let path = door.public_path(request.uri().path());
-    if !path.ends_with(FILE) && *request.method() == Method::GET && response::wants_page(request) {
-        let (site, platform) = (door.public_url().host(), Platform::of(request));
-        return page::download(&InstructionsPage {
-            site,
-            platform,
-            file: &format!("{path}{FILE}"),
-        });
+    // A person may paste this address into a chat. An app that has a bot's name in its browser's
+    // comes from our own page.
+    let agent = UserAgent::of(request);
+    if agent.is_bot() && values(request.headers(), SEC_FETCH_SITE) != [Some("same-origin")] {
+        return show(request, door, id, token).await;
+    }
+    let path = door.public_path(door.own_path(request));
+    if !path.ends_with(FILE) && *request.method() == Method::GET && agent.reads_pages() {
+        return Site::of(request, door).download(Platform::of(request), &format!("{path}{FILE}"));
     }
     let is_head = *request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(begun) };
     let mut delivery = admission::redeem(request, door, id, intent, token).await;
     if is_head && delivery.as_ref().is_err_and(Denial::is_used_up) {
         // This download may have had the last use. It can be repeated, which spends nothing.
-        let token = parts(request).0;
+        let token = parts(request, door).0;
         delivery = admission::redeem(request, door, id, Intent::Spend(begun), token).await;
     }
     attachment::respond(request, door, delivery)
@@ -150,8 +168,11 @@ async fn download(
 
 /// Returns the token in the path as it was sent, not as actix decoded it, and the id of the
 /// download behind it.
-fn parts(request: &HttpRequest) -> (Result<&str, Denial>, Option<RequestId>) {
-    let path = request.uri().path();
+fn parts<'a>(
+    request: &'a HttpRequest,
+    door: &PublicDoor,
+) -> (Result<&'a str, Denial>, Option<RequestId>) {
+    let path = door.own_path(request);
     let download = path.strip_suffix(FILE).unwrap_or(path).rsplit_once('/');
     let begun = download.and_then(|(link, id)| Some((link, request_id::from_hex(id)?)));
     let (link, begun) = begun.map_or((path, None), |(link, id)| (link, Some(id)));
@@ -162,24 +183,44 @@ fn parts(request: &HttpRequest) -> (Result<&str, Denial>, Option<RequestId>) {
 fn render(
     request: &HttpRequest,
     door: &PublicDoor,
+    token: &str,
     delivery: &Delivery,
 ) -> Result<HttpResponse, Denial> {
-    let token = parts(request).0?;
     let import = door.public_url().import_by_path_of(token).map_err(Denial::Link)?;
-    let claims = delivery.token.claims();
-    let import = Some(&*import).filter(|_| delivery.profile.clients().contain(Clients::CONNECT));
-    Ok(page::ok(&SharePage {
-        site: door.public_url().host(),
+    let (claims, clients) = (delivery.token.claims(), delivery.profile.clients());
+    let import = Some(&*import).filter(|_| clients.contain(Clients::CONNECT));
+    let address = format!("{}{REST_PATH}?token={token}", door.public_url());
+    let pieces = address.as_bytes().chunks(PIECE_LEN);
+    let site = Site::of(request, door);
+    let language = site.language;
+    let uses = delivery.uses_left.unwrap_or_default().into();
+    let page = SharePage {
+        site,
+        language,
         user: claims.user.as_str(),
-        kind: KindWords::at(delivery.kind, door.passwords()),
+        kind: KindTexts::of(delivery.kind, door.passwords()),
         uses_left: delivery.uses_left,
-        expires: Moment::end(claims.expires_at(), door.now()),
-        network: claims.network.map(|network| network.to_string()),
-        needs: delivery.profile.needs(),
+        uses_unit: language.message("uses-unit").count("count", uses).plain(),
+        expires: language.end(claims.expires_at(), door.now()),
+        network: claims.network.map(|network| language.isolated(&network.to_string())),
+        needs: (clients != Clients::ALL).then(|| names(clients, language)),
+        warns_of_network_manager: delivery.profile.is_refused_by_network_manager()
+            && matches!(Platform::of(request), Platform::Linux | Platform::Other),
+        is_in_app: UserAgent::of(request).is_in_app(),
         import,
+        address: pieces.filter_map(|piece| str::from_utf8(piece).ok()).collect(),
         action: &door.public_path(&format!("{SHARE_PATH}/{token}")),
         qr: import.and_then(|import| door.qr_codes.of(import)),
-    }))
+    };
+    Ok(site.render(HttpResponse::Ok(), &page))
+}
+
+/// Returns the names of clients, such as `OpenVPN Connect or OpenVPN 2 on Windows`.
+fn names(clients: Clients, language: Language) -> String {
+    let names = clients.names(&language.text("or"));
+    names
+        .replace("except on Windows", &language.text("except-on-windows"))
+        .replace("on Windows", &language.text("on-windows"))
 }
 
 /// Returns the path of the page for one that was changed on its way: with escapes, or with a full

@@ -26,6 +26,7 @@ const LAYERS: &Layers = &[
         ("ca", &[]),
         ("cache", &[]),
         ("net", &[]),
+        ("share", &[]),
     ],
     &[("mint", &[]), ("issuing", &[]), ("redeem", &["issuing"]), ("vpn", &["issuing"])],
     &[("public", &[]), ("admin", &[]), ("cluster", &[])],

@@ -161,6 +161,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::LedgerUnavailable => "The ledger was unavailable: see the log",
         Reason::LedgerOverloaded => "Too many requests were waiting for the ledger",
         Reason::OutcomeUnknown => "The ledger did not answer in time; a use may have been spent",
+        Reason::PageInClient => "The share link was pasted into a VPN client",
         Reason::Prefetch => "A browser prefetched the link",
         Reason::Embedded => "A page embedded the link instead of opening it",
         Reason::Range => "The request was for a part of the file: an interrupted download",

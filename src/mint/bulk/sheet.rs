@@ -3,18 +3,22 @@
 //! The file has all the links in it, so only its owner can read it. An existing file is never
 //! overwritten.
 
+use std::collections::BTreeSet;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use askama::Template;
 use indicatif::ProgressBar;
+use jiff::tz::TimeZone;
 use thiserror::Error;
 
+use super::columns::Recipient;
 use crate::failure::Failure;
 use crate::humanize::local_time;
 use crate::mint::{Links, Minted};
 use crate::os::durable;
 use crate::profile::Passwords;
+use crate::share::{Language, Sender};
 use crate::text::qr::{QrDrawing, TooLong};
 use crate::token::ProfileKind;
 use crate::token::url::PublicUrl;
@@ -24,9 +28,18 @@ pub(crate) const CARDS_EASY_MAX: usize = 5_000;
 
 const FOOT: &str = "</body>\n</html>\n";
 
+/// What the cards of a sheet have in common.
+pub(crate) struct SheetDesign {
+    pub(crate) sender: Sender,
+    /// The language of those who have none of their own.
+    pub(crate) language: Language,
+    pub(crate) passwords: Passwords,
+}
+
 #[derive(Template)]
 #[template(path = "sheet/head.html")]
-struct SheetHead {
+struct SheetHead<'a> {
+    sender: &'a Sender,
     batch: String,
     count: usize,
     minted: String,
@@ -35,6 +48,8 @@ struct SheetHead {
 #[derive(Template)]
 #[template(path = "sheet/card.html")]
 struct Card<'a> {
+    sender: &'a Sender,
+    language: Language,
     user: &'a str,
     site: String,
     batch: String,
@@ -57,24 +72,43 @@ enum SheetError {
     TooLong(#[from] TooLong),
 }
 
-/// Writes `minted` to a new file at `path`, completely or not at all.
+/// Writes `minted` to a new file at `path`, completely or not at all. Each card is in the language
+/// of its recipient.
 pub(crate) fn write(
     path: &Path,
     minted: &[Minted],
-    passwords: Passwords,
+    recipients: &[Recipient],
+    design: &SheetDesign,
     progress: &ProgressBar,
 ) -> Result<(), Failure> {
-    create(path, minted, passwords, progress).map_err(|error| {
+    create(path, minted, recipients, design, progress).map_err(|error| {
         let what = format!("cannot write the sheet {}", path.display());
         let what = format!("{what}: {}", crate::text::plain_text::error_chain(&error));
         Failure::say(what, "name a new file in a directory you may write to; no link was shown")
     })
 }
 
+/// Returns a warning if some recipients have a language that jeton lacks. Directories export any.
+pub(crate) fn unknown_languages(recipients: &[Recipient], instead: Language) -> Option<String> {
+    let unknown = recipients.iter().filter_map(|recipient| {
+        let text = recipient.language.as_deref()?;
+        Some((recipient.line, text, text.parse::<Language>().err()?))
+    });
+    let (line, _, expected) = unknown.clone().next()?;
+    let names: BTreeSet<_> = unknown.map(|(_, text, _)| format!("{text:.20}")).collect();
+    let names: Vec<_> = names.iter().take(10).map(|name| format!("{name:?}")).collect();
+    Some(format!(
+        "warning: jeton lacks the language {}, first in line {line}; such cards are in {instead}\n\
+         hint: {expected}",
+        names.join(", ")
+    ))
+}
+
 fn create(
     path: &Path,
     minted: &[Minted],
-    passwords: Passwords,
+    recipients: &[Recipient],
+    design: &SheetDesign,
     progress: &ProgressBar,
 ) -> Result<(), SheetError> {
     let dir = durable::parent(path);
@@ -84,7 +118,7 @@ fn create(
     // A temporary file has mode 0600, and keeps it.
     let file = tempfile::NamedTempFile::new_in(dir)?;
     let mut out = BufWriter::new(file);
-    fill(&mut out, minted, passwords, progress)?;
+    fill(&mut out, minted, recipients, design, progress)?;
     let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
     file.as_file().sync_all()?;
     file.persist_noclobber(path).map_err(|error| error.error)?;
@@ -94,16 +128,20 @@ fn create(
 fn fill(
     out: &mut impl Write,
     minted: &[Minted],
-    passwords: Passwords,
+    recipients: &[Recipient],
+    design: &SheetDesign,
     progress: &ProgressBar,
 ) -> Result<(), SheetError> {
     if let Some(first) = minted.first() {
         let batch = first.claims.nonce.batch().to_string();
         let minted_at = local_time::on_paper(first.claims.issued_at);
-        SheetHead { batch, count: minted.len(), minted: minted_at }.write_into(out)?;
+        SheetHead { sender: &design.sender, batch, count: minted.len(), minted: minted_at }
+            .write_into(out)?;
     }
-    for minted in minted {
-        Card::of(minted, passwords)?.write_into(out)?;
+    let zone = TimeZone::system();
+    for (at, minted) in minted.iter().enumerate() {
+        let own = recipients.get(at).and_then(|it| it.language.as_deref()?.parse().ok());
+        Card::of(minted, design, own.unwrap_or(design.language), &zone)?.write_into(out)?;
         progress.inc(1);
     }
     out.write_all(FOOT.as_bytes())?;
@@ -111,20 +149,23 @@ fn fill(
 }
 
 impl<'a> Card<'a> {
-    fn of(minted: &'a Minted, passwords: Passwords) -> Result<Self, TooLong> {
+    fn of(
+        minted: &'a Minted,
+        design: &'a SheetDesign,
+        language: Language,
+        zone: &TimeZone,
+    ) -> Result<Self, TooLong> {
         let Minted { claims, links, kind, .. } = minted;
         Ok(Self {
+            sender: &design.sender,
+            language,
             user: claims.user.as_str(),
             site: site(links),
             batch: claims.nonce.batch().to_string(),
-            last_step: last_step(*kind, passwords),
-            expires: local_time::on_paper(claims.expires_at()),
-            uses: match claims.uses.count() {
-                Some(1) => "one import or download".to_owned(),
-                Some(count) => format!("{count} imports or downloads"),
-                None => "any number of imports".to_owned(),
-            },
-            network: claims.network.map(|network| network.to_string()),
+            last_step: last_step(*kind, design.passwords),
+            expires: language.date(claims.expires_at(), zone),
+            uses: language.uses(claims.uses.count()),
+            network: claims.network.map(|network| language.isolated(&network.to_string())),
             qr: QrDrawing::for_paper(&links.scan)?,
             share: &links.share,
         })
@@ -137,14 +178,12 @@ fn site(links: &Links) -> String {
     url.map_or_else(String::new, |url: PublicUrl| url.host().to_owned())
 }
 
-/// Returns the last step of the instructions on a card.
+/// Returns the message of the last step of the instructions on a card.
 const fn last_step(kind: ProfileKind, passwords: Passwords) -> &'static str {
     match kind {
-        ProfileKind::UserLocked if passwords.are_asked_by(kind) => "Connect with your password.",
-        ProfileKind::UserLocked | ProfileKind::Autologin => {
-            "Connect. No password is needed, so keep the device safe."
-        }
-        ProfileKind::ServerLocked => "Connect with your user name and password.",
+        ProfileKind::UserLocked if passwords.are_asked_by(kind) => "sheet-step-password",
+        ProfileKind::UserLocked | ProfileKind::Autologin => "sheet-step-none",
+        ProfileKind::ServerLocked => "sheet-step-name",
     }
 }
 
@@ -154,6 +193,17 @@ mod tests {
 
     use super::*;
     use crate::mint::tests::{mint, order};
+
+    fn write(
+        path: &Path,
+        minted: &[Minted],
+        passwords: Passwords,
+        bar: &ProgressBar,
+    ) -> Result<(), Failure> {
+        let design =
+            SheetDesign { sender: Sender::default(), language: Language::ENGLISH, passwords };
+        super::write(path, minted, &[], &design, bar)
+    }
 
     fn minted() -> Vec<Minted> {
         mint(&[order("alice"), order("<b>&\"bob")], 1_795_435_200)

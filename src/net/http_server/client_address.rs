@@ -3,10 +3,11 @@
 //! Each proxy appends the address of its client to `X-Forwarded-For`. So the header is read from
 //! the right, and an entry counts only if a listed proxy wrote it.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{HeaderMap, HeaderName};
+use thiserror::Error;
 
 use crate::token::IpNetwork;
 
@@ -19,9 +20,25 @@ pub struct TrustedProxies {
     announce: bool,
 }
 
-/// A listed proxy sent no client address, or one that cannot be parsed.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) struct UnknownClient;
+/// Why the client behind a listed proxy is unknown.
+#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
+pub(crate) enum UnknownClient {
+    #[error("the address is in public.trusted_proxies, but sent no X-Forwarded-For")]
+    NoHeader,
+    /// Reading these would hide that the proxy passes on the `X-Forwarded-For` of its clients.
+    #[error(
+        "the address is in public.trusted_proxies and sent Forwarded or X-Real-IP, but jeton reads \
+         only X-Forwarded-For"
+    )]
+    OtherHeader,
+    #[error("the entry of a listed proxy in X-Forwarded-For is not an IP address")]
+    NotAnAddress,
+    #[error(
+        "every address in X-Forwarded-For is in public.trusted_proxies: list only proxies there, \
+         not the network of their clients"
+    )]
+    OnlyProxies,
+}
 
 impl TrustedProxies {
     /// Trusts proxies in these networks.
@@ -48,7 +65,7 @@ impl TrustedProxies {
     /// not replace it, because a token may be bound to the proxy's network, and all clients of the
     /// proxy would share one rate limit.
     pub(crate) fn client(&self, request: &HttpRequest) -> Result<IpAddr, UnknownClient> {
-        let peer = request.peer_addr().ok_or(UnknownClient)?.ip();
+        let peer = request.peer_addr().ok_or(UnknownClient::NoHeader)?.ip();
         self.behind(peer, request.headers())
     }
 
@@ -61,14 +78,27 @@ impl TrustedProxies {
             match hops.next() {
                 Some(hop) => {
                     named_by = Some(client);
-                    client = address(hop).ok_or(UnknownClient)?;
+                    client = address(hop).ok_or(UnknownClient::NotAnAddress)?;
                 }
                 // A client on the proxy's own machine.
                 None if named_by == Some(client) => break,
-                None => return Err(UnknownClient),
+                None if named_by.is_some() => return Err(UnknownClient::OnlyProxies),
+                None if ["forwarded", "x-real-ip"]
+                    .iter()
+                    .any(|name| headers.contains_key(*name)) =>
+                {
+                    return Err(UnknownClient::OtherHeader);
+                }
+                None => return Err(UnknownClient::NoHeader),
             }
         }
         Ok(client)
+    }
+
+    /// Returns `true` if some proxies are listed, and send the requests of many clients over one
+    /// connection.
+    pub(super) const fn pool_connections(&self) -> bool {
+        !self.networks.is_empty() && !self.announce
     }
 
     /// Returns `true` if `address` is a listed proxy's.
@@ -78,12 +108,23 @@ impl TrustedProxies {
     }
 }
 
-/// Parses `192.0.2.1`, `2001:db8::1` or `[2001:db8::1]`, with or without a port.
+/// Parses `192.0.2.1`, `2001:db8::1` or `[2001:db8::1]`, with or without a port. An IPv6 address may
+/// have a zone, as in `fe80::1%eth0`. Without brackets, its port is known only if the whole is no
+/// address.
 fn address(hop: &[u8]) -> Option<IpAddr> {
     let text = std::str::from_utf8(hop).ok()?.trim_matches([' ', '\t']);
-    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
-    let with_port = || text.parse().ok().map(|address: SocketAddr| address.ip());
-    bare.parse().ok().or_else(with_port).map(|address: IpAddr| address.to_canonical())
+    let host = |text: &str| {
+        let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+        match bare.split_once('%') {
+            Some((address, _zone)) => address.parse().ok().map(IpAddr::V6),
+            None => bare.parse().ok(),
+        }
+    };
+    let with_port = || {
+        let (before, port) = text.rsplit_once(':')?;
+        port.parse::<u16>().ok().and_then(|_| host(before))
+    };
+    host(text).or_else(with_port).map(|address| address.to_canonical())
 }
 
 #[cfg(test)]
@@ -119,6 +160,11 @@ mod tests {
             ("2001:db8:1::1", &["[2001:db8::5]:443"], "2001:db8::5"),
             ("2001:db8:1::1", &["[2001:db8::5]"], "2001:db8::5"),
             ("10.0.0.1", &["203.0.113.9:5000"], "203.0.113.9"),
+            ("10.0.0.1", &["fe80::1%eth0"], "fe80::1"),
+            ("10.0.0.1", &["[fe80::1%25eth0]:443"], "fe80::1"),
+            ("10.0.0.1", &["2001:db8::5:51234"], "2001:db8::5"),
+            ("10.0.0.1", &["2001:db8:0:0:0:0:0:5:443"], "2001:db8::5"),
+            ("10.0.0.1", &["::ffff:203.0.113.9:443"], "203.0.113.9"),
             ("10.0.0.1", &["garbage, 203.0.113.9"], "203.0.113.9"),
             ("10.0.0.1", &["203.0.113.9, 10.0.0.1"], "203.0.113.9"),
             ("10.0.0.1", &["10.0.0.1"], "10.0.0.1"),
@@ -140,7 +186,8 @@ mod tests {
     #[test]
     fn rejects_an_address_that_cannot_be_parsed() {
         for forwarded in ["unknown", "", "203.0.113.9,", "203.0.113.9 x", "_hidden", "1.2.3"] {
-            assert_eq!(client(&["10.0.0.1"], "10.0.0.1", &[forwarded]), Err(UnknownClient));
+            let found = client(&["10.0.0.1"], "10.0.0.1", &[forwarded]);
+            assert_eq!(found, Err(UnknownClient::NotAnAddress));
         }
     }
 
@@ -152,7 +199,11 @@ mod tests {
         {
             assert_eq!(
                 client(&proxies, "10.0.0.1", forwarded),
-                Err(UnknownClient),
+                Err(if forwarded.is_empty() {
+                    UnknownClient::NoHeader
+                } else {
+                    UnknownClient::OnlyProxies
+                }),
                 "{forwarded:?}"
             );
         }

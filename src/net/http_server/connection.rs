@@ -20,14 +20,22 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep};
 
 use super::unread_body::UnreadBody;
+use super::unserved::Unserved;
 use crate::net::connection_limit::Slot;
 
 /// How much input is read at a time, in bytes. What follows a request is held back.
 const PIECE: usize = 4 * 1024;
 
-/// The most bytes of a request head; a longer one closes the connection. actix decodes a head from
-/// its start each time that more of it arrives, so a long one costs much more than its length.
-pub(super) const HEAD_LEN_MAX: usize = 16 * 1024;
+/// The most bytes of a request head; a longer one gets 431. actix decodes a head from its start each
+/// time that more of it arrives, so a long one costs much more than its length. nginx takes as much.
+pub(super) const HEAD_LEN_MAX: usize = 32 * 1024;
+
+/// The same from a listed proxy, which sends a head at once. AWS's load balancer passes on as much.
+const PROXY_HEAD_LEN_MAX: usize = 64 * 1024;
+
+/// How much of a head that is too long is read, in bytes. Closing a connection with unread input
+/// resets it, and the client may lose the response.
+const DISCARDED_LEN_MAX: usize = 128 * 1024;
 
 /// TCP, or TLS over it.
 pub(super) trait ByteStream: AsyncRead + AsyncWrite + Unpin {}
@@ -46,6 +54,8 @@ pub(super) struct Connection {
     held: Vec<u8>,
     /// An error that waits for the response, as input does.
     held_error: Option<io::Error>,
+    /// What is still to be sent of the response to a head that is too long.
+    refusal: Option<Vec<u8>>,
 }
 
 /// How much of the current line of a head was read.
@@ -69,6 +79,12 @@ impl Line {
 /// What the requests of a connection share.
 pub(super) struct Progress {
     pub(super) slot: Slot,
+    /// The peer is a listed proxy that keeps connections for many clients.
+    pub(super) is_pooled: Cell<bool>,
+    /// Why a request that has begun is not served, if the connection ends now.
+    pub(super) unserved: Cell<Option<Unserved>>,
+    /// A request was made.
+    is_used: Cell<bool>,
     /// A handshake or a request is being handled.
     is_busy: Cell<bool>,
     /// actix has got what looks like a whole head. It may take that for the rest of a body that it
@@ -88,6 +104,9 @@ impl Progress {
     pub(super) fn new(slot: Slot) -> Self {
         Self {
             slot,
+            is_pooled: Cell::default(),
+            unserved: Cell::default(),
+            is_used: Cell::default(),
             is_busy: Cell::new(true),
             has_head: Cell::default(),
             is_blocked: Cell::default(),
@@ -100,10 +119,19 @@ impl Progress {
     /// Records that the head of a request is complete, and lets its body be read.
     pub(super) fn request_began(&self, head: &RequestHead) {
         self.slot.request_began(len_of(head));
+        self.unserved.set(None);
+        self.is_used.set(true);
         self.is_busy.set(true);
         self.body.set(UnreadBody::of(head));
         if self.has_unread_body() {
             self.wake();
+        }
+    }
+
+    /// Records that `input` belongs to a head.
+    fn head_began(&self, input: &[u8]) {
+        if self.unserved.get().is_none() {
+            self.unserved.set(Unserved::of_start(input).or(Some(Unserved::HeadIncomplete)));
         }
     }
 
@@ -129,15 +157,18 @@ impl Progress {
         }
     }
 
-    /// Waits until the client has taken longer than `limit` to complete its next request.
-    pub(super) async fn expired(&self, limit: Duration) {
+    /// Waits until the client has taken longer than `limit` to complete its next request, or has
+    /// sent nothing for `idle_limit` since its last one.
+    pub(super) async fn expired(&self, limit: Duration, idle_limit: Duration) {
         loop {
             let waited = self.answered.get().elapsed();
             let is_waiting = !self.is_busy.get() && !self.is_blocked.get();
-            if is_waiting && waited >= limit {
+            let is_idle = self.is_used.get() && self.unserved.get().is_none();
+            let left = if is_idle { idle_limit } else { limit }.saturating_sub(waited);
+            if is_waiting && left.is_zero() {
                 return;
             }
-            sleep(if is_waiting { limit - waited } else { limit }).await;
+            sleep(if is_waiting { left.min(idle_limit) } else { idle_limit }).await;
         }
     }
 }
@@ -158,6 +189,7 @@ impl Connection {
             head_len: 0,
             held: Vec::new(),
             held_error: None,
+            refusal: None,
         }
     }
 
@@ -187,6 +219,7 @@ impl Connection {
             start = end + 1;
             if line == Line::Empty {
                 (self.line, self.head_len) = (Line::First, 0);
+                self.progress.head_began(next);
                 self.progress.has_head.set(true);
                 return start;
             }
@@ -194,7 +227,33 @@ impl Connection {
         }
         self.line = self.line.after(next.get(start..).unwrap_or_default());
         self.head_len += len_max;
+        if self.line != Line::First {
+            self.progress.head_began(next);
+        }
         len_max
+    }
+
+    /// Answers a head that is too long, reads on until the client closes, and then fails. actix has a
+    /// status only for heads that are longer still.
+    fn poll_refuse(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.progress.unserved.set(Some(Unserved::HeadTooLong));
+        let unsent = self.refusal.get_or_insert_with(|| Unserved::HeadTooLong.response());
+        while !unsent.is_empty() {
+            match ready!(Pin::new(&mut self.transport).poll_write(context, unsent))? {
+                0 => break,
+                len => drop(unsent.drain(..len)),
+            }
+        }
+        ready!(Pin::new(&mut self.transport).poll_flush(context))?;
+        while self.head_len < DISCARDED_LEN_MAX {
+            self.held.clear();
+            ready!(self.poll_fill(context));
+            if self.held.is_empty() {
+                break;
+            }
+            self.head_len += self.held.len();
+        }
+        Poll::Ready(Err(io::ErrorKind::InvalidData.into()))
     }
 }
 
@@ -212,6 +271,11 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        let head_len_max =
+            if self.progress.is_pooled.get() { PROXY_HEAD_LEN_MAX } else { HEAD_LEN_MAX };
+        if self.head_len > head_len_max {
+            return self.poll_refuse(context);
+        }
         // Most clients send nothing ahead, and then the response need not wake this task again.
         ready!(self.poll_fill(context));
         let progress = &self.progress;
@@ -224,9 +288,6 @@ impl AsyncRead for Connection {
         self.held_error.take().map_or(Ok(()), Err)?;
         let len_max = self.held.len().min(buffer.remaining());
         let len = self.next_len(len_max);
-        if self.head_len > HEAD_LEN_MAX {
-            return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
-        }
         let rest = self.held.split_off(len);
         buffer.put_slice(&std::mem::replace(&mut self.held, rest));
         Poll::Ready(Ok(()))
@@ -239,6 +300,10 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
+        if self.refusal.is_some() {
+            // The request has had its response.
+            return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+        }
         let written = Pin::new(&mut self.transport).poll_write(context, bytes);
         self.progress.is_blocked.set(written.is_pending());
         if written.is_ready() {

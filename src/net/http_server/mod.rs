@@ -9,6 +9,7 @@ mod connection;
 pub mod fuzzing;
 mod proxy_header;
 mod unread_body;
+mod unserved;
 
 use std::future::Future;
 use std::io;
@@ -18,7 +19,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_http::error::DispatchError;
+use actix_http::error::{DispatchError, ParseError};
 use actix_http::{HttpService, Protocol, Request};
 use actix_server::{GracefulShutdownSignal, Server};
 use actix_service::{
@@ -28,6 +29,7 @@ use actix_web::dev::AppConfig;
 use actix_web::web::ServiceConfig;
 use actix_web::{App, HttpRequest};
 use rustls::{ProtocolVersion, ServerConfig};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
@@ -35,7 +37,8 @@ use tokio_util::io::InspectReader;
 
 pub use self::client_address::TrustedProxies;
 pub(crate) use self::client_address::UnknownClient;
-use self::connection::{Connection, Progress};
+use self::connection::{Connection, HEAD_LEN_MAX, Progress};
+pub(crate) use self::unserved::{Unserved, UnservedLog};
 use crate::net::connection_limit::ConnectionLimit;
 use crate::net::web_security::security_headers;
 
@@ -52,6 +55,11 @@ const HANDOVER_TIME: Duration = Duration::from_millis(20);
 /// How long a connection may still begin a request after the server has begun to stop. Its client
 /// may have connected just before, and would get an empty response.
 const LAST_REQUEST_TIME: Duration = Duration::from_millis(500);
+
+/// How long a connection of a listed proxy may be idle, at least. If it is closed just as the proxy
+/// reuses it, the user gets 502. So the proxy must close first: most do after one or two minutes, and
+/// Google's load balancer after ten.
+const PROXY_KEEP_ALIVE: Duration = Duration::from_secs(620);
 
 /// Gets the version of TLS, if the connection has it.
 pub(crate) type OnConnect = dyn Fn(Option<ProtocolVersion>) + Send + Sync;
@@ -72,6 +80,8 @@ pub(crate) struct HttpServer {
     pub(crate) proxies: TrustedProxies,
     /// Runs after the handshake of a connection.
     pub(crate) on_connect: Box<OnConnect>,
+    /// Gets the cause and the peer of each request that reaches no route.
+    pub(crate) on_unserved: Box<dyn Fn(Unserved, IpAddr) + Send + Sync>,
     /// How long the TLS handshake may take.
     pub(crate) handshake_time: Duration,
     /// How long a client may take to send the head of its first request.
@@ -135,24 +145,67 @@ impl HttpServer {
             apply_fn_factory(http, move |stream: TcpStream, http| {
                 // A client that has gone has no address.
                 let address = stream.peer_addr().ok().map(|address| address.ip());
-                let admitted = address.and_then(|address| Some((address, (this.admit)(address)?)));
+                let admitted = address.and_then(|address| Some((address, this.admitted(address)?)));
                 let served = admitted.map(|(address, is_spared)| {
                     let (slot, eviction) = limit.admit(address, is_spared);
                     let progress = Rc::new(Progress::new(slot));
-                    (http.call((stream, Rc::clone(&progress))), progress, eviction)
+                    (http.call((stream, Rc::clone(&progress))), address, progress, eviction)
                 });
-                let patience = this.keep_alive + this.head_time;
+                let this = Arc::clone(&this);
                 async move {
-                    let Some((served, progress, eviction)) = served else { return Ok(()) };
+                    let Some((served, peer, progress, eviction)) = served else { return Ok(()) };
                     tokio::select! {
-                        served = served => served,
+                        served = this.watch(served, peer, &progress) => served,
                         () = eviction.wait() => Ok(()),
-                        () = progress.expired(patience) => Ok(()),
                     }
                 }
             })
         };
         run_until(server.listen("http", listener, service)?.run(), shutdown).await
+    }
+
+    /// Returns what [`HttpServer::admit`] does, and reports a refusal.
+    fn admitted(&self, address: IpAddr) -> Option<bool> {
+        let is_spared = (self.admit)(address);
+        if is_spared.is_none() {
+            (self.on_unserved)(Unserved::TooManyConnections, address);
+        }
+        is_spared
+    }
+
+    /// Returns after how long actix closes an idle connection. It has one limit for all.
+    fn longest_keep_alive(&self) -> Duration {
+        let of_proxies = self.proxies.pool_connections().then_some(PROXY_KEEP_ALIVE);
+        self.keep_alive.max(of_proxies.unwrap_or_default())
+    }
+
+    /// Waits until a connection has ended or has to, and reports a request that was not served.
+    async fn watch(
+        &self,
+        served: impl Future<Output = Result<(), DispatchError>>,
+        peer: IpAddr,
+        progress: &Progress,
+    ) -> Result<(), DispatchError> {
+        let is_pooled = self.proxies.pool_connections() && self.proxies.is_trusted(peer);
+        progress.is_pooled.set(is_pooled);
+        let keep_alive = if is_pooled { self.longest_keep_alive() } else { self.keep_alive };
+        let limit = keep_alive + self.head_time;
+        let idle_limit = if keep_alive < self.longest_keep_alive() { keep_alive } else { limit };
+        let ended = tokio::select! {
+            served = served => served,
+            () = progress.expired(limit, idle_limit) => Ok(()),
+        };
+        let unserved = match (progress.unserved.get(), &ended) {
+            (_, Err(DispatchError::Parse(ParseError::TooLarge))) => Some(Unserved::TooManyHeaders),
+            (Some(Unserved::HeadIncomplete), Err(DispatchError::Parse(_))) => {
+                Some(Unserved::Malformed)
+            }
+            (unserved, _) => unserved,
+        };
+        if let Some(why) = unserved {
+            (self.on_unserved)(why, peer);
+        }
+        ended
     }
 
     /// Returns what one worker does with each connection that has a slot.
@@ -194,7 +247,7 @@ impl HttpServer {
                     sleep(LAST_REQUEST_TIME).await;
                 }
             })
-            .keep_alive(self.keep_alive)
+            .keep_alive(self.longest_keep_alive())
             .client_request_timeout(self.head_time)
             .client_disconnect_timeout(DISCONNECT_TIME)
             .on_connect_ext(move |connection: &Connection, data| {
@@ -214,14 +267,22 @@ impl HttpServer {
         if address.is_some_and(|peer| self.proxies.announces(peer.ip())) {
             let reading = proxy_header::read(&mut stream);
             let announced = timeout(self.handshake_time, reading).await;
-            if let Some(client) = announced.map_err(io::Error::from)?? {
+            let announced = announced.map_err(io::Error::from)?;
+            if announced.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::InvalidData) {
+                progress.unserved.set(Some(Unserved::NoProxyHeader));
+            }
+            if let Some(client) = announced? {
                 // Each connection of this proxy has one client, so that client's limits apply.
-                let Some(is_spared) = (self.admit)(client.ip()) else {
+                let Some(is_spared) = self.admitted(client.ip()) else {
                     return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
                 };
                 progress.slot.move_to(client.ip(), is_spared);
                 address = Some(client);
             }
+        }
+        if self.tls.is_some() {
+            let checked = timeout(self.handshake_time, expect_tls(&mut stream, &progress)).await;
+            checked.map_err(io::Error::from)??;
         }
         let counted = Rc::clone(&progress);
         let stream = InspectReader::new(stream, move |input: &[u8]| {
@@ -239,4 +300,23 @@ impl HttpServer {
         };
         Ok((connection, Protocol::Http1, address))
     }
+}
+
+/// Fails if a connection begins with a request in plain HTTP, which gets a response, or with a PROXY
+/// header.
+async fn expect_tls(stream: &mut TcpStream, progress: &Progress) -> io::Result<()> {
+    let mut start = [0; 6];
+    stream.peek(&mut start).await?;
+    let why = match Unserved::of_start(&start) {
+        Some(Unserved::UnexpectedProxyHeader) => Unserved::UnexpectedProxyHeader,
+        None if start.iter().take(3).all(u8::is_ascii_uppercase) => Unserved::PlainHttp,
+        Some(_) | None => return Ok(()),
+    };
+    progress.unserved.set(Some(why));
+    if why == Unserved::PlainHttp {
+        // Closing a connection with unread input would reset it.
+        let _len = stream.read(&mut vec![0; HEAD_LEN_MAX]).await?;
+        stream.write_all(&why.response()).await?;
+    }
+    Err(io::ErrorKind::InvalidData.into())
 }

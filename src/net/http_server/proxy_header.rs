@@ -37,7 +37,11 @@ pub(super) async fn read(stream: &mut TcpStream) -> io::Result<Option<SocketAddr
             stream.read_exact(header).await?;
             return Ok(client);
         }
-        if len == 0 || len == LEN_MAX {
+        if len == 0 {
+            // A health check may only connect.
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        if len == LEN_MAX {
             return Err(no_header());
         }
         // The bytes that are there would be returned again at once.

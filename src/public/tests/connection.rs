@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use socket2::{Domain, Socket, Type};
 
-use super::fixture::{Fixture, limits, link, profile_of};
+use super::fixture::{Fixture, limits, link, profile_of, request};
 use crate::keyring::Keyring;
 use crate::public::PublicLimits;
 use crate::token::url::REST_PATH as R;
@@ -37,19 +37,18 @@ fn rejects_a_get_with_a_body_and_closes_the_connection() {
 }
 
 #[test]
-fn closes_the_connection_of_a_client_whose_head_is_too_long() {
+fn refuses_a_head_that_is_too_long_with_its_status() {
     let (fixture, server, token) = Fixture::with_token(2);
-    let line = format!("GET {} HTTP/1.1\r\nHost: x\r\nX-Padding: ", link(&token));
     let answer = |len| {
         let mut stream = server.connect();
-        let mut response = Vec::new();
-        // The connection may be reset.
-        let _ = stream.write_all(format!("{line}{}\r\n\r\n", "v".repeat(len)).as_bytes());
-        let _ = stream.read_to_end(&mut response);
-        response.len()
+        let padding = format!("Cookie: {}", "v".repeat(len));
+        stream.write_all(&request("GET", &link(&token), &[&padding])).unwrap();
+        let mut status = [0; 12];
+        stream.read_exact(&mut status).unwrap();
+        (String::from_utf8(status.into()).unwrap(), fixture.used(&token))
     };
-    assert_eq!((answer(25_000), fixture.used(&token)), (0, 0));
-    assert_ne!((answer(15_000), fixture.used(&token)), (0, 1));
+    assert_eq!(answer(40_000), ("HTTP/1.1 431".to_owned(), 0));
+    assert_eq!(answer(31_000), ("HTTP/1.1 200".to_owned(), 1));
 }
 
 #[test]

@@ -62,6 +62,8 @@ pub(crate) fn check(
         faults.extend(audit(config));
         warnings.extend(exposure::warnings(config).into_iter().chain(status(config)).chain(of_one));
     }
+    let logo = config.share.open().err();
+    faults.extend(logo.map(|why| format!("`share.logo`: {}: {}", why.reason(), why.hint())));
     if let Some(signing) = &config.keys.signing {
         faults.extend(private(signing));
     }

@@ -16,12 +16,13 @@ use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::{output, progress};
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
-use crate::config::source;
+use crate::config::{Config, source};
 use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::ledger::Note;
 use crate::mint::Order;
 use crate::mint::bulk::orders_csv::Orders;
+use crate::mint::bulk::sheet::SheetDesign;
 use crate::mint::bulk::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv, sheet};
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
@@ -29,6 +30,7 @@ use crate::mint::permission::Permissions;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::{processors, random};
 use crate::profile::{Passwords, ProfileError};
+use crate::share::{Language, Sender};
 use crate::text::plain_text::error_chain;
 use crate::token::{Batch, IpNetwork, NewUserName, ProfileKind, Token, UnixSeconds, UseLimit};
 
@@ -118,6 +120,11 @@ pub(crate) struct MintArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     sheet: Option<PathBuf>,
 
+    /// Language of sheet and mail, such as de, unless the column `language` has one [default: the
+    /// first of `share.languages`]
+    #[arg(long, value_name = "LANG")]
+    language: Option<Language>,
+
     /// Draw the import link as a QR code on stderr
     #[arg(long)]
     qr: bool,
@@ -165,15 +172,15 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let mut parts: MintedParts<'_> = Box::new(parts);
     // Write the sheet first: if this fails, no link was shown.
     if let Some(path) = &args.sheet {
-        let minted = write_sheet(path, parts, count, passwords)?;
+        let minted = write_sheet(path, parts, count, &args.design(global, passwords)?)?;
         parts = Box::new(iter::once(Ok(minted)));
     }
     let shown = args.show(parts, count, other_columns, recorder.is_some());
     let (tokens, notes) = shown.map_err(|failure| with_batch(&failure, batch))?;
-    if args.format() == Some(MintFormat::Text) {
+    if args.format().is_some_and(|format| format != MintFormat::Share) {
         output::remark(
-            "Anyone who has a link can use it. Send the share link: a preview that opens it spends \
-             no use.",
+            "Anyone who has a link can use it. Send the share link, which `--format share` prints: a \
+             preview that opens it spends no use, but one of the others can get the private key.",
         );
     }
     if args.csv.is_some() || args.sheet.is_some() {
@@ -303,6 +310,21 @@ impl MintArgs {
         Ok((tokens, notes))
     }
 
+    /// Returns how the sheet looks. A machine that only mints may have no configuration.
+    fn design(&self, global: &Global, passwords: Passwords) -> Result<SheetDesign, Failure> {
+        let sender = match Config::load(global.config.as_deref()) {
+            Ok(config) => config.share.open()?,
+            Err(error) if error.is_missing() => Sender::default(),
+            Err(error) => {
+                let error = error_chain(&error);
+                output::remark(&format!("warning: the sheet is made without [share]: {error}"));
+                Sender::default()
+            }
+        };
+        let language = self.language.unwrap_or_else(|| sender.languages.first());
+        Ok(SheetDesign { sender, language, passwords })
+    }
+
     /// Returns the output format; `None` if the sheet is the only output.
     fn format(&self) -> Option<MintFormat> {
         match (self.format, &self.csv, &self.sheet) {
@@ -319,7 +341,7 @@ fn write_sheet(
     path: &Path,
     parts: MintedParts<'_>,
     count: usize,
-    passwords: Passwords,
+    design: &SheetDesign,
 ) -> Result<MintedPart, Failure> {
     let bar = progress::bar(count, "minting");
     let mut minted = MintedPart::default();
@@ -329,8 +351,11 @@ fn write_sheet(
     }
     bar.set_message("drawing");
     bar.set_position(0);
-    sheet::write(path, &minted.links, passwords, &bar)?;
+    sheet::write(path, &minted.links, &minted.recipients, design, &bar)?;
     bar.finish_and_clear();
+    if let Some(warning) = sheet::unknown_languages(&minted.recipients, design.language) {
+        output::remark(&warning);
+    }
     if count > sheet::CARDS_EASY_MAX {
         output::remark(&large_sheet(count));
     }

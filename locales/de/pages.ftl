@@ -1,0 +1,188 @@
+### German: the pages and the sheet. Machine-translated from en/pages.ftl.
+
+## Dates. $time is 13:00, and $zone is CET.
+
+date = { $day }. { $month } { $year }, { $time } { $zone }
+month =
+    { $number ->
+        [1] Januar
+        [2] Februar
+        [3] März
+        [4] April
+        [5] Mai
+        [6] Juni
+        [7] Juli
+        [8] August
+        [9] September
+        [10] Oktober
+        [11] November
+       *[12] Dezember
+    }
+in-span = in { $span }
+span-ago = vor { $span }
+under-a-minute = weniger als einer Minute
+two-units = { $large } und { $small }
+days =
+    { $count ->
+        [one] { $count } Tag
+       *[other] { $count } Tagen
+    }
+hours =
+    { $count ->
+        [one] { $count } Stunde
+       *[other] { $count } Stunden
+    }
+minutes =
+    { $count ->
+        [one] { $count } Minute
+       *[other] { $count } Minuten
+    }
+
+## On all pages.
+
+contact = Fragen? Kontakt: { $contact }
+dont-share = Wer diesen Link hat, kann ihn verwenden. Geben Sie ihn nicht weiter.
+nothing-used = Es wurde nichts verbraucht.
+
+## The page of a link.
+
+share-title = VPN-Profil für { $user }
+share-lead = Mit dieser Datei verbindet OpenVPN Sie mit Ihrem Netzwerk.
+in-app = <b>Öffnen Sie diese Seite zuerst in Ihrem Browser</b>, etwa Chrome oder Safari: Suchen Sie im Menü „Im Browser öffnen“. Diese App speichert die Datei womöglich nicht, und der Link wäre verbraucht.
+sign-in = Anmeldung
+kind-user-locked = Benutzergebundenes Profil
+kind-autologin = Autologin-Profil
+kind-server-locked = Servergebundenes Profil
+asks-password = Mit Ihrem Passwort
+asks-nothing = Kein Passwort nötig
+asks-name = Name und Passwort
+about-password = Sie gilt nur für diesen Benutzer und fragt beim Verbinden nach dem Passwort.
+about-nothing = Sie gilt nur für diesen Benutzer und verbindet ohne Passwort. Behalten Sie sie also für sich.
+about-name = Sie gilt für alle Benutzer dieses Servers und fragt beim Verbinden nach Benutzername und Passwort.
+uses-left = Verbleibend
+uses-unit =
+    { $count ->
+        [one] Import oder Download
+       *[other] Importe oder Downloads
+    }
+unlimited = Unbegrenzt
+until-it-expires = bis zum Ablauf
+expires = Läuft ab
+works-from = Nutzbar aus
+this-network-only = nur aus diesem Netzwerk
+needs = Benötigt
+others-reject = andere lehnen die Datei ab
+or = oder
+on-windows = unter Windows
+except-on-windows = außer unter Windows
+import = In OpenVPN Connect importieren
+download = Datei herunterladen
+spends-last = Import oder Download verbraucht den Link, das Ansehen dieser Seite nicht.
+spends-one = Jeder Import oder Download zählt als eine Nutzung, das Ansehen dieser Seite nicht.
+spends-nothing = Das Ansehen dieser Seite verbraucht nichts.
+install-first = Wenn beim Importieren nichts passiert, installieren Sie zuerst <a>OpenVPN Connect</a> und kehren Sie dann zu dieser Seite zurück.
+no-network-manager = Unter Linux können die Netzwerkeinstellungen (NetworkManager) diese Datei nicht importieren. Verwenden Sie { $command }
+from-url = Fragt Ihre VPN-App nach einer URL?
+from-url-how = Fügen Sie diese Adresse bei „Von URL importieren“ ein. Senden Sie sie niemandem: Jeder Aufruf zählt als Nutzung.
+scan-title = Für Ihr Smartphone
+scan-code = QR-Code, der dieses Profil in OpenVPN Connect importiert
+scan-how = Scannen Sie diesen Code mit der Kamera eines Geräts, auf dem OpenVPN Connect installiert ist.
+page-in-client = Dieser Link ist eine Webseite, nicht das Profil. Öffnen Sie ihn im Browser: Dort finden Sie die Datei und die Adresse für den Import per URL.
+
+## The page after the button.
+
+download-title = Ihr VPN-Profil
+download-heading = Ihr Profil wird heruntergeladen
+download-lead = Es ist eine Datei, deren Name auf { $ending } endet. So geht es weiter:
+android-install = Installieren Sie <b>OpenVPN Connect</b> aus Google Play.
+android-open = Öffnen Sie die Datei aus Ihren Downloads. Wenn nichts passiert, öffnen Sie OpenVPN Connect und wählen Sie <b>Upload File</b>.
+phone-add = Tippen Sie auf <b>Add</b> und dann auf den Schalter neben dem Profil.
+ios-install = Installieren Sie <b>OpenVPN Connect</b> aus dem App Store.
+ios-open = Öffnen Sie die Datei in <b>Dateien</b>, tippen Sie auf „Teilen“ und wählen Sie <b>OpenVPN</b>.
+windows-install = Installieren Sie <b>OpenVPN Connect</b> oder den OpenVPN-Client.
+windows-open = Importieren Sie die Datei per Doppelklick. Beim OpenVPN-Client klicken Sie mit der rechten Maustaste auf sein Symbol neben der Uhr und wählen <b>Importieren</b>.
+desktop-connect = Wählen Sie <b>Verbinden</b> (Connect).
+macos-install = Installieren Sie <b>OpenVPN Connect</b> oder <b>Tunnelblick</b>.
+macos-open = Importieren Sie die Datei per Doppelklick. Auf einem iPad öffnen Sie sie in <b>Dateien</b>, tippen auf „Teilen“ und wählen <b>OpenVPN</b>.
+linux-settings = Öffnen Sie die Netzwerkeinstellungen und fügen Sie ein VPN <b>aus einer Datei</b> hinzu.
+linux-command = Falls die Datei abgelehnt wird, oder ohne Desktop: { $command }
+other-install = Installieren Sie <b>OpenVPN Connect</b> auf dem Gerät, das sich verbinden soll.
+other-open = Öffnen Sie die Datei damit.
+download-again = Wenn der Download nicht begonnen hat oder abgebrochen ist, <a>laden Sie die Datei erneut herunter</a>. Zwei Minuten lang verbraucht das nichts weiter.
+has-private-key = Die Datei enthält Ihren privaten Schlüssel. Geben Sie sie nicht weiter.
+
+## The page where a link is pasted.
+
+paste-title = VPN-Profil importieren
+paste-heading = Fügen Sie den Link ein, den Sie erhalten haben
+paste-lead = Ihr VPN-Profil erhalten Sie über einen Link von Ihrem Administrator.
+paste-wrong = Das ist kein solcher Link. Kopieren Sie ihn vollständig und versuchen Sie es erneut.
+paste-label = Link
+paste-continue = Weiter
+
+## The pages of refusals: a title, and its text.
+
+try-again = Erneut versuchen
+valid-on = Er gilt ab dem { $date }, { $relative }.
+expired-on = Er ist am { $date } abgelaufen, { $relative }.
+not-found = Link nicht gefunden
+not-found-text = Beim Kopieren ist vielleicht ein Teil des Links verloren gegangen. Öffnen Sie ihn erneut aus Ihrer Nachricht oder bitten Sie Ihren Administrator um einen neuen.
+open-itself = Öffnen Sie den Link selbst
+open-itself-text = Eine andere Website hat diese Anfrage ausgelöst, daher wurde sie abgelehnt. Wenn Sie das Profil möchten, öffnen Sie den Link aus Ihrer Nachricht.
+whole-file = Laden Sie die ganze Datei herunter
+whole-file-text = Das Profil wird nicht in Teilen geliefert. Löschen Sie die unvollständige Datei und laden Sie sie erneut herunter.
+too-many = Zu viele Anfragen
+too-many-text =
+    { $count ->
+        [one] Aus Ihrem Netzwerk kamen zu viele Anfragen. Warten Sie { $count } Sekunde und versuchen Sie es erneut.
+       *[other] Aus Ihrem Netzwerk kamen zu viele Anfragen. Warten Sie { $count } Sekunden und versuchen Sie es erneut.
+    }
+bad-proxy = Server nicht richtig eingerichtet
+bad-proxy-text = Der Proxy vor diesem Server hat Ihre Adresse nicht weitergegeben. Informieren Sie Ihren Administrator.
+bad-request = Anfrage abgelehnt
+bad-request-text = Eine solche Anfrage kann dieser Server nicht beantworten. Öffnen Sie den Link aus Ihrer Nachricht.
+incomplete = Anfrage unvollständig
+incomplete-text = Die Verbindung war zu langsam oder ist abgebrochen.
+no-page = Seite nicht gefunden
+no-page-text = Diese Seite gibt es nicht. Öffnen Sie den Link aus Ihrer Nachricht.
+not-yet = Dieser Link gilt noch nicht
+not-yet-text = Öffnen Sie ihn dann erneut.
+expired = Dieser Link ist abgelaufen
+ask-for-new = Bitten Sie Ihren Administrator um einen neuen.
+later = Versuchen Sie es später erneut
+later-text = Die Uhr dieses Servers geht womöglich falsch, daher kann er nicht feststellen, ob der Link jetzt gilt. Wenn das anhält, informieren Sie Ihren Administrator.
+network = Aus Ihrem Netzwerk nicht gültig
+network-text = Dieser Link funktioniert nur aus bestimmten Netzwerken, etwa im Büro. Öffnen Sie ihn dort oder fragen Sie Ihren Administrator.
+revoked = Dieser Link wurde widerrufen
+revoked-text = Ihr Administrator hat ihn zurückgezogen. Bitten Sie um einen neuen, wenn Sie ihn noch brauchen.
+invalid = Dieser Link gilt nicht mehr
+before-ledger-text = Er wurde ausgestellt, bevor dieser Server begann, Nutzungen zu zählen. Bitten Sie Ihren Administrator um einen neuen.
+not-permitted = Nicht erlaubt
+not-permitted-text = Dieser Link führt zu einem Profil ohne Passwort (Autologin), das dieser Benutzer nicht haben darf. Fragen Sie Ihren Administrator.
+no-profile = Profil nicht verfügbar
+no-profile-text = Der Link ist gültig, aber sein Profil ist derzeit nicht verfügbar. Fragen Sie Ihren Administrator.
+used-up = Dieser Link ist aufgebraucht
+used-up-text = Das Profil wurde so oft heruntergeladen, wie der Link erlaubt. Bitten Sie Ihren Administrator um einen neuen Link. Falls Sie es nicht selbst heruntergeladen haben, sagen Sie ihm das.
+shortly = Versuchen Sie es gleich noch einmal
+shortly-text = Der Server kann im Moment keine Profile liefern.
+unfinished-text = Der Server ist nicht rechtzeitig fertig geworden. Wenn Sie es hier innerhalb von zwei Minuten erneut versuchen, wird keine weitere Nutzung gezählt.
+
+## The sheet.
+
+sheet-title = VPN für { $user }
+sheet-install = Installieren Sie <b>OpenVPN Connect</b> auf Ihrem Gerät.
+sheet-scan = Scannen Sie den Code mit der Kamera des Geräts.
+sheet-step-password = Verbinden Sie sich mit Ihrem Passwort.
+sheet-step-none = Verbinden Sie sich. Es ist kein Passwort nötig, schützen Sie also das Gerät.
+sheet-step-name = Verbinden Sie sich mit Benutzername und Passwort.
+valid-until = Gültig bis
+valid-for = Gültig für
+uses =
+    { $count ->
+        [one] einen Import oder Download
+       *[other] { $count } Importe oder Downloads
+    }
+any-uses = beliebig viele Importe
+sheet-code = QR-Code, der das Profil von { $user } importiert
+sheet-type = Keine Kamera? Tippen Sie notfalls dies in den Browser des Geräts:
+sheet-batch = Stapel { $batch }

@@ -1,0 +1,29 @@
+//! What recipients read on pages, on the sheet and in mail: who sends the link, and the texts in
+//! their language.
+//!
+//! ```text
+//! sender      [share]: name, contact, logo and languages
+//! contact     whom to ask, and the link to them
+//! logo        the image file
+//! language    the languages, and their files in locales/
+//! offer       the languages of the pages, and the choice by Accept-Language
+//! message     one text with its arguments, plain or as HTML
+//! time        dates, and how long it is until them
+//! ```
+
+mod contact;
+mod language;
+mod logo;
+mod message;
+mod offer;
+mod sender;
+#[cfg(test)]
+mod tests;
+mod time;
+
+pub(crate) use contact::Contact;
+pub(crate) use language::Language;
+pub(crate) use message::Html;
+pub(crate) use offer::Languages;
+pub(crate) use sender::{Sender, ShareConfig, check_line};
+pub(crate) use time::LocalizedTime;
