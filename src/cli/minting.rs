@@ -36,6 +36,11 @@ pub(crate) struct MinterArgs {
 }
 
 impl MinterArgs {
+    /// Returns `true` if `--key` is `name`. In `sacli`, that option also names a property.
+    pub(crate) fn names_key(&self, name: &str) -> bool {
+        self.key == Some(KeyChoice::File(name.into()))
+    }
+
     /// Opens the key. The configuration is loaded only for what the command line does not set, so
     /// minting with a key file needs none.
     pub(crate) fn open(&self, global: &Global) -> Result<Minter, Failure> {

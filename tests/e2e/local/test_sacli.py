@@ -42,6 +42,21 @@ class Sacli(Case):
     def test_the_default_is_a_link_for_one_use(self):
         self.assertEqual(self.uses(self.added("sacli --user alice AddProfileToken")), 1)
 
+    def test_a_script_allows_autologin_and_gets_a_link(self):
+        put = "sacli --user bob --key prop_autologin --value"
+        add = "sacli --user bob --token_profile=autologin --token_usage_count=2 AddProfileToken"
+        for denying in (f"{put} false UserPropPut", "sacli --user bob --key prop_autologin UserPropDel"):
+            self.assertEqual(self.type(f"{put} true UserPropPut").returncode, 0)
+            self.assertEqual(self.uses(self.added(add)), 2)
+            self.assertEqual(self.type(denying).returncode, 0)
+            self.assert_failed(self.type(add), "autologin")
+        self.assert_failed(self.type(f"{put} maybe UserPropPut"), "true or false")
+
+    def test_names_the_share_link_on_stderr(self):
+        done = self.type("sacli --user alice AddProfileToken")
+        token = re.search(ADDED, done.stdout)[1].partition("token=")[2]
+        self.assertRegex(done.stderr, f"send this share link.*\n{self.world.url}/t/{token}\n")
+
     def test_the_manuals_examples_set_expiry_and_uses(self):
         options = '--token_expire="1200" --token_usage_count="3"'
         for kind in ("--profile_type", "--token_profile"):

@@ -52,6 +52,11 @@ pub(super) fn run(
         None => None,
     };
     output::show(&written(&minted.links))?;
+    output::remark(&format!(
+        "By mail or chat, send this share link instead: a preview of the other one can receive the \
+         private key.\n{}",
+        minted.links.share
+    ));
     if let Some(remark) = remark {
         output::remark(&remark);
     }

@@ -4,6 +4,7 @@
 mod add;
 mod delete;
 mod list;
+mod property;
 
 use std::ffi::OsString;
 use std::fmt;
@@ -27,6 +28,7 @@ Examples:
   sacli --user alice AddProfileToken
   sacli --user alice --profile_type autologin AddProfileToken
   sacli --user alice --token_expire=\"1200\" --token_usage_count=\"3\" AddProfileToken
+  sacli --user alice --key prop_autologin --value true UserPropPut
   sacli ListProfileTokens
   sacli --id QmF0Y2hFeGFtcGxlSWQwMQ DeleteProfileToken
   sacli --method POST --url api/token-url \\
@@ -46,6 +48,8 @@ const NAME: &str = "sacli";
 const ADD: &str = "AddProfileToken";
 const LIST: &str = "ListProfileTokens";
 const DELETE: &str = "DeleteProfileToken";
+const PUT: &str = "UserPropPut";
+const UNSET: &str = "UserPropDel";
 const API: &str = "apicall";
 
 /// Use the command line of OpenVPN Access Server
@@ -91,9 +95,13 @@ pub(crate) struct SacliArgs {
     #[arg(long, hide = true)]
     url: Option<String>,
 
-    /// Body of an apicall, and an option of verbs that are not supported
+    /// Body of an apicall, or the value of a property
     #[arg(long, hide = true)]
     value: Option<String>,
+
+    /// Options of verbs that are not supported, so that the hint is about the verb
+    #[arg(long, hide = true, aliases = ["new_pass", "cur_pass", "value_file", "lock", "cn"])]
+    pfilt: Vec<String>,
 
     #[command(flatten)]
     minter: MinterArgs,
@@ -101,7 +109,7 @@ pub(crate) struct SacliArgs {
     #[command(flatten)]
     permission: PermissionArgs,
 
-    /// Verb: AddProfileToken, ListProfileTokens, DeleteProfileToken or apicall
+    /// Verb: AddProfileToken, ListProfileTokens, DeleteProfileToken, UserPropPut, UserPropDel or apicall
     verb: String,
 }
 
@@ -159,6 +167,13 @@ pub(crate) fn run(args: SacliArgs, global: &Global) -> Result<(), Failure> {
             let node = AdminClient::open(&config, None, &args.minter.passphrase)?;
             delete::run(&node, &id, &config.keys.trusted)
         }
+        verb @ (PUT | UNSET) if args.minter.names_key(property::AUTOLOGIN) => {
+            let allowed = verb == PUT && property::is_true(args.value.as_deref())?;
+            let user = args.user.ok_or_else(|| missing(verb, "a user", "--user NAME"))?;
+            let user = if allowed { new_user(Some(user))?.name().clone() } else { user };
+            let node = AdminClient::open(&global.load()?, None, &args.minter.passphrase)?;
+            property::set(&node, &user, allowed)
+        }
         verb => Err(unsupported_verb(verb)),
     }
 }
@@ -213,6 +228,9 @@ fn unsupported_option(args: &SacliArgs) -> Option<Failure> {
             "--id",
             "a new link gets its own id: omit --id, or did you mean DeleteProfileToken?",
         ),
+        verb @ (ADD | LIST | DELETE | API) if !args.pfilt.is_empty() => {
+            (verb, "--pfilt, --new_pass and the like", "omit them: they belong to other verbs")
+        }
         LIST if args.id.is_some() => {
             (LIST, "--id", "omit it; `sacli --user NAME ListProfileTokens` lists a user's links")
         }
@@ -244,9 +262,15 @@ fn unsupported_verb(verb: &str) -> Failure {
         "GetUserlogin" | "GetAutologin" | "GetGeneric" => {
             "`sacli --user NAME AddProfileToken` mints a link to the profile"
         }
-        "UserPropPut" | "UserPropDel" => {
-            "`jeton user allow-autologin NAME` and `jeton user deny-autologin NAME` set the only \
-             property that jeton has"
+        PUT | UNSET => {
+            return Failure::say(
+                format!("{verb} of this property is not supported"),
+                "`--key prop_autologin` is the only property that jeton has; it is the same as \
+                 `jeton user allow-autologin NAME`",
+            );
+        }
+        "SetLocalPassword" | "RemoveLocalPassword" => {
+            "jeton keeps no passwords: the VPN server checks them"
         }
         "UserPropGet" | "UserPropProfileCount" => {
             "`jeton user list` lists the users and who may have autologin"
@@ -335,9 +359,11 @@ mod tests {
         for (line, command) in [
             ("--user a GetAutologin", "AddProfileToken"),
             (
-                "--user a --key prop_autologin --value true UserPropPut",
+                "--user a --key prop_superuser --value true UserPropPut",
                 "jeton user allow-autologin",
             ),
+            ("--pfilt a UserPropGet", "jeton user list"),
+            ("--user a --new_pass b SetLocalPassword", "no passwords"),
             ("Whatever", "ListProfileTokens"),
         ] {
             let failure = run(parsed(line).unwrap(), &Global::default()).unwrap_err().to_string();

@@ -1,0 +1,29 @@
+//! `UserPropPut` and `UserPropDel` of `prop_autologin`, the only property that jeton has.
+
+use crate::client::AdminClient;
+use crate::failure::Failure;
+use crate::token::UserName;
+
+pub(super) const AUTOLOGIN: &str = "prop_autologin";
+
+/// Returns what the `--value` of `UserPropPut` says.
+pub(super) fn is_true(value: Option<&str>) -> Result<bool, Failure> {
+    value.and_then(|value| value.to_ascii_lowercase().parse().ok()).ok_or_else(|| {
+        Failure::say(
+            format!("{AUTOLOGIN} must be true or false"),
+            format!("sacli --user NAME --key {AUTOLOGIN} --value true UserPropPut"),
+        )
+    })
+}
+
+/// Allows or denies a user autologin profiles.
+pub(super) fn set(node: &AdminClient, user: &UserName, allowed: bool) -> Result<(), Failure> {
+    // Access Server's name for the defaults of all users.
+    if user.as_str() == "__DEFAULT__" {
+        return Err(Failure::say(
+            "jeton has no default for all users",
+            format!("set {AUTOLOGIN} for each user"),
+        ));
+    }
+    Ok(node.permit(user, allowed)?)
+}
