@@ -6,6 +6,7 @@
 //! [`Attempt`].
 
 mod refusal;
+mod stops;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 
 pub use self::refusal::Refusal;
+pub(crate) use self::stops::{NameAdmission, Stops};
 use crate::ca::ClientPublicKey;
 use crate::cache::{CacheSizes, Lookups, RenderedProfiles, VerifiedTokens};
 use crate::issuing::{IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
@@ -40,6 +42,7 @@ pub struct Redeemer {
     keys: ArcSwap<Keyring>,
     tokens: VerifiedTokens,
     profiles: ArcSwap<RenderedProfiles>,
+    stops: ArcSwap<Stops>,
     ledger: Arc<dyn Ledger>,
     issuing: Issuing,
     sizes: CacheSizes,
@@ -122,6 +125,7 @@ impl Redeemer {
             keys: ArcSwap::from_pointee(keys),
             tokens: VerifiedTokens::new(sizes),
             profiles: ArcSwap::from_pointee(RenderedProfiles::new(profiles, sizes)),
+            stops: ArcSwap::default(),
             issuing: Issuing::new(Arc::clone(&ledger), Arc::new(NoPeers)),
             ledger,
             sizes,
@@ -167,6 +171,16 @@ impl Redeemer {
     /// Replaces the source of profiles.
     pub fn replace_profiles(&self, profiles: Box<dyn ProfileSource>) {
         self.profiles.store(Arc::new(RenderedProfiles::new(profiles, self.sizes)));
+    }
+
+    /// Refuses these profiles from now on.
+    pub(crate) fn replace_stops(&self, stops: Stops) {
+        self.stops.store(Arc::new(stops));
+    }
+
+    /// Calls `read` with the source of profiles, past the cache.
+    pub(crate) fn with_source<T>(&self, read: impl FnOnce(&dyn ProfileSource) -> T) -> T {
+        read(self.profiles.load_full().source.as_ref())
     }
 
     /// Returns the users that have profiles, sorted.
@@ -276,6 +290,7 @@ impl Redeemer {
         // A use is spent only for files that were just looked at.
         let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
         let profile = &self.profiles.load().load(&claims.user, kind, now, max_age)?.profile;
+        self.stops.load().check(&claims.user, kind)?;
 
         let dates =
             profile.has_download_keys().then(|| self.dates_of_keys(token, now)).transpose()?;

@@ -37,6 +37,8 @@ reasons! {
     BodyIncomplete = "body-incomplete",
     /// The request body is larger than any form of these pages.
     BodyTooLarge = "body-too-large",
+    /// The VPN server is known to refuse every profile.
+    CannotConnect = "cannot-connect",
     /// The client's certificate request is not valid.
     CertificateRequest = "certificate-request",
     /// The ledger knows a token with this identity and other claims.

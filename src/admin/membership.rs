@@ -29,6 +29,8 @@ impl AdminDoor {
         let mut alarms = alarms(&status, &list);
         alarms.extend(self.loss_alarm());
         alarms.extend(self.cluster.peer_errors());
+        let findings = self.findings.load_full();
+        alarms.extend(findings.iter().filter(|one| one.is_fault()).map(ToString::to_string));
         alarms.extend(self.gate_faults.alarms());
         let fault = self.certificate.as_ref().and_then(|certificate| certificate.fault());
         alarms.extend(fault.map(|fault| format!("the certificate of the public listener {fault}")));

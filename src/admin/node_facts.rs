@@ -1,8 +1,9 @@
 //! The state of this node, for programs, people and the monitoring.
 
 use super::door::AdminDoor;
-use crate::api::node::{KeyInfo, StatusReport};
+use crate::api::node::{FindingInfo, KeyInfo, StatusReport};
 use crate::token::{TrustedKey, UnixSeconds};
+use crate::vpn::findings::VpnFinding;
 
 impl AdminDoor {
     /// Returns the state of this node.
@@ -25,11 +26,23 @@ impl AdminDoor {
             certificate_expires_at: self.certificate_expires_at(),
             can_mint: self.mints_with().is_some(),
             now: self.now(),
+            findings: self.findings.load().iter().map(finding_info).collect(),
         }
     }
 
     /// Returns when the public listener's certificate expires, if it has one.
     pub(super) fn certificate_expires_at(&self) -> Option<UnixSeconds> {
         self.certificate.as_ref().map(|served| served.not_after())
+    }
+}
+
+fn finding_info(finding: &VpnFinding) -> FindingInfo {
+    FindingInfo {
+        name: finding.name.as_str().to_owned(),
+        level: finding.level.as_str().to_owned(),
+        server: finding.server.as_ref().map(|file| file.display().to_string()),
+        cause: finding.cause.clone(),
+        remedy: finding.remedy.clone(),
+        stops_downloads: finding.stops,
     }
 }

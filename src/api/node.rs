@@ -59,6 +59,37 @@ pub(crate) struct StatusReport {
     pub(crate) can_mint: bool,
     /// The time by which this node judges tokens.
     pub(crate) now: UnixSeconds,
+    /// How the profiles and the VPN servers of this machine disagree, the faults first.
+    pub(crate) findings: Vec<FindingInfo>,
+}
+
+/// The findings of a [`StatusReport`], as a client reads them.
+#[derive(Deserialize)]
+pub(crate) struct NodeFindings {
+    pub(crate) findings: Vec<FindingInfo>,
+}
+
+/// One way in which profiles and a VPN server disagree, or will.
+#[derive(Deserialize, Serialize, ToSchema)]
+#[schema(as = Finding)]
+pub(crate) struct FindingInfo {
+    /// Such as `crl-expired`. The troubleshooting guide lists all names.
+    pub(crate) name: String,
+    /// `fault` or `warning`.
+    #[schema(pattern = "^(fault|warning)$")]
+    pub(crate) level: String,
+    /// The configuration file of the server; `null` if it is about none.
+    #[serde(deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub(crate) server: Option<String>,
+    /// What is wrong.
+    #[serde(deserialize_with = "plain")]
+    pub(crate) cause: String,
+    /// The command or the line that mends it.
+    #[serde(deserialize_with = "plain")]
+    pub(crate) remedy: String,
+    /// Whether links answer 503 because of it.
+    pub(crate) stops_downloads: bool,
 }
 
 /// A key whose tokens are accepted.

@@ -4,10 +4,15 @@
 use std::fmt;
 
 use aws_lc_rs::encoding::{AsDer, PublicKeyX509Der};
-use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair as _};
+use aws_lc_rs::error::Unspecified;
+use aws_lc_rs::signature::{
+    ECDSA_P256_SHA256_ASN1_SIGNING, ECDSA_P384_SHA384_ASN1_SIGNING, ECDSA_P521_SHA512_ASN1_SIGNING,
+    EcdsaKeyPair, Ed25519KeyPair, KeyPair as _,
+};
 use rustls::crypto::aws_lc_rs::default_provider;
 use thiserror::Error;
 use x509_cert::der::asn1::BitString;
+use x509_cert::der::oid::db::rfc5912::RSA_ENCRYPTION;
 use x509_cert::der::pem::{self, LineEnding};
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _};
 use x509_cert::request::CertReq;
@@ -18,6 +23,21 @@ use crate::ledger::PublicKeyHash;
 
 /// The most bytes of a certificate request: one for RSA with 8,192 bits has some 2,500 in DER.
 pub const REQUEST_LEN_MAX: usize = 8 * 1024;
+
+/// The fewest bytes of an RSA key that the providers of rustls accept: 2,048 bits.
+const RSA_LEN_MIN: usize = 256;
+
+/// The curve of a client's key.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) enum KeyCurve {
+    /// Every client can use it.
+    #[default]
+    P256,
+    P384,
+    P521,
+    /// For a server that takes none of the others. Clients with mbed TLS cannot use it.
+    Ed25519,
+}
 
 /// A new private key of a client.
 pub struct ClientKey {
@@ -50,14 +70,28 @@ impl ClientKey {
     ///
     /// [`RequestError::Key`] if there is no randomness.
     pub fn generate() -> Result<Self, RequestError> {
-        let key = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_ASN1_SIGNING);
-        let key = key.map_err(|_| RequestError::Key)?;
-        let public: PublicKeyX509Der<'_> =
-            key.public_key().as_der().map_err(|_| RequestError::Key)?;
+        Self::on(KeyCurve::P256).map_err(|_| RequestError::Key)
+    }
+
+    /// Creates a key on `curve`. Fails if there is no randomness.
+    pub(crate) fn on(curve: KeyCurve) -> Result<Self, Unspecified> {
+        let algorithm = match curve {
+            KeyCurve::P256 => &ECDSA_P256_SHA256_ASN1_SIGNING,
+            KeyCurve::P384 => &ECDSA_P384_SHA384_ASN1_SIGNING,
+            KeyCurve::P521 => &ECDSA_P521_SHA512_ASN1_SIGNING,
+            KeyCurve::Ed25519 => {
+                let key = Ed25519KeyPair::generate()?;
+                return Self::of(key.to_pkcs8v1()?.as_ref(), &key.public_key().as_der()?);
+            }
+        };
+        let key = EcdsaKeyPair::generate(algorithm)?;
+        Self::of(key.to_pkcs8v1()?.as_ref(), &key.public_key().as_der()?)
+    }
+
+    fn of(private: &[u8], public: &PublicKeyX509Der<'_>) -> Result<Self, Unspecified> {
         // The document wipes itself, and the text is allocated once.
-        let der = key.to_pkcs8v1().map_err(|_| RequestError::Key)?;
-        let pem = pem::encode_string("PRIVATE KEY", LineEnding::LF, der.as_ref());
-        let pem = Zeroizing::new(pem.map_err(|_| RequestError::Key)?);
+        let pem = pem::encode_string("PRIVATE KEY", LineEnding::LF, private);
+        let pem = Zeroizing::new(pem.map_err(|_| Unspecified)?);
         Ok(Self { pem, public: ClientPublicKey(public.as_ref().to_vec()) })
     }
 
@@ -136,19 +170,29 @@ pub(super) fn is_signed(
     signature: &BitString,
     key: &SubjectPublicKeyInfoOwned,
 ) -> bool {
-    let (Ok(algorithm), Ok(key_algorithm)) = (algorithm.to_der(), key.algorithm.to_der()) else {
-        return false;
-    };
-    let (Some(public), Some(signature)) = (key.subject_public_key.as_bytes(), signature.as_bytes())
-    else {
-        return false;
-    };
+    check_signature(content, algorithm, signature, key) == Some(true)
+}
+
+/// Returns whether `key` signed `content`; `None` if the algorithm is unknown here or the key is too
+/// weak, so that another program may judge otherwise.
+pub(crate) fn check_signature(
+    content: &[u8],
+    algorithm: &AlgorithmIdentifierOwned,
+    signature: &BitString,
+    key: &SubjectPublicKeyInfoOwned,
+) -> Option<bool> {
+    let (algorithm, key_algorithm) = (algorithm.to_der().ok()?, key.algorithm.to_der().ok()?);
+    let (public, signature) = (key.subject_public_key.as_bytes()?, signature.as_bytes()?);
+    if key.algorithm.oid == RSA_ENCRYPTION && public.len() < RSA_LEN_MIN {
+        return None;
+    }
     // The providers of rustls accept no weak keys.
-    default_provider().signature_verification_algorithms.all.iter().any(|known| {
+    let all = default_provider().signature_verification_algorithms.all.iter();
+    let fitting = all.filter(|known| {
         contents(&algorithm) == Some(known.signature_alg_id().as_ref())
             && contents(&key_algorithm) == Some(known.public_key_alg_id().as_ref())
-            && known.verify_signature(public, content, signature).is_ok()
-    })
+    });
+    fitting.map(|known| known.verify_signature(public, content, signature).is_ok()).max()
 }
 
 /// Returns what is in a short SEQUENCE: rustls leaves out its tag and length.

@@ -30,6 +30,7 @@ pub use authority::CertificateAuthority;
 pub use chain::CertificateChain;
 pub(crate) use chain::has_issued;
 pub use client_key::{ClientKey, ClientPublicKey, REQUEST_LEN_MAX, RequestError};
+pub(crate) use client_key::{KeyCurve, check_signature};
 pub(crate) use creation::NAME_LEN_MAX;
 pub use creation::{
     AuthorityName, NewAuthority, certificate_request, renew, request_renewal, sign_request,

@@ -51,7 +51,7 @@ pub const EXAMPLE: &str = include_str!("example.toml");
 pub const PLACES: [&str; 2] = ["jeton.toml", "/etc/jeton/jeton.toml"];
 
 /// Where `jeton gate` looks for its rules.
-pub const GATE_RULES: &str = "/var/cache/jeton/gate.rules";
+pub const GATE_RULES: &str = crate::vpn::findings::GATE_RULES;
 
 /// The default of `public.listen`: HTTPS on all IPv4 addresses.
 pub const PUBLIC_LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 443);

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
+use crate::vpn::findings::FindingName;
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;
@@ -53,6 +54,12 @@ struct FindingNames(Vec<String>);
 
 impl FromSetting for FindingNames {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
-        list(raw, "port-differs").map(Self)
+        let names: Vec<String> = list(raw, "port-differs")?;
+        let Some(unknown) = names.iter().find(|name| FindingName::of(name).is_none()) else {
+            return Ok(Self(names));
+        };
+        let known = FindingName::ALL.iter().map(|name| name.as_str());
+        let near = known.min_by_key(|name| strsim::levenshtein(name, unknown)).unwrap_or_default();
+        Err(format!("contains {unknown:?}, which is no finding: did you mean \"{near}\"?"))
     }
 }

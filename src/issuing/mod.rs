@@ -24,11 +24,11 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use arc_swap::ArcSwapOption;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::time::sleep;
 
 use self::list::Lists;
-use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey};
+use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, KeyCurve};
 use crate::cache::digest::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
 use crate::ledger::{
@@ -80,6 +80,7 @@ pub struct Issuing {
     ledger: Arc<dyn Ledger>,
     /// If this node has an authority's key.
     issuer: ArcSwapOption<Issuer>,
+    curve: ArcSwap<KeyCurve>,
     peers: Arc<dyn IssuingPeers>,
     keys: DigestCache<IssuedKey>,
     /// So that an authority that is asked twice gives the same certificate.
@@ -95,6 +96,7 @@ impl Issuing {
             lists: Lists::new(Arc::clone(&ledger), Arc::clone(&peers)),
             ledger,
             issuer: ArcSwapOption::empty(),
+            curve: ArcSwap::default(),
             peers,
             keys: DigestCache::with_lifetime(KEPT_MAX, KEPT),
             signed: DigestCache::with_lifetime(KEPT_MAX, KEPT),
@@ -104,6 +106,11 @@ impl Issuing {
     /// Replaces the authority whose key this node has.
     pub fn replace_issuer(&self, issuer: Option<Issuer>) {
         self.issuer.store(issuer.map(Arc::new));
+    }
+
+    /// Makes the keys of downloads on `curve` from now on.
+    pub(crate) fn replace_curve(&self, curve: KeyCurve) {
+        self.curve.store(Arc::new(curve));
     }
 
     /// Checks that `authority` can issue a certificate now, for a token signed by `key_id`.
@@ -142,7 +149,7 @@ impl Issuing {
         if let Some(public) = own {
             return Ok(Arc::new(IssuedKey::of_client(public.clone())));
         }
-        let make = || ClientKey::generate().map(IssuedKey::from);
+        let make = || ClientKey::on(**self.curve.load()).map(IssuedKey::from);
         if request_id.made_at().is_none() {
             return make().map(Arc::new).map_err(|_| IssuingError::NoKey);
         }

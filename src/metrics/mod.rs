@@ -93,6 +93,10 @@ pub struct Readings {
     pub download_certificates_expiring: u64,
     /// How many lines of the audit log were lost.
     pub audit_lines_lost: u64,
+    /// The number of faults at the VPN servers, for each name of a finding.
+    pub vpn_faults: Vec<(&'static str, usize)>,
+    /// The number of warnings about them, in the same way.
+    pub vpn_warnings: Vec<(&'static str, usize)>,
     /// The cluster as this node sees it.
     pub cluster: ClusterReadings,
 }
@@ -232,6 +236,14 @@ impl Readings {
             registry.register_with_unit(name, help, Unit::Seconds, expires_at);
         }
         self.cluster.register(&mut registry);
+        let help = "Findings with which no profile connects, or an ended one does";
+        registry.register("vpn_faults", help, gauges("finding", self.vpn_faults.iter().copied()));
+        let help = "Findings that probably fail, or will within 30 days";
+        registry.register(
+            "vpn_warnings",
+            help,
+            gauges("finding", self.vpn_warnings.iter().copied()),
+        );
         let keys = self.trusted_keys.iter().map(|(purpose, count)| (purpose.as_str(), *count));
         let help = "Public keys whose tokens are accepted";
         registry.register("trusted_keys", help, gauges("purpose", keys));

@@ -112,6 +112,13 @@ impl OrderCheck {
                 }
                 None => "`jeton user list` lists the users with a profile".to_owned(),
             },
+            OrderError::NoProfile { user, reason: ProfileError::Rejected { .. } }
+                if self.profiles.as_ref().is_some_and(|(source, now)| {
+                    source.load(user, ProfileKind::ServerLocked, *now).is_ok()
+                }) =>
+            {
+                "if it signs in by a password alone, add `--profile-type server-locked`".to_owned()
+            }
             OrderError::NoProfile { user, .. } => {
                 let alike = alike(user).map(|alike| format!("did you mean {alike}? "));
                 format!(

@@ -2,7 +2,8 @@
 //!
 //! [`Node::open`] checks everything before it changes anything, and opens the ledger last.
 //! `opening` opens the parts, and `reload` replaces them at run time. [`cluster_link`] connects the
-//! node with other nodes. `user_certificates` counts those that expire soon.
+//! node with other nodes. `user_certificates` counts those that expire soon, and
+//! [`vpn_watch`] compares the profiles with the VPN servers.
 //! `minter` mints, [`signals`] stop and reload the node, `open_files` limits the connections, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
 //! process.
@@ -18,6 +19,7 @@ pub(crate) mod process;
 mod reload;
 pub(crate) mod signals;
 mod user_certificates;
+pub(crate) mod vpn_watch;
 
 use std::future::Future;
 use std::io;
@@ -33,6 +35,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::cluster_link::ClusterLink;
 use self::open_files::Connections;
+use self::vpn_watch::VpnWatch;
 
 use crate::activity::Activity;
 use crate::admin::{self, AdminDoor, AdminListener, ServedCertificate};
@@ -84,6 +87,7 @@ struct Services {
     log: RedemptionLog,
     admin_door: Arc<AdminDoor>,
     link: Option<Arc<ClusterLink>>,
+    vpn_watch: VpnWatch,
 }
 
 impl Node {
@@ -142,6 +146,7 @@ impl Node {
         ));
         admin_door.mint_with(minter);
         let services = Services {
+            vpn_watch: VpnWatch::new(&config),
             config,
             public_url,
             certificate,
@@ -168,6 +173,7 @@ impl Node {
         stop: impl Future<Output = ()> + Send + 'static,
         reload: impl AsyncFnMut(),
     ) -> Result<(), Failure> {
+        self.services.vpn_watch.begin(&self.services.redeemer, &self.services.admin_door).await;
         self.announce();
         tell_systemd(NotifyState::Ready);
         let Self { public, operators, cluster, services } = self;

@@ -49,6 +49,7 @@ impl Services {
             }
         };
         let counting = user_certificates::watch(redeemer, &log.metrics);
+        let comparing = self.vpn_watch.keep(redeemer, &self.timed, &self.admin_door);
         let reloading = async {
             loop {
                 reload().await;
@@ -63,6 +64,7 @@ impl Services {
             watching_clients,
             wiping,
             counting,
+            comparing,
             reloading
         );
         Ok(())
@@ -102,6 +104,7 @@ impl Services {
         let mut config = self.config.clone();
         config.keys = new.keys.clone();
         config.profiles = new.profiles.clone();
+        config.openvpn = new.openvpn.clone();
         config.admin.signing_key = new.admin.signing_key.clone();
         let sections = [
             ("public_url", config.public_url != new.public_url),
@@ -157,6 +160,7 @@ impl Services {
             Ok(profiles) => {
                 tracing::info!("profiles reloaded");
                 self.redeemer.replace_profiles(profiles);
+                self.vpn_watch.follow(config);
             }
             Err(failure) => {
                 let error = failure.reason();

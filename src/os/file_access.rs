@@ -9,20 +9,18 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf, absolute};
 
-use rustix::fs::{StatVfsMountFlags, getxattr_query, statvfs};
+use rustix::fs::{StatVfsMountFlags, statvfs};
 use rustix::process::geteuid;
 use thiserror::Error;
 
-const GROUP: u32 = 0o070;
-const GROUP_WRITE: u32 = 0o020;
-const OTHERS: u32 = 0o007;
-const OTHERS_WRITE: u32 = 0o002;
+use super::acl::{Acl, ENTER, Grantee, READ, WRITE};
+use super::input;
 
 /// In a directory with this bit, only the owner of an entry can move or remove it.
-const STICKY: u32 = 0o1000;
+pub(crate) const STICKY: u32 = 0o1000;
 
 /// The most symlinks of one path, as in the kernel (path_resolution(7)).
-const LINKS_MAX: u32 = 40;
+pub(crate) const LINKS_MAX: u32 = 40;
 
 /// The owner that the kernel reports for files of users who do not exist in this user namespace.
 const OVERFLOW_USER: u32 = 65_534;
@@ -75,19 +73,35 @@ pub fn check_writers(path: &Path, users: &[u32]) -> Result<(), OpenToOthers> {
 /// Its group may have access if it has no other members. Kubernetes makes volumes accessible to the
 /// `fsGroup` of a pod.
 pub(crate) fn is_private(path: &Path, data: &Metadata) -> bool {
-    let is_trusted = |user| user == 0 || user == data.uid() || user == geteuid().as_raw();
-    let mode = data.mode();
-    mode & OTHERS == 0 && (mode & GROUP == 0 || !has_other_members(path, data.gid(), is_trusted))
+    is_private_among(path, data, &[])
 }
 
-/// Returns `true` if users other than the owner can read a file: its own permissions allow it, and
-/// those of every directory above it let them get there.
+/// Does what [`is_private`] does, and trusts `users`, too.
+pub(crate) fn is_private_among(path: &Path, data: &Metadata, users: &[u32]) -> bool {
+    let is_trusted =
+        |user| [0, data.uid(), geteuid().as_raw()].contains(&user) || users.contains(&user);
+    !others_have(path, data, READ | WRITE | ENTER, is_trusted)
+}
+
+/// Returns `true` if users other than the owner and `users` can read a file: its own permissions
+/// allow it, and those of every directory above it let such users get there.
 #[cfg(feature = "server")]
-pub(crate) fn is_readable_by_others(path: &Path) -> bool {
-    let allows = |path: &Path, bits| path.metadata().is_ok_and(|data| data.mode() & bits != 0);
-    let real = path.canonicalize();
-    allows(path, 0o044)
-        && real.is_ok_and(|real| real.ancestors().skip(1).all(|dir| allows(dir, 0o011)))
+pub(crate) fn is_readable_by_others(path: &Path, users: &[u32]) -> bool {
+    let (Ok(real), Ok(file)) = (path.canonicalize(), path.metadata()) else { return false };
+    let is_trusted = |user| user == 0 || user == file.uid() || users.contains(&user);
+    let allows = |place: &Path, bits| {
+        place.metadata().is_ok_and(|data| others_have(place, &data, bits, is_trusted))
+    };
+    allows(&real, READ) && real.ancestors().skip(1).all(|dir| allows(dir, ENTER))
+}
+
+/// Returns `true` if users who are not trusted, besides the owner, can write to `place`.
+pub(crate) fn others_can_write(
+    place: &Path,
+    data: &Metadata,
+    is_trusted: impl Fn(u32) -> bool,
+) -> bool {
+    others_have(place, data, WRITE, is_trusted)
 }
 
 /// One check, which follows symlinks.
@@ -135,25 +149,24 @@ impl<F: Fn(u32) -> bool> Walk<F> {
     }
 
     fn others_write(&self, place: &Path, data: &Metadata, has_entry: bool) -> bool {
-        let mode = data.mode();
-        if has_entry && mode & STICKY != 0 {
-            return false;
-        }
-        mode & OTHERS_WRITE != 0
-            || mode & GROUP_WRITE != 0 && has_other_members(place, data.gid(), &self.is_trusted)
+        let is_protected = has_entry && data.mode() & STICKY != 0;
+        !is_protected && others_can_write(place, data, &self.is_trusted)
     }
 }
 
-/// Returns `true` unless everyone who has the access of `group` to `place` is known and trusted.
-/// Many distributions give each user a group of their own, and let it write.
-fn has_other_members(place: &Path, group: u32, is_trusted: impl Fn(u32) -> bool) -> bool {
-    // With an access control list, the group's bits are those of everyone on the list.
-    if getxattr_query(place, "system.posix_acl_access").is_ok() {
-        return true;
-    }
-    let read = |path| fs::read_to_string(path).unwrap_or_default();
-    let members = members_of(group, &read("/etc/group"), &read("/etc/passwd"));
-    members.is_none_or(|members| !members.into_iter().all(is_trusted))
+/// Returns `true` unless everyone but the owner who has any of the access `bits` to `place` is known
+/// and trusted. Many distributions give each user a group of their own, and let it write.
+fn others_have(place: &Path, data: &Metadata, bits: u16, is_trusted: impl Fn(u32) -> bool) -> bool {
+    let read = |path| {
+        let bytes = input::bytes(Path::new(path), input::LIST_MAX).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).into_owned()
+    };
+    Acl::of(place, data).holders(bits).any(|grantee| match grantee {
+        Grantee::Others => true,
+        Grantee::User(user) => !is_trusted(user),
+        Grantee::Group(group) => members_of(group, &read("/etc/group"), &read("/etc/passwd"))
+            .is_none_or(|members| !members.into_iter().all(&is_trusted)),
+    })
 }
 
 /// Returns the users in a group, from the texts of `/etc/group` and `/etc/passwd`; `None` if one of

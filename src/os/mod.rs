@@ -1,5 +1,9 @@
 //! What jeton needs of the operating system: the wall clock, randomness, processors and files.
 
+#[cfg(feature = "server")]
+pub(crate) mod account;
+#[cfg(feature = "raft")]
+pub(crate) mod acl;
 pub mod clock;
 pub mod disk_fault;
 pub(crate) mod durable;

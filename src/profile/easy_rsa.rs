@@ -277,7 +277,10 @@ impl EasyRsa {
 
     fn read_key(&self, user: &UserName) -> Result<Zeroizing<String>, ProfileError> {
         let path = self.files.key(user);
-        let text = file::read_text(&path)?;
+        let text = file::read_text(&path).map_err(|error| match error.is_missing() {
+            true => ProfileError::KeyMissing { user: user.clone(), path: path.clone() },
+            false => error,
+        })?;
         let key = pem::matching(&text, |pem| pem.is_private_key());
         if key.is_empty() {
             return Err(ProfileError::NoPem { path, what: "private key" });

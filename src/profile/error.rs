@@ -92,6 +92,34 @@ pub enum ProfileError {
         /// The file.
         path: PathBuf,
     },
+    /// The PKI has the user's certificate, but not its key: the user has sent a request, or the key
+    /// was removed.
+    #[error("the key of {user} is not on this machine: there is no {path}")]
+    KeyMissing {
+        /// The requested user.
+        user: UserName,
+        /// The file.
+        path: PathBuf,
+    },
+    /// The VPN server is known to refuse this profile.
+    #[error("the {kind} profile of {user} would not connect: {cause}")]
+    ServerRefuses {
+        /// The requested user.
+        user: UserName,
+        /// The requested kind.
+        kind: ProfileKind,
+        /// Why, and what helps.
+        cause: String,
+    },
+    /// A file that only one user needs is damaged or unreadable. Only [`check_all`](super::check_all)
+    /// returns it.
+    #[error("{user} gets no profile")]
+    OfUser {
+        /// The user.
+        user: UserName,
+        /// What is wrong with the file.
+        source: Box<Self>,
+    },
     /// The user's name does not fit into a certificate.
     #[error("the name of {user} is too long for a certificate: it has more than {len_max} bytes")]
     NameTooLong {
@@ -238,11 +266,27 @@ impl ProfileError {
                 | Self::WrongCertificate { .. }
                 | Self::CertificateOfAnother { .. }
                 | Self::WrongKey { .. }
+                | Self::KeyMissing { .. }
+                | Self::ServerRefuses { .. }
+                | Self::OfUser { .. }
+                | Self::NameTooLong { .. }
                 | Self::Certificate { .. }
                 | Self::CrlExpired { .. }
                 | Self::Limited { .. }
                 | Self::Rejected { .. }
         )
+    }
+
+    /// Returns the file that cannot be read, or lacks what it is for.
+    pub(super) const fn file(&self) -> Option<&PathBuf> {
+        if let Self::Io { path, .. }
+        | Self::NoPem { path, .. }
+        | Self::NotUtf8 { path }
+        | Self::FileTooLong { path, .. } = self
+        {
+            return Some(path);
+        }
+        None
     }
 
     /// Returns `true` if a file does not exist.

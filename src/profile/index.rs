@@ -158,6 +158,21 @@ fn oneline(name: &str) -> String {
     name.bytes().map(escape).collect()
 }
 
+/// Returns the names in the index `text` that have a revoked certificate and no valid one.
+#[cfg(feature = "server")]
+pub(crate) fn revoked_users(text: &str) -> std::collections::BTreeSet<String> {
+    let with = |status| -> std::collections::BTreeSet<_> {
+        let entries = text.lines().filter_map(IndexEntry::parse);
+        entries.filter(|entry| entry.status == status).map(|entry| entry.common_name).collect()
+    };
+    // The reverse of `oneline`.
+    let name = |escaped: &&str| {
+        let percent = escaped.replace('%', "%25").replace("\\x", "%").replace("\\+", "+");
+        percent_encoding::percent_decode_str(&percent).decode_utf8_lossy().into_owned()
+    };
+    with(CertificateStatus::Revoked).difference(&with(CertificateStatus::Valid)).map(name).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,6 +10,8 @@
 //! [`lint()`] finds what clients would reject. A source lints both its input and its output.
 
 mod certificate;
+#[cfg(feature = "server")]
+mod client;
 mod clients;
 mod directory;
 mod document;
@@ -50,6 +52,8 @@ use self::download::CertificateTerms;
 use self::tls_crypt_v2::ServerKey;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
+#[cfg(feature = "server")]
+pub(crate) use client::{ClientOptions, ClientRemote};
 pub use clients::Clients;
 pub use directory::Directory;
 pub use download::{
@@ -62,12 +66,16 @@ pub use finding::{Finding, Findings, Rule};
 pub use index::IndexFault;
 #[cfg(feature = "server")]
 pub(crate) use index::has_valid_certificate;
+#[cfg(feature = "server")]
+pub(crate) use index::revoked_users;
 pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;
 pub use lint::{Subject, lint};
 #[cfg(feature = "server")]
 pub(crate) use render::dropped_lines;
+#[cfg(feature = "server")]
+pub(crate) use revoked::content as crl_content;
 pub use server::{ServerConfig, ServerTlsKey};
 pub use shared_files::SharedFiles;
 pub use tls_key::{TlsKeyFile, TlsKeyKind};
@@ -147,6 +155,7 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
                 Ok(profile) => findings = profile.findings,
                 Err(error) if error.is_about_one_kind() => {}
                 Err(error) => {
+                    let error = of_one_user(error, user, source);
                     let is_new = error.is_warning() || known.insert(error.to_string());
                     return is_new.then_some(error);
                 }
@@ -163,6 +172,22 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
             users.iter().filter_map(first_problem).chain(source.warnings(now)).collect()
         }
         Err(error) => vec![error],
+    }
+}
+
+/// Returns `error` as a warning if it is about a file that only the profiles of `user` need.
+fn of_one_user(error: ProfileError, user: &UserName, source: &dyn ProfileSource) -> ProfileError {
+    let is_read_for = |user: &UserName, path| {
+        ProfileKind::ALL.iter().any(|kind| source.files(user, *kind).contains(path))
+    };
+    // The files of a user without a profile are those that all users share.
+    let is_own = error.file().is_some_and(|path| {
+        is_read_for(user, path) && UserName::new("-").is_ok_and(|other| !is_read_for(&other, path))
+    });
+    if is_own {
+        ProfileError::OfUser { user: user.clone(), source: Box::new(error) }
+    } else {
+        error
     }
 }
 

@@ -48,7 +48,7 @@ fn lists(text: &str) -> Option<Vec<TbsCertList>> {
 }
 
 /// Parses what a list in DER says, without its signature.
-fn content(der: &[u8]) -> Option<TbsCertList> {
+pub(crate) fn content(der: &[u8]) -> Option<TbsCertList> {
     let parts = Vec::<AnyRef<'_>>::from_der(der).ok()?;
     let [content, _algorithm, _signature] = parts.as_slice() else { return None };
     // Lists of version 1 omit their version (RFC 5280, section 5.1), and the parser requires it.

@@ -85,6 +85,18 @@ impl ServerKey {
         to_pem(&Zeroizing::new([&key[..], &tag, &wrapped, &len].concat()))
     }
 
+    /// Returns whether this key has wrapped the client's key in `text`; `None` if there is none.
+    #[cfg(feature = "server")]
+    pub(super) fn has_wrapped(&self, text: &str) -> Option<bool> {
+        let bytes = pem::blocks(text).iter().find(|pem| pem.label == CLIENT_LABEL)?.decode()?;
+        let (tag, rest) = bytes.get(256..)?.split_first_chunk::<32>()?;
+        let (wrapped, len) = rest.split_last_chunk::<2>()?;
+        let mut plain = Zeroizing::new(wrapped.to_vec());
+        let iv = tag.first_chunk::<16>()?;
+        Ctr128BE::<Aes256>::new((&*self.encryption).into(), iv.into()).apply_keystream(&mut plain);
+        Some(hmac(&self.authentication, &[len, &plain]) == *tag)
+    }
+
     /// Returns `Kc`.
     fn derive(&self, download: &Download<'_>) -> Zeroizing<[u8; 256]> {
         let Download { name, key_id, .. } = download;

@@ -89,6 +89,7 @@ fn of(refusal: &Refusal, language: Language, now: UnixSeconds) -> Notice {
         Refusal::ClaimsMismatch => notice("invalid", "ask-for-new"),
         Refusal::LedgerUnavailable(_)
         | Refusal::LedgerOverloaded
+        | Refusal::CannotConnect(_)
         | Refusal::NoIssuer(_)
         | Refusal::ProfileUnreadable(_) => notice("shortly", "shortly-text").unspent().try_again(),
         Refusal::OutcomeUnknown(_) | Refusal::NotIssued(_) => {

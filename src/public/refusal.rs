@@ -221,6 +221,12 @@ fn of(refusal: &Refusal) -> RefusalRow {
         Refusal::ProfileUnreadable(_) | Refusal::NoIssuer(_) | Refusal::LedgerUnavailable(_) => {
             try_again(Severity::Error, reason, LEDGER_RETRY_S)
         }
+        Refusal::CannotConnect(_) => {
+            let text = "the VPN server would not accept this profile; tell your administrator, and \
+                        try again later, nothing was used up";
+            row(StatusCode::SERVICE_UNAVAILABLE, text, Severity::Error, reason)
+                .retry_after(CLOCK_RETRY_S)
+        }
         Refusal::NotSigned => {
             let text = "this server signs no certificate requests; nothing was used up";
             row(StatusCode::BAD_REQUEST, text, Severity::Info, reason)
@@ -293,6 +299,7 @@ mod tests {
             (Refusal::AutologinDenied, 403, "NEED_AUTOLOGIN: user lacks autologin privilege"),
             (Refusal::NoProfile(no_profile), 404, "profile not available, ask your administrator"),
             (Refusal::ProfileUnreadable(unreadable), 503, "nothing was used up"),
+            (Refusal::CannotConnect(String::new()), 503, "nothing was used up"),
             (Refusal::NotSigned, 400, "signs no certificate requests"),
             (Refusal::NoIssuer(IssuingError::NoIssuer), 503, "nothing was used up"),
             (Refusal::UsedUp, 410, "used up"),

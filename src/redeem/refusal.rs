@@ -46,6 +46,10 @@ pub enum Refusal {
     /// The files of the profile cannot be read, or have another authority since the last reload.
     #[error("the profile cannot be read")]
     ProfileUnreadable(#[source] ProfileError),
+    /// The VPN server is known to refuse every profile from here; nothing was spent. It has the
+    /// finding.
+    #[error("no profile can connect: {0}")]
+    CannotConnect(String),
     /// The client has its own key, and the profile's certificate is not issued for each download.
     #[error("this node signs no certificate requests")]
     NotSigned,
@@ -87,6 +91,7 @@ impl Refusal {
             Self::AutologinDenied => Reason::AutologinDenied,
             Self::NoProfile(_) => Reason::NoProfile,
             Self::ProfileUnreadable(_) => Reason::ProfileUnreadable,
+            Self::CannotConnect(_) => Reason::CannotConnect,
             Self::NotSigned => Reason::NotSigned,
             Self::NoIssuer(_) => Reason::NoIssuer,
             Self::UsedUp => Reason::UsedUp,

@@ -3,6 +3,7 @@
 //! [`gate_rules`] and [`gate_crl`] each keep a `gate_file` current, and [`GateFaults`] collects why
 //! they cannot. [`gate`] decides by the rules. [`status`] reads which downloads are connected.
 
+pub(crate) mod findings;
 pub(crate) mod gate;
 pub(crate) mod gate_crl;
 mod gate_faults;

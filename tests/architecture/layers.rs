@@ -28,7 +28,7 @@ const LAYERS: &Layers = &[
         ("net", &[]),
         ("share", &[]),
     ],
-    &[("mint", &[]), ("issuing", &[]), ("redeem", &["issuing"]), ("vpn", &["issuing"])],
+    &[("mint", &[]), ("issuing", &[]), ("redeem", &["issuing"]), ("vpn", &["issuing", "redeem"])],
     &[("public", &[]), ("admin", &[]), ("cluster", &[])],
     &[("config", &[])],
     &[("node", &[]), ("client", &[])],

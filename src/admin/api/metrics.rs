@@ -10,6 +10,7 @@ use crate::admin::membership::is_reachable;
 use crate::ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
 use crate::metrics::{CONTENT_TYPE, ClusterReadings, MemberReading, Readings};
 use crate::token::KeyPurpose;
+use crate::vpn::findings::{FindingLevel, FindingName};
 
 /// Show the metrics of this node
 ///
@@ -55,8 +56,17 @@ impl AdminDoor {
             download_certificates: certificates as u64,
             download_certificates_expiring: expiring as u64,
             audit_lines_lost: self.activity.audit_loss().lines,
+            vpn_faults: self.count_findings(FindingLevel::Fault),
+            vpn_warnings: self.count_findings(FindingLevel::Warning),
             cluster: self.cluster_readings(&ledger),
         }
+    }
+
+    /// Returns how many findings of `level` there are of each name.
+    fn count_findings(&self, level: FindingLevel) -> Vec<(&'static str, usize)> {
+        let all = self.findings.load();
+        let count = |name| all.iter().filter(|one| (one.name, one.level) == (name, level)).count();
+        FindingName::ALL.iter().map(|name| (name.as_str(), count(*name))).collect()
     }
 
     /// Returns what this node knows by itself, without asking the leader.

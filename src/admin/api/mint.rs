@@ -136,6 +136,7 @@ fn unusable(refusal: Refusal) -> AdminError {
         | Refusal::Revoked
         | Refusal::BeforeLedger
         | Refusal::UsedUp
+        | Refusal::CannotConnect(_)
         | Refusal::NotSigned
         | Refusal::NoIssuer(_)
         | Refusal::NotIssued(_)

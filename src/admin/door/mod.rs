@@ -8,7 +8,7 @@ mod operator;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use arc_swap::ArcSwapOption;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use zeroize::Zeroizing;
 
 use crate::activity::Activity;
@@ -20,6 +20,7 @@ use crate::mint::Minter;
 use crate::redeem::Redeemer;
 use crate::token::{KeyId, UnixSeconds};
 use crate::vpn::GateFaults;
+use crate::vpn::findings::VpnFinding;
 
 pub(super) use admission::{Exposed, TokenFault, client_address};
 pub(super) use audit::Changeable;
@@ -42,6 +43,8 @@ pub struct AdminDoor {
     pub(super) minter: ArcSwapOption<Minter>,
     /// The sessions of the pages.
     pub(super) sessions: Sessions,
+    /// How the profiles and the VPN servers of this machine disagree.
+    pub(crate) findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) gate_faults: GateFaults,
 }
 
@@ -92,6 +95,7 @@ impl AdminDoor {
             certificate,
             minter,
             sessions,
+            findings: ArcSwap::default(),
             gate_faults: GateFaults::default(),
         }
     }

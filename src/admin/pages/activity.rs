@@ -169,6 +169,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::UnknownClient => "The proxy did not name the client: see trusted_proxies",
         Reason::CrossSite => "The request came from another website",
         Reason::CertificateRequest => "The certificate request was not valid",
+        Reason::CannotConnect => "The profile would not connect: see the page of the nodes",
         Reason::NotSigned => "This node signs no certificate requests",
         Reason::NoIssuer => "No node that signs certificates answered: see the log",
         Reason::NotIssued => "A use was spent, but its certificate was not signed: see the log",

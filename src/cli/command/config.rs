@@ -1,6 +1,9 @@
 //! `jeton config`: prints an example configuration, checks the current one, and lets the node read
 //! what it names.
 
+use std::thread;
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 
@@ -12,7 +15,7 @@ use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::os::clock::SystemClock;
 use crate::setup::check::{self, Use};
-use crate::setup::grant::grant;
+use crate::setup::grant::{Granting, grant};
 use crate::text::plain_text::one_line;
 
 /// Print an example configuration, check the current one, or let the node read its files
@@ -41,26 +44,34 @@ struct ExampleArgs {}
 ///
 /// The user that runs the node owns its ledger. Certificates, keys and profiles usually belong to
 /// root. This adds that user to the access control list of each file that the node needs, and of
-/// none beside it: the key of the VPN server's authority stays root's alone.
+/// none beside it. The private key and the management socket of the VPN server stay closed to it:
+/// the node gets what the server's configuration says in a file beside jeton.toml, without secrets.
 ///
-/// The service of the packages does this when it starts and when it reloads. So after a new user of
-/// an easy-rsa PKI: systemctl reload jeton
+/// A file that easy-rsa replaces or adds has no such entry. With the packages, jeton-grant.service
+/// runs this command with --follow for as long as the node runs.
 ///
 /// It takes nothing back when the configuration no longer names a file: `setfacl` does.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   jeton config grant
+  jeton config grant --follow          keep doing it, as a service of root
   getfacl /etc/jeton/tls/key.pem       show who can read a file
   setfacl -R -x user:jeton PATH        take the access back")]
-struct GrantArgs {}
+struct GrantArgs {
+    /// Keep running, and do it again whenever a file changes
+    #[arg(long)]
+    follow: bool,
+}
+
+/// How often `config grant --follow` looks for a change.
+const GRANT_CHECK: Duration = Duration::from_millis(250);
 
 const CHECK_EXAMPLES: &str = "\
 Examples:
   jeton config check
   jeton config check --config /etc/jeton/jeton.toml
   jeton config check --for mint              on a machine that only mints
-  ExecStartPre=/usr/bin/jeton config check   in a systemd unit
 
 Exit codes: 0 no problems, or only warnings; 1 problems, or warnings with --strict. Each has its
 own line on stderr. What concerns single users, such as an expired certificate, is a warning: the
@@ -69,7 +80,8 @@ node serves all others.";
 /// Report every problem of the configuration at once
 ///
 /// Checks jeton.toml, the JETON_* variables, and the keys, certificates and profiles that they
-/// name. It changes nothing, and works while a node is running.
+/// name. It compares the profiles with each VPN server in `openvpn.config`; the troubleshooting guide
+/// explains each finding by its name. It changes nothing, and works while a node is running.
 #[derive(Args, Debug)]
 #[command(after_help = CHECK_EXAMPLES)]
 struct CheckArgs {
@@ -90,7 +102,14 @@ pub(crate) fn run(args: ConfigArgs, global: &Global) -> Result<(), Failure> {
     match args.command {
         ConfigCommand::Check(args) => check(&args, global),
         ConfigCommand::Example(ExampleArgs {}) => output::show(EXAMPLE),
-        ConfigCommand::Grant(GrantArgs {}) => {
+        ConfigCommand::Grant(GrantArgs { follow: true }) => {
+            let mut granting = Granting::default();
+            loop {
+                granting.refresh(|| global.load()).iter().for_each(|remark| output::remark(remark));
+                thread::sleep(GRANT_CHECK);
+            }
+        }
+        ConfigCommand::Grant(GrantArgs { follow: false }) => {
             grant(&global.load()?)?.inspect(|remark| output::remark(remark));
             Ok(())
         }
@@ -115,6 +134,9 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
             let result = json!({ "file": config.file, "faults": faults, "warnings": warnings });
             output::show(&table::to_json(&result)?)?;
         }
+    }
+    if args.wanted == Use::Serve && config.openvpn.config.is_empty() && faults.is_empty() {
+        output::remark(&one_line(&format!("{file}: note: {}", check::vpn::NO_SERVER)));
     }
     for warning in &warnings {
         output::remark(&one_line(&format!("{file}: warning: {warning}")));

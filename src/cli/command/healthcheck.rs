@@ -11,7 +11,11 @@ use crate::config::Config;
 use crate::failure::Failure;
 use crate::net::tls;
 use crate::node::opening;
+use crate::node::vpn_watch::examine;
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::setup::check::vpn;
+use crate::text::plain_text::one_line;
+use crate::vpn::findings::{Sampling, VpnFinding};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -27,6 +31,7 @@ why.";
 /// Requests /readyz from the public listener in jeton.toml, on this machine. The certificate is not
 /// verified: it is for the public name and not for a local address, and neither the request nor the
 /// answer is secret. If clients refuse the certificate, or will soon, a warning on stderr says so.
+/// So it does for each finding about the VPN server, which a restart of the node would not mend.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct HealthcheckArgs {
@@ -40,22 +45,26 @@ pub(crate) struct HealthcheckArgs {
 }
 
 pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure> {
-    let (url, warning, header) = match args.url {
+    let (url, config, header) = match args.url {
         Some(url) => (url, None, ProxyHeader::default()),
         None => {
             let config = global.load()?;
-            (local(&config.public), certificate_warning(&config), ProxyHeader::of(&config.public))
+            let (url, header) = (local(&config.public), ProxyHeader::of(&config.public));
+            (url, Some(config), header)
         }
     };
-    if let Some(warning) = &warning {
+    let answer = ask(&url, header);
+    let mut warnings: Vec<_> = config.iter().filter_map(certificate_warning).collect();
+    let findings = config.iter().flat_map(|config| findings(config, answer.is_ok()));
+    warnings.extend(findings.map(|finding| one_line(&finding.to_string())));
+    for warning in &warnings {
         output::remark(&format!("warning: {warning}"));
     }
-    let answer = ask(&url, header);
     if args.format == CheckFormat::Json {
         let (status, line) = answer.as_ref().ok().cloned().unzip();
         let result = json!({
             "url": url, "ready": status == Some(200), "status": status, "said": line.flatten(),
-            "warnings": warning.as_slice(),
+            "warnings": warnings,
         });
         output::show(&table::to_json(&result)?)?;
     }
@@ -70,6 +79,18 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
             "check that `jeton serve` runs with this configuration",
         )),
     }
+}
+
+/// Returns the findings about the VPN servers: those of the node, if it `answers`, or else those of the
+/// files.
+fn findings(config: &Config, answers: bool) -> Vec<VpnFinding> {
+    const USERS_MAX: usize = 16;
+    answers.then(|| vpn::of_node(config)).flatten().unwrap_or_else(|| {
+        if config.openvpn.config.is_empty() {
+            return Vec::new();
+        }
+        examine(config, Sampling::First(USERS_MAX), SystemClock.now()).findings
+    })
 }
 
 /// Returns what is wrong with the certificate of the public listener. The node delivers profiles

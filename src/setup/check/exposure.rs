@@ -1,10 +1,14 @@
 //! Warns of files of profiles that other users can read or change.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::config::{Config, ProfilesConfig};
+use crate::os::account::Account;
 use crate::os::file_access::{check_writers, is_readable_by_others};
+use crate::text::shell;
+use crate::vpn::server::VpnServer;
 
 /// Returns the warnings: one for all files with private keys that others can read, and one for each
 /// place where others can change what goes into profiles.
@@ -34,8 +38,8 @@ pub(super) fn warnings(config: &Config) -> Vec<String> {
             (secret, Vec::new())
         }
     };
-    let users = config.users();
-    let mut warnings: Vec<_> = readable(&secret).into_iter().collect();
+    let users = trusted_users(config);
+    let mut warnings: Vec<_> = readable(&secret, &users, config).into_iter().collect();
     for path in secret.iter().chain(&public) {
         let warning = check_writers(path, &users).err().map(|error| format!("`profiles`: {error}"));
         // Many files have the same directory above them.
@@ -44,14 +48,36 @@ pub(super) fn warnings(config: &Config) -> Vec<String> {
     warnings
 }
 
-fn readable(secret: &[PathBuf]) -> Option<String> {
-    let mut open = secret.iter().filter(|path| is_readable_by_others(path));
-    let first = open.next()?.display();
+/// Returns the users of the node, and those who have the VPN in their hands anyway: the server's own
+/// user, and the owners of its configuration and of the key of its PKI.
+fn trusted_users(config: &Config) -> Vec<u32> {
+    let mut owned = config.openvpn.config.clone();
+    if let Some(ProfilesConfig::EasyRsa { pki, .. }) = &config.profiles {
+        owned.push(pki.join("private/ca.key"));
+    }
+    let owners = owned.iter().filter_map(|path| Some(path.metadata().ok()?.uid()));
+    let names = config.openvpn.config.iter().filter_map(|file| VpnServer::read(file).ok()?.user);
+    // Other services run as `nobody`, too.
+    let names = names.filter(|name| name.value != "nobody");
+    let running = names.filter_map(|name| Some(Account::after_change(&name.value, None)?.user));
+    config.users().into_iter().chain(owners).chain(running).collect()
+}
+
+fn readable(secret: &[PathBuf], users: &[u32], config: &Config) -> Option<String> {
+    let mut open = secret.iter().filter(|path| is_readable_by_others(path, users));
+    let first = open.next()?;
     let more = match open.count() {
         0 => String::new(),
         more => format!(" and {more} more with private keys"),
     };
-    Some(format!("`profiles`: other users can read {first}{more}: chmod go= {first}"))
+    // That also takes the access of the node's user away.
+    let is_granted = config
+        .users()
+        .iter()
+        .any(|user| *user != 0 && first.metadata().is_ok_and(|data| data.uid() != *user));
+    let grant = if is_granted { " && jeton config grant" } else { "" };
+    let (shown, word) = (first.display(), shell::path(first));
+    Some(format!("`profiles`: other users can read {shown}{more}: chmod go= {word}{grant}"))
 }
 
 /// Returns the files in `dir` with this extension.

@@ -2,6 +2,7 @@
 
 mod exposure;
 mod tls;
+pub(crate) mod vpn;
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -25,6 +26,7 @@ use crate::profile::ProfileError;
 use crate::setup::openvpn_server;
 use crate::text::plain_text::error_chain;
 use crate::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
+use crate::vpn::findings::FindingName;
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Use {
@@ -35,8 +37,28 @@ pub(crate) enum Use {
 }
 
 /// Returns the faults of `config` for a use, with those that were `found` when it was loaded, and
-/// the warnings.
+/// the warnings. The findings about the VPN servers are among them.
 pub(crate) fn check(
+    config: &Config,
+    found: &[ConfigFault],
+    wanted: Use,
+    clock: &dyn Clock,
+) -> (Vec<String>, Vec<String>) {
+    let (mut faults, mut warnings) = of_node(config, found, wanted, clock);
+    let has_cause = faults.iter().any(|fault| fault.starts_with("`profiles`"));
+    let findings =
+        if wanted == Use::Serve { vpn::findings(config, clock.now()) } else { Vec::new() };
+    for finding in findings {
+        if !(has_cause && finding.name == FindingName::ProfilesUnreadable) {
+            (if finding.is_fault() { &mut faults } else { &mut warnings })
+                .push(finding.to_string());
+        }
+    }
+    (faults, warnings)
+}
+
+/// Does what [`check`] does, without the findings about the VPN servers.
+pub(crate) fn of_node(
     config: &Config,
     found: &[ConfigFault],
     wanted: Use,
@@ -65,7 +87,7 @@ pub(crate) fn check(
     let logo = config.share.open().err();
     faults.extend(logo.map(|why| format!("`share.logo`: {}: {}", why.reason(), why.hint())));
     if let Some(signing) = &config.keys.signing {
-        faults.extend(private(signing));
+        faults.extend(private(signing, &config.users()));
     }
     (faults, warnings)
 }
@@ -121,7 +143,7 @@ fn certificate(config: &Config, clock: &dyn Clock) -> Vec<String> {
         return Vec::new();
     };
     let mut faults = tls::faults(cert, key, opening::certificate_host(config), clock.now());
-    faults.extend(exposed("public.tls_key", key));
+    faults.extend(exposed("public.tls_key", key, &[]));
     faults
 }
 
@@ -185,9 +207,9 @@ fn minter_hint(error: &KeyringError) -> &'static str {
     }
 }
 
-fn private(dir: &Path) -> Option<String> {
+fn private(dir: &Path, users: &[u32]) -> Option<String> {
     match SigningKeys::load(dir, None) {
-        Ok(_) => exposed("keys.signing", dir),
+        Ok(_) => exposed("keys.signing", dir, users),
         // The commands that sign need the passphrase; this one does not.
         Err(KeyringError::File { source: KeyFileError::PassphraseNeeded, .. }) => None,
         Err(error) => Some(format!("`keys.signing`: {}", error_chain(&error))),
@@ -201,6 +223,10 @@ fn tls_key(config: &Config) -> Option<String> {
     else {
         return None;
     };
+    // With a server that is named, this is a finding.
+    if !config.openvpn.config.is_empty() {
+        return None;
+    }
     let text = Zeroizing::new(fs::read_to_string(template).ok()?);
     if ["<tls-auth>", "<tls-crypt>", "<tls-crypt-v2>"].iter().any(|tag| text.contains(tag)) {
         return None;
@@ -240,7 +266,7 @@ fn ledger(dir: &Path) -> Option<String> {
         let writable = access(dir, Access::WRITE_OK).map_err(io::Error::from);
         writable.map_err(OpenError::io("write to", dir))
     });
-    let Err(error) = checked else { return exposed("ledger.dir", dir) };
+    let Err(error) = checked else { return exposed("ledger.dir", dir, &[]) };
     let failure = opening::explain_ledger(&error);
     Some(format!("`ledger.dir`: {}: {}", failure.reason(), failure.hint()))
 }
@@ -278,13 +304,13 @@ fn status(config: &Config) -> Option<String> {
 
 /// Returns a fault if other users have access to `path`. The functions that open the file report a
 /// missing one.
-fn exposed(key: &str, path: &Path) -> Option<String> {
+fn exposed(key: &str, path: &Path, users: &[u32]) -> Option<String> {
     let metadata = fs::metadata(path).ok()?;
     let mode = metadata.permissions().mode() & 0o777;
     let is_private = if metadata.is_file() {
         keyring::is_private(&metadata)
     } else {
-        file_access::is_private(path, &metadata)
+        file_access::is_private_among(path, &metadata, users)
     };
     (!is_private).then(|| {
         let path = path.display();

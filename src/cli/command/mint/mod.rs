@@ -1,6 +1,7 @@
 //! `jeton mint`: mints tokens offline, for users or for each line of a file.
 
 mod dry_run;
+mod refused;
 mod show;
 
 use std::io::ErrorKind::PermissionDenied;
@@ -156,6 +157,9 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     let check = if args.unchecked { check.without_profiles() } else { check };
     let check = check.with_passwords(passwords);
     let orders = args.orders(&check, recorder.is_some(), now)?;
+    if !args.unchecked {
+        refused::warn(&args.users, args.profile_type, global, now);
+    }
     if args.dry_run {
         return dry_run::show(&orders, args.format, now);
     }

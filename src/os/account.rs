@@ -1,0 +1,70 @@
+//! Users and groups, as `/etc/passwd` and `/etc/group` have them, and what they can open.
+
+use std::path::{Path, PathBuf};
+
+use super::acl::{Acl, ENTER};
+use super::input;
+
+/// The user and the groups of a process.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Account {
+    pub(crate) user: u32,
+    pub(crate) groups: Vec<u32>,
+}
+
+/// Returns the fields of each line of `/etc/passwd` or `/etc/group`.
+fn rows(file: &str) -> Vec<Vec<String>> {
+    let bytes = input::bytes(Path::new(file), input::LIST_MAX).unwrap_or_default();
+    let fields = |line: &str| line.split(':').map(str::to_owned).collect();
+    String::from_utf8_lossy(&bytes).lines().map(fields).collect()
+}
+
+fn number(row: &[String], field: usize) -> Option<u32> {
+    row.get(field)?.parse().ok()
+}
+
+fn id_of(file: &str, name: &str) -> Option<u32> {
+    number(rows(file).iter().find(|row| row.first().is_some_and(|first| first == name))?, 2)
+}
+
+impl Account {
+    /// Returns a process of root that has changed to `user` and, if there is one, to `group`.
+    /// Returns `None` if one is not in the files, as with a directory service.
+    pub(crate) fn after_change(user: &str, group: Option<&str>) -> Option<Self> {
+        let group = group.map_or(Some(0), |group| id_of("/etc/group", group))?;
+        Some(Self { user: id_of("/etc/passwd", user)?, groups: vec![group] })
+    }
+
+    /// Returns `user` with all of its groups.
+    pub(crate) fn of(user: u32) -> Self {
+        let users = rows("/etc/passwd");
+        let own = users.iter().find(|row| number(row, 2) == Some(user));
+        let name = own.and_then(|row| row.first());
+        let has_user = |row: &&Vec<String>| {
+            row.get(3).zip(name).is_some_and(|(all, name)| all.split(',').any(|one| one == name))
+        };
+        let groups = rows("/etc/group");
+        let listed = groups.iter().filter(has_user).filter_map(|row| number(row, 2));
+        Self {
+            user,
+            groups: own.and_then(|row| number(row, 3)).into_iter().chain(listed).collect(),
+        }
+    }
+
+    /// Returns the place that keeps it from the access `bits` to `path`: a directory on the way, or
+    /// the file. It need not enter the directories above `start`. What this process cannot look at
+    /// is not checked.
+    pub(crate) fn obstacle(&self, path: &Path, start: &Path, bits: u16) -> Option<PathBuf> {
+        let is_closed = |place: &Path, bits| {
+            let data = place.metadata();
+            data.is_ok_and(|data| !Acl::of(place, &data).allows(self.user, &self.groups, bits))
+        };
+        let real = path.canonicalize().ok()?;
+        let start = start.canonicalize().ok()?;
+        let named = path.parent().and_then(|dir| dir.canonicalize().ok()).unwrap_or_default();
+        let is_passed = |dir: &&Path| *dir == start || !start.starts_with(dir);
+        let dirs = real.ancestors().skip(1).chain(named.ancestors()).filter(is_passed);
+        let closed = dirs.filter(|dir| is_closed(dir, ENTER)).last().map(Path::to_owned);
+        closed.or_else(|| is_closed(&real, bits).then_some(real))
+    }
+}

@@ -1,0 +1,198 @@
+//! Who may read, write or enter a file: its mode together with its access control list (acl(5)).
+
+use std::fs::Metadata;
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use rustix::fs::getxattr;
+
+pub(crate) const READ: u16 = 4;
+pub(crate) const WRITE: u16 = 2;
+pub(crate) const ENTER: u16 = 1;
+
+const ATTRIBUTE: &str = "system.posix_acl_access";
+
+/// The most bytes of an extended attribute (xattr(7)).
+const LEN_MAX: usize = 64 * 1024;
+
+// Source: Linux, `include/uapi/linux/posix_acl.h` and `posix_acl_xattr.h`.
+const OWNER: u16 = 0x01;
+const USER: u16 = 0x02;
+const OWNING_GROUP: u16 = 0x04;
+const GROUP: u16 = 0x08;
+const MASK: u16 = 0x10;
+const OTHERS: u16 = 0x20;
+const NO_ID: u32 = u32::MAX;
+
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+struct AclEntry {
+    tag: u16,
+    id: u32,
+    bits: u16,
+}
+
+/// The permissions of a file or directory.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Acl {
+    owner: u32,
+    group: u32,
+    entries: Vec<AclEntry>,
+}
+
+/// Whom an entry is for.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Grantee {
+    User(u32),
+    Group(u32),
+    Others,
+}
+
+impl Acl {
+    /// Reads the permissions of `path`, whose metadata are `data`.
+    pub(crate) fn of(path: &Path, data: &Metadata) -> Self {
+        let of_mode = |tag, shift: u32| {
+            let bits = u16::try_from((data.mode() >> shift) & 7).unwrap_or_default();
+            AclEntry { tag, id: NO_ID, bits }
+        };
+        let entries = read(path, ATTRIBUTE).unwrap_or_else(|_| {
+            vec![of_mode(OWNER, 6), of_mode(OWNING_GROUP, 3), of_mode(OTHERS, 0)]
+        });
+        Self { owner: data.uid(), group: data.gid(), entries }
+    }
+
+    fn bits(&self, tag: u16) -> Option<u16> {
+        self.entries.iter().find(|entry| entry.tag == tag).map(|entry| entry.bits)
+    }
+
+    /// Returns each entry but the owner's, with the access that the mask leaves of it.
+    fn effective(&self) -> impl Iterator<Item = (Grantee, u16)> {
+        let mask = self.bits(MASK).unwrap_or(7);
+        self.entries.iter().filter_map(move |entry| match entry.tag {
+            // Linux does not look at a list whose mask is empty.
+            USER | GROUP if mask == 0 => None,
+            USER => Some((Grantee::User(entry.id), entry.bits & mask)),
+            OWNING_GROUP => Some((Grantee::Group(self.group), entry.bits & mask)),
+            GROUP => Some((Grantee::Group(entry.id), entry.bits & mask)),
+            OTHERS => Some((Grantee::Others, entry.bits)),
+            _ => None,
+        })
+    }
+
+    /// Returns those, besides the owner, who have any of the access `bits`.
+    pub(crate) fn holders(&self, bits: u16) -> impl Iterator<Item = Grantee> {
+        self.effective().filter(move |(_, has)| has & bits != 0).map(|(grantee, _)| grantee)
+    }
+}
+
+#[cfg(feature = "server")]
+impl Acl {
+    /// Returns `true` if a process of `user` with `groups` has all of the access `bits`.
+    pub(crate) fn allows(&self, user: u32, groups: &[u32], bits: u16) -> bool {
+        let has = |granted: u16| granted & bits == bits;
+        if user == 0 || user == self.owner {
+            return user == 0 || self.bits(OWNER).is_some_and(has);
+        }
+        if let Some((_, own)) = self.effective().find(|(who, _)| *who == Grantee::User(user)) {
+            return has(own);
+        }
+        let is_member = |who: Grantee| groups.iter().any(|group| who == Grantee::Group(*group));
+        let of_groups = self.effective().filter(|(who, _)| is_member(*who));
+        let of_groups =
+            of_groups.map(|(_, granted)| has(granted)).reduce(|one, other| one || other);
+        of_groups.unwrap_or_else(|| self.bits(OTHERS).is_some_and(has))
+    }
+
+    /// Returns the access that an entry of its own gives `user`.
+    pub(crate) fn entry_of(&self, user: u32) -> Option<u16> {
+        self.effective().find(|(who, _)| *who == Grantee::User(user)).map(|(_, bits)| bits)
+    }
+
+    /// Gives `user` exactly the access `bits` to `path`. All others keep the access that they have.
+    pub(crate) fn set(&self, path: &Path, user: u32, bits: u16) -> io::Result<()> {
+        write(path, ATTRIBUTE, &with_user(&self.entries, user, bits))
+    }
+
+    /// Denies `user` what is created in the directory `path` from now on. Returns `false` if that
+    /// is so already.
+    pub(crate) fn deny_new_entries(&self, path: &Path, user: u32) -> io::Result<bool> {
+        const DEFAULT: &str = "system.posix_acl_default";
+        let old = read(path, DEFAULT).unwrap_or_else(|_| {
+            // A default list takes the place of the umask.
+            let base = [(OWNER, 7), (OWNING_GROUP, READ | ENTER), (OTHERS, READ | ENTER)];
+            let limited = |(tag, most): (u16, u16)| AclEntry {
+                tag,
+                id: NO_ID,
+                bits: self.bits(tag).unwrap_or_default() & most,
+            };
+            base.map(limited).into()
+        });
+        let new = with_user(&old, user, 0);
+        if new == old { Ok(false) } else { write(path, DEFAULT, &new).map(|()| true) }
+    }
+}
+
+/// Returns `entries` with one for `user`. A wider mask revives nothing that the old one took away.
+#[cfg(feature = "server")]
+fn with_user(entries: &[AclEntry], user: u32, bits: u16) -> Vec<AclEntry> {
+    let is_masked = |entry: &AclEntry| matches!(entry.tag, USER | OWNING_GROUP | GROUP);
+    let old_mask = entries.iter().find(|entry| entry.tag == MASK).map_or(7, |mask| mask.bits);
+    let mut new = entries.to_vec();
+    new.retain(|entry| entry.tag != MASK && (entry.tag, entry.id) != (USER, user));
+    new.iter_mut().filter(|entry| is_masked(entry)).for_each(|entry| entry.bits &= old_mask);
+    new.push(AclEntry { tag: USER, id: user, bits });
+    let mask = new.iter().filter(|entry| is_masked(entry)).fold(0, |all, entry| all | entry.bits);
+    new.push(AclEntry { tag: MASK, id: NO_ID, bits: if mask == 0 { READ } else { mask } });
+    new.sort_unstable();
+    new
+}
+
+fn read(path: &Path, attribute: &str) -> io::Result<Vec<AclEntry>> {
+    let mut bytes = vec![0_u8; LEN_MAX];
+    let len = getxattr(path, attribute, bytes.as_mut_slice())?;
+    // The version comes first.
+    let (entries, _) = bytes.get(4..len).unwrap_or_default().as_chunks::<8>();
+    let entry = |&[a, b, c, d, e, f, g, h]: &[u8; 8]| AclEntry {
+        tag: u16::from_le_bytes([a, b]),
+        bits: u16::from_le_bytes([c, d]),
+        id: u32::from_le_bytes([e, f, g, h]),
+    };
+    Ok(entries.iter().map(entry).collect())
+}
+
+#[cfg(feature = "server")]
+fn write(path: &Path, attribute: &str, entries: &[AclEntry]) -> io::Result<()> {
+    let mut bytes = 2_u32.to_le_bytes().to_vec();
+    for entry in entries {
+        bytes.extend(entry.tag.to_le_bytes());
+        bytes.extend(entry.bits.to_le_bytes());
+        bytes.extend(entry.id.to_le_bytes());
+    }
+    Ok(rustix::fs::setxattr(path, attribute, &bytes, rustix::fs::XattrFlags::empty())?)
+}
+
+#[cfg(all(test, feature = "server"))]
+mod tests {
+    use std::fs::{Permissions, set_permissions};
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn an_entry_changes_the_access_of_one_user_only() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let acl = || Acl::of(file.path(), &file.path().metadata().unwrap());
+        let readers = || [70_001, 70_002].map(|user| acl().allows(user, &[], READ));
+        let mode = |mode| set_permissions(file.path(), Permissions::from_mode(mode)).unwrap();
+        acl().set(file.path(), 70_001, READ).unwrap();
+        assert_eq!(readers(), [true, false]);
+        assert_eq!(acl().holders(READ).collect::<Vec<_>>(), [Grantee::User(70_001)]);
+        mode(0o600);
+        assert_eq!(readers(), [false, false]);
+        acl().set(file.path(), 70_002, READ).unwrap();
+        assert_eq!(readers(), [false, true]);
+        mode(0o604);
+        acl().set(file.path(), 70_002, 0).unwrap();
+        assert!(!acl().allows(70_002, &[], READ) && acl().allows(70_003, &[], READ));
+    }
+}

@@ -1,0 +1,242 @@
+//! Whether the server refuses a download that was ended.
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use super::finding::{FindingName, VpnFinding};
+use super::pair::{Calendar, Pair, ServerSide};
+use super::survey::{CrlObstacle, FileStamp, Survey};
+use super::x509::{Cert, RevocationList, lists_in};
+use crate::os::acl::{ENTER, READ};
+use crate::os::input;
+use crate::text::shell;
+use crate::vpn::server::{ControlChannelKind, CrlVerify, VpnServer};
+
+/// Where `jeton gate` looks for its rules.
+pub(crate) const GATE_RULES: &str = "/var/cache/jeton/gate.rules";
+
+/// After how many seconds `jeton gate` takes its rules for out of date, by default.
+const RULES_AGE_MAX_S: u64 = 60;
+
+/// How many seconds a new list gets to reach the server's file.
+const COPIED_WITHIN_S: u64 = 5;
+
+const ADMITS: &str = "so it admits downloads that were ended";
+
+/// How downloads are ended.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Ending<'a> {
+    /// By the list of jeton's authority.
+    Certificates,
+    /// By the gate. `rules` is the file that the node writes, if it writes one.
+    Keys { rules: Option<&'a Path> },
+}
+
+/// Returns why a server would not refuse a download that was ended, once its files are written.
+pub(crate) fn of_ending(survey: &Survey, ending: Ending<'_>) -> Vec<VpnFinding> {
+    let found = match ending {
+        Ending::Certificates => crl_verify(&survey.server).or_else(|| unreadable(survey)),
+        Ending::Keys { rules } => gate(&survey.server, rules),
+    };
+    found.map(|finding| finding.at(&survey.server.file)).into_iter().collect()
+}
+
+fn crl_verify(server: &VpnServer) -> Option<VpnFinding> {
+    let fault = |cause: String, remedy: String| {
+        Some(VpnFinding::fault(FindingName::CrlVerifyMissing, cause, remedy))
+    };
+    if let Some(place) =
+        server.login.certificate_optional.as_ref().filter(|_| server.login.ignores_certificates)
+    {
+        let remedy =
+            format!("write `verify-client-cert require` at {place}, and restart the server");
+        return fault(format!("the server asks for no certificate, {ADMITS}"), remedy);
+    }
+    let restart = "with the list of the PKI in that file, and restart the server";
+    let Some(crl) = &server.crl else {
+        let remedy = format!("add `crl-verify crl.pem` to {}, {restart}", server.file.display());
+        return fault(format!("the server has no `crl-verify`, {ADMITS}"), remedy);
+    };
+    let form = match crl.value {
+        CrlVerify::File(_) => return None,
+        CrlVerify::Directory(_) => "a directory",
+        CrlVerify::Inline(_) => "an inline block",
+    };
+    let cause =
+        format!("the server's `crl-verify` is {form}, which jeton does not write, {ADMITS}");
+    fault(cause, format!("write `crl-verify crl.pem` at {}, {restart}", crl.place))
+}
+
+/// Returns the command that lets the server's user read a file, or enter a directory.
+fn open_up(server: &VpnServer, place: &Path) -> String {
+    if place.is_dir() {
+        let user = server.user.as_ref().map_or("", |user| &user.value);
+        format!("run `setfacl -m {} {}`", shell::word(&format!("u:{user}:x")), shell::path(place))
+    } else {
+        format!("run `chmod 644 {}`", shell::path(place))
+    }
+}
+
+/// Returns why the server cannot read the file of `crl-verify`.
+pub(super) fn unreadable(survey: &Survey) -> Option<VpnFinding> {
+    let (server, file) = (&survey.server, survey.server.crl_file()?.display());
+    let (cause, remedy) = match survey.crl_obstacle.as_ref()? {
+        CrlObstacle::Missing => (
+            format!(
+                "{file} does not exist, so the server learns of no revocation, and does not \
+                 start again"
+            ),
+            format!("run {}", ServerSide::of(survey).new_list()),
+        ),
+        CrlObstacle::Closed(place) => {
+            let user = &server.user.as_ref()?.value;
+            let effect = if place.is_dir() {
+                "learns of no revocation"
+            } else {
+                "refuses every client once the file changes"
+            };
+            (
+                format!("the server's user {user} cannot read {file}, so the server {effect}"),
+                open_up(server, place),
+            )
+        }
+    };
+    Some(VpnFinding::fault(FindingName::CrlUnreadable, cause, remedy))
+}
+
+/// Returns a path of the running server as this machine sees it.
+fn outside(server: &VpnServer, path: &str) -> PathBuf {
+    match &server.chroot {
+        Some(jail) => jail.value.join(path.trim_start_matches('/')),
+        None => server.directory.join(path),
+    }
+}
+
+/// Returns why the server cannot run the command of `tls-crypt-v2-verify`. It then refuses every
+/// key.
+fn cannot_run(server: &VpnServer) -> Option<VpnFinding> {
+    let command = server.gate.command.as_ref()?;
+    let stop = |why: String, remedy: String| {
+        let cause = format!(
+            "the server cannot run the command at {}, so it refuses every client: {why}",
+            command.place
+        );
+        Some(VpnFinding::stop(FindingName::GateCannotRun, cause, remedy))
+    };
+    if server.gate.script_security.as_ref().is_none_or(|level| level.value < 2) {
+        let remedy =
+            format!("add `script-security 2` to {}, and restart the server", server.file.display());
+        return stop("`script-security` is below 2".to_owned(), remedy);
+    }
+    // A server in a container has programs of its own.
+    let named = command.value.first().filter(|_| server.mounted_at.is_none())?;
+    let program = outside(server, named);
+    if matches!(program.try_exists(), Ok(false)) {
+        let why = format!("{} does not exist", program.display());
+        return stop(why, "correct the path there, and restart the server".to_owned());
+    }
+    let start = if named.starts_with('/') || server.chroot.is_some() {
+        Survey::root(server)
+    } else {
+        &server.directory
+    };
+    let place = Survey::account(server)?.obstacle(&program, start, ENTER)?;
+    let remedy = if place.is_dir() {
+        open_up(server, &place)
+    } else {
+        format!("run `chmod 755 {}`", shell::path(&place))
+    };
+    stop(format!("its user has no access to {}", place.display()), remedy)
+}
+
+/// Returns the finding of a profile with a tls-crypt-v2 key, whatever the command is for.
+pub(super) fn of_verify_command(pair: &Pair<'_>) -> Option<VpnFinding> {
+    let has_key = pair.client.wrapping_key.is_some() || pair.client.options.has("tls-crypt-v2");
+    cannot_run(pair.server).filter(|_| has_key)
+}
+
+fn gate(server: &VpnServer, written: Option<&Path>) -> Option<VpnFinding> {
+    server.control_key(ControlChannelKind::CryptV2)?;
+    if let Some(finding) = cannot_run(server) {
+        return Some(finding);
+    }
+    let Some(command) = server.gate.command.as_ref().filter(|_| server.asks_gate()) else {
+        let other = written.filter(|path| *path != Path::new(GATE_RULES));
+        let rules = other.map(|path| {
+            format!(" --rules {}", std::path::absolute(path).unwrap_or_default().display())
+        });
+        let program = std::env::current_exe().unwrap_or_else(|_| "/usr/bin/jeton".into());
+        let remedy = format!(
+            "add `script-security 2` and `tls-crypt-v2-verify \"{} gate{}\"` to {}, and \
+             restart the server",
+            program.display(),
+            rules.unwrap_or_default(),
+            server.file.display()
+        );
+        let cause = format!("the server does not ask `jeton gate`, {ADMITS}");
+        return Some(VpnFinding::fault(FindingName::GateMissing, cause, remedy));
+    };
+    // A script has its own arguments, and a container its own paths.
+    let arguments = command.value.get(2..).filter(|_| server.mounted_at.is_none())?;
+    let named = arguments.iter().skip_while(|word| *word != "--rules").nth(1).map(String::as_str);
+    let named = named.or_else(|| arguments.iter().find_map(|word| word.strip_prefix("--rules=")));
+    rules(server, &outside(server, named.unwrap_or(GATE_RULES)), written)
+}
+
+/// Returns why the gate, which reads the file `read`, does not get the rules.
+fn rules(server: &VpnServer, read: &Path, written: Option<&Path>) -> Option<VpnFinding> {
+    let fault = |cause: String, remedy| {
+        Some(VpnFinding::fault(FindingName::GateRulesUnread, cause, remedy))
+    };
+    let shown = read.display();
+    if let Some(place) =
+        Survey::account(server).and_then(|user| user.obstacle(read, Survey::root(server), READ))
+    {
+        let cause = format!(
+            "the server's user cannot read {shown}, so the gate knows no download that was ended"
+        );
+        return fault(cause, open_up(server, &place));
+    }
+    let written = written.filter(|_| read.try_exists().is_ok())?;
+    let changed = FileStamp::of(written).changed_at()?;
+    if FileStamp::of(read).changed_at().is_some_and(|at| changed <= at.plus(RULES_AGE_MAX_S)) {
+        return None;
+    }
+    let cause =
+        format!("the gate reads {shown}, but the rules are in {}, {ADMITS}", written.display());
+    fault(
+        cause,
+        format!("start `jeton enforce`, or set `gate.rules = \"{shown}\"` and restart the node"),
+    )
+}
+
+/// Returns the finding of a server whose file lacks what the node has written to the file
+/// `written`.
+pub(super) fn of_other_file(
+    side: &ServerSide<'_>,
+    authority: &Cert,
+    written: &Path,
+    calendar: &Calendar,
+) -> Option<VpnFinding> {
+    let read = side.server.crl_file().filter(|_| side.survey.lists.is_some())?;
+    let stamp = FileStamp::of(written);
+    let lists = RevocationList::decode(&lists_in(&input::bytes(written, input::LIST_MAX).ok()?));
+    let newest = RevocationList::of(&lists, authority, calendar.now)?;
+    let known = RevocationList::of(&side.lists, authority, calendar.now);
+    let serials: Option<HashSet<_>> = known.map(|list| list.serials().collect());
+    if serials.as_ref().is_some_and(|known| newest.serials().all(|serial| known.contains(serial))) {
+        return None;
+    }
+    let is_same =
+        read.canonicalize().is_ok_and(|read| written.canonicalize().is_ok_and(|path| path == read));
+    if is_same || !calendar.is_past(stamp.changed_at()?.plus(COPIED_WITHIN_S)) {
+        return None;
+    }
+    let cause = format!(
+        "jeton's list is in {}, but the server reads {}, {ADMITS}",
+        written.display(),
+        read.display()
+    );
+    let remedy = "start `jeton enforce`; with the packages: `systemctl enable --now jeton-enforce`";
+    Some(VpnFinding::fault(FindingName::CrlFileDiffers, cause, remedy).at(&side.server.file))
+}

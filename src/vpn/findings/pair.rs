@@ -1,0 +1,168 @@
+//! One profile beside one server, parsed once for all checks.
+
+use std::cell::Cell;
+use std::path::Path;
+
+use super::survey::Survey;
+use super::x509::{Cert, RevocationList};
+use crate::profile::{ClientOptions, ClientRemote};
+use crate::text::shell;
+use crate::token::UnixSeconds;
+use crate::vpn::server::VpnServer;
+
+/// How long before an end to warn of it, in seconds.
+const AHEAD_S: u64 = 30 * 24 * 60 * 60;
+
+/// The time of an examination. It remembers the next moment at which a result will differ.
+#[derive(Debug)]
+pub(super) struct Calendar {
+    pub(super) now: UnixSeconds,
+    next: Cell<Option<UnixSeconds>>,
+}
+
+impl Calendar {
+    pub(super) const fn at(now: UnixSeconds) -> Self {
+        Self { now, next: Cell::new(None) }
+    }
+
+    /// Returns `true` if `moment` has come.
+    pub(super) fn is_past(&self, moment: UnixSeconds) -> bool {
+        if self.now < moment {
+            self.next.set(Some(self.next.get().map_or(moment, |next| next.min(moment))));
+        }
+        moment <= self.now
+    }
+
+    /// Returns `true` if `moment` comes within 30 days.
+    pub(super) fn is_near(&self, moment: UnixSeconds) -> bool {
+        self.is_past(moment.minus(AHEAD_S))
+    }
+
+    pub(super) fn next(&self) -> Option<UnixSeconds> {
+        self.next.get()
+    }
+}
+
+/// A survey with its certificates and lists decoded.
+pub(super) struct ServerSide<'a> {
+    pub(super) survey: &'a Survey,
+    pub(super) server: &'a VpnServer,
+    pub(super) authorities: Option<Vec<Cert>>,
+    /// Its own certificate first.
+    pub(super) certificates: Option<Vec<Cert>>,
+    pub(super) lists: Vec<RevocationList>,
+}
+
+impl<'a> ServerSide<'a> {
+    pub(super) fn of(survey: &'a Survey) -> Self {
+        Self {
+            survey,
+            server: &survey.server,
+            authorities: survey.authorities.as_deref().and_then(Cert::decode),
+            certificates: survey.certificates.as_deref().and_then(Cert::decode),
+            lists: RevocationList::decode(survey.lists.as_deref().unwrap_or_default()),
+        }
+    }
+
+    /// Returns the command that runs easy-rsa on its PKI.
+    pub(super) fn easyrsa(&self) -> String {
+        match &self.survey.pki {
+            Some(pki) => format!("easyrsa --pki-dir={}", shell::path(pki)),
+            None => "easyrsa".to_owned(),
+        }
+    }
+
+    /// Returns the commands that give it a new list of its PKI.
+    pub(super) fn new_list(&self) -> String {
+        let made = self.survey.pki.as_deref().unwrap_or_else(|| Path::new("pki")).join("crl.pem");
+        let make = format!("EASYRSA_CRL_DAYS=3650 {} gen-crl", self.easyrsa());
+        let from = shell::path(&made);
+        match self.server.crl_file() {
+            Some(file)
+                if file
+                    .canonicalize()
+                    .is_ok_and(|real| made.canonicalize().is_ok_and(|made| made == real)) =>
+            {
+                format!("`{make} && chmod 644 {from}`")
+            }
+            Some(file) => format!("`{make} && install -m 644 {from} {}`", shell::path(file)),
+            None => format!("`{make}`, and give the server the new list"),
+        }
+    }
+}
+
+/// The certificates that jeton issues for a profile.
+#[derive(Clone, Debug)]
+pub(super) struct IssuedLeaf {
+    pub(super) authority: Cert,
+    /// Whether the common name is the user's name alone.
+    pub(super) has_plain_name: bool,
+}
+
+/// A profile.
+pub(super) struct ClientSide<'a> {
+    pub(super) options: ClientOptions,
+    pub(super) remotes: Vec<ClientRemote>,
+    /// What to edit, such as the path of the template.
+    pub(super) origin: String,
+    /// `None` if it names a file that cannot be read.
+    pub(super) authorities: Option<Vec<Cert>>,
+    /// Its own certificate, if that is in it.
+    pub(super) leaf: Option<Cert>,
+    /// Those that it sends with its own.
+    pub(super) sent: Vec<Cert>,
+    pub(super) issued: Option<&'a IssuedLeaf>,
+    /// The digest of the tls-crypt-v2 server key from which each download gets its key.
+    pub(super) wrapping_key: Option<&'a str>,
+}
+
+impl ClientSide<'_> {
+    pub(super) fn of(options: ClientOptions, origin: String) -> Self {
+        let certificates = |name| options.block(name).and_then(Cert::all_in);
+        let mut own = certificates("cert").unwrap_or_default().into_iter();
+        Self {
+            remotes: options.remotes(),
+            authorities: certificates("ca").filter(|_| !options.has("capath")),
+            leaf: own.next(),
+            sent: own.chain(certificates("extra-certs").unwrap_or_default()).collect(),
+            issued: None,
+            wrapping_key: None,
+            options,
+            origin,
+        }
+    }
+
+    /// Returns `true` if it has a certificate, or gets one from elsewhere.
+    pub(super) fn has_certificate(&self) -> bool {
+        const SOURCES: [&str; 5] =
+            ["cert", "pkcs12", "pkcs11-id", "cryptoapicert", "management-external-cert"];
+        self.issued.is_some() || SOURCES.iter().any(|name| self.options.has(name))
+    }
+
+    /// Returns the remedy that is one line of the profile.
+    pub(super) fn write(&self, line: &str) -> String {
+        format!("write `{line}` in {}", self.origin)
+    }
+
+    pub(super) fn remove(&self, option: &str) -> String {
+        format!("remove `{option}` from {}", self.origin)
+    }
+}
+
+/// What a check gets.
+pub(super) struct Pair<'a> {
+    pub(super) client: &'a ClientSide<'a>,
+    pub(super) side: &'a ServerSide<'a>,
+    pub(super) server: &'a VpnServer,
+    pub(super) calendar: &'a Calendar,
+}
+
+/// Returns up to five of `names`, and how many more there are.
+pub(super) fn some_of<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+    let mut names = names.into_iter();
+    let shown: Vec<_> = names.by_ref().take(5).map(|name| name.as_ref().to_owned()).collect();
+    match names.count() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}

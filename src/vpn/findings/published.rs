@@ -1,0 +1,148 @@
+//! The surveys as root writes them for a node that may not read the server's files: one of those
+//! may have the server's private key.
+
+use std::fs::{self, File, Permissions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
+use serde::{Deserialize, Serialize};
+
+use super::survey::{FileStamp, Survey};
+use crate::os::{durable, input};
+use crate::text::plain_text::error_chain;
+use crate::token::UnixSeconds;
+use crate::vpn::server::VpnServer;
+
+/// The version of the format.
+const VERSION: u32 = 1;
+
+/// After what time the files are read again although none seems to have changed.
+const REFRESH: Duration = Duration::from_secs(30);
+
+/// For how many seconds after root last looked a survey counts as current, if the node cannot see
+/// the files.
+const TRUSTED_S: u64 = 120;
+
+/// How many seconds root gets to publish a change.
+const GRACE_S: u64 = 3;
+
+#[derive(Deserialize, Serialize)]
+struct Publication {
+    version: u32,
+    /// By the canonical path of each configuration; for one that cannot be read, why.
+    servers: Vec<(PathBuf, Result<Survey, String>)>,
+}
+
+/// Returns the file that is published for the configuration `config`: `jeton.openvpn.json` beside
+/// `jeton.toml`.
+pub(crate) fn published_path(config: &Path) -> PathBuf {
+    config.with_extension("openvpn.json")
+}
+
+fn key(server: &Path) -> PathBuf {
+    std::path::absolute(server).unwrap_or_else(|_| server.to_owned())
+}
+
+/// Keeps the published file current.
+#[derive(Debug)]
+pub(crate) struct Publisher {
+    path: PathBuf,
+    servers: Vec<PathBuf>,
+    reader: u32,
+    /// When it last read the files, and their versions then.
+    last: Option<(Instant, Vec<FileStamp>)>,
+}
+
+impl Publisher {
+    /// Makes a publisher of `servers` for the user `reader`, whose node has the file `config`.
+    pub(crate) fn new(config: &Path, servers: &[PathBuf], reader: u32) -> Self {
+        Self { path: published_path(config), servers: servers.to_vec(), reader, last: None }
+    }
+
+    /// Publishes what has changed, and returns whether anything has. While nothing changes, it
+    /// reads only metadata.
+    pub(crate) fn refresh(&mut self) -> io::Result<bool> {
+        if let Some((at, stamps)) = &self.last
+            && at.elapsed() < REFRESH
+            && stamps.iter().all(FileStamp::is_current)
+        {
+            return Ok(false);
+        }
+        let mut stamps: Vec<_> = self.servers.iter().map(|file| FileStamp::of(file)).collect();
+        let mut servers = Vec::new();
+        for file in &self.servers {
+            let survey = VpnServer::read(file).map(Survey::of).map_err(|error| error_chain(&error));
+            if let Ok(survey) = &survey {
+                stamps.extend(survey.stamps.iter().cloned());
+                stamps.extend(survey.older_process.as_deref().map(FileStamp::of));
+            }
+            servers.push((key(file), survey));
+        }
+        let text = serde_json::to_vec(&Publication { version: VERSION, servers })?;
+        let is_changed = !self.has(&text);
+        if is_changed {
+            self.write(&text)?;
+        } else {
+            let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
+            let times = Timestamps { last_access: now, last_modification: now };
+            utimensat(CWD, &self.path, &times, AtFlags::SYMLINK_NOFOLLOW)?;
+        }
+        self.last = Some((Instant::now(), stamps));
+        Ok(is_changed)
+    }
+
+    fn has(&self, text: &[u8]) -> bool {
+        self.path.symlink_metadata().is_ok_and(|data| data.is_file() && data.uid() == self.reader)
+            && input::bytes(&self.path, input::LIST_MAX).is_ok_and(|old| *old == text)
+    }
+
+    fn write(&self, text: &[u8]) -> io::Result<()> {
+        let dir = durable::parent(&self.path);
+        let mut new = tempfile::NamedTempFile::new_in(dir)?;
+        new.write_all(text)?;
+        new.as_file().set_permissions(Permissions::from_mode(0o400))?;
+        fchown(new.as_file(), Some(self.reader), None)?;
+        new.as_file().sync_all()?;
+        new.persist(&self.path).map_err(|error| error.error)?;
+        File::open(dir)?.sync_all()
+    }
+}
+
+/// A published survey, and whether the files are still as root saw them.
+pub(super) struct PublishedSurvey {
+    pub(super) survey: Result<Survey, String>,
+    pub(super) is_current: bool,
+    /// When to look again, because root may be about to publish a change.
+    pub(super) due: Option<UnixSeconds>,
+}
+
+impl PublishedSurvey {
+    /// Reads what is published at `path` about `server`. A file of another version counts as
+    /// missing: root writes it anew whenever the service starts.
+    pub(super) fn read(path: &Path, server: &Path, now: UnixSeconds) -> Option<Self> {
+        let all: Publication =
+            serde_json::from_slice(&input::bytes(path, input::LIST_MAX).ok()?).ok()?;
+        let wanted = key(server);
+        let (_, survey) =
+            all.servers.into_iter().find(|(file, _)| all.version == VERSION && *file == wanted)?;
+        let is_recent =
+            FileStamp::of(path).changed_at().is_some_and(|at| now <= at.plus(TRUSTED_S));
+        let (mut is_current, mut due) = (is_recent || survey.is_ok(), None);
+        for stamp in survey.iter().flat_map(|survey| &survey.stamps) {
+            let is_hidden = fs::metadata(&stamp.path)
+                .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+            if is_hidden {
+                is_current &= is_recent;
+            } else if !stamp.is_current() {
+                let end = FileStamp::of(&stamp.path).changed_at().map(|at| at.plus(GRACE_S));
+                let end = end.filter(|end| now < *end);
+                is_current &= end.is_some();
+                due = due.max(end);
+            }
+        }
+        Some(Self { survey, is_current, due })
+    }
+}

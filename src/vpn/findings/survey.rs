@@ -1,0 +1,266 @@
+//! A server's value together with the public content of the files that it names.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::running::ServerProcess;
+use super::x509::{certificates_in, lists_in};
+use crate::os::account::Account;
+use crate::os::acl::READ;
+use crate::os::input;
+use crate::profile::revoked_users;
+use crate::token::UnixSeconds;
+use crate::vpn::server::{CrlVerify, PemSource, VpnServer, key_digest};
+
+/// Where installers put the PKI, from the server's directory or the one above it.
+const PKI_PLACES: [&str; 4] = ["easy-rsa/pki", "pki", "easy-rsa/keys", "keys"];
+
+/// The most entries of a directory that are looked at.
+const ENTRIES_MAX: usize = 200_000;
+
+/// The most files of `client-config-dir` that are read, and watched for a change.
+const CLIENT_FILES_MAX: usize = 256;
+
+/// A file, and what changes when it is written, replaced or given other permissions.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct FileStamp {
+    pub(super) path: PathBuf,
+    /// Its inode, its length, and the second and nanosecond of its last change.
+    version: Option<(u64, u64, i64, i64)>,
+}
+
+impl FileStamp {
+    pub(crate) fn of(path: &Path) -> Self {
+        let version =
+            |data: fs::Metadata| (data.ino(), data.len(), data.ctime(), data.ctime_nsec());
+        Self { path: path.to_owned(), version: path.metadata().ok().map(version) }
+    }
+
+    pub(crate) fn is_current(&self) -> bool {
+        Self::of(&self.path) == *self
+    }
+
+    /// Returns when the file last changed.
+    pub(super) fn changed_at(&self) -> Option<UnixSeconds> {
+        Some(UnixSeconds::new(self.version?.2.try_into().ok()?))
+    }
+}
+
+/// Why a server cannot read a file of lists.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) enum CrlObstacle {
+    Missing,
+    /// Its user may not open this file, or enter this directory.
+    Closed(PathBuf),
+}
+
+/// What is known of one server. It has no secret. Certificates and lists are in base64; `None`
+/// stands for what could not be read.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Survey {
+    pub(crate) server: VpnServer,
+    /// When its process started, if one was found.
+    pub(crate) started_at: Option<UnixSeconds>,
+    /// Whether that was before a change of a file that it reads only when it starts.
+    pub(crate) is_older: bool,
+    /// The entry of such a process in `/proc`.
+    #[serde(skip)]
+    pub(super) older_process: Option<PathBuf>,
+    pub(super) authorities: Option<Vec<String>>,
+    /// Its own certificate, and those that it sends with it.
+    pub(super) certificates: Option<Vec<String>>,
+    pub(super) lists: Option<Vec<String>>,
+    pub(super) crl_obstacle: Option<CrlObstacle>,
+    /// Whether the file of lists was written after its process started.
+    pub(super) is_crl_newer: bool,
+    /// The names in the directory of `crl-verify DIR dir`.
+    pub(super) revoked_serials: BTreeSet<String>,
+    /// For each of its control channel keys.
+    pub(super) key_digests: Vec<Option<String>>,
+    /// The names in `client-config-dir`, each with whether its file says `disable`.
+    pub(super) client_files: Option<BTreeMap<String, bool>>,
+    /// The PKI of its authority, if that is in a usual place.
+    pub(super) pki: Option<PathBuf>,
+    /// The names all of whose certificates are revoked there.
+    pub(super) revoked_users: BTreeSet<String>,
+    /// The files that could not be read, each with the error.
+    pub(super) unread: Vec<(PathBuf, String)>,
+    /// All files that were looked at.
+    pub(super) stamps: Vec<FileStamp>,
+}
+
+impl Survey {
+    /// Reads the files that `server` names, as far as this user may.
+    pub(crate) fn of(server: VpnServer) -> Self {
+        let stamps = server.files.iter().map(|file| FileStamp::of(file)).collect();
+        let mut survey = Self { stamps, ..Self::default() };
+        survey.read_certificates(&server);
+        for key in &server.control_keys {
+            let digest = key.inline_digest.clone().or_else(|| {
+                key_digest(&Zeroizing::new(
+                    String::from_utf8_lossy(&survey.read(&key.file)?).into_owned(),
+                ))
+            });
+            survey.key_digests.push(digest);
+        }
+        // So far, these are the files that the server reads only when it starts.
+        let process = ServerProcess::of(&server);
+        if let Some(process) = &process {
+            survey.started_at = (process.started_ms / 1_000).try_into().ok().map(UnixSeconds::new);
+            survey.is_older = survey.stamps.iter().any(|file| process.is_older_than(&file.path));
+            survey.older_process = survey.is_older.then(|| process.entry.clone());
+            survey.is_crl_newer = server.crl_file().is_some_and(|file| process.is_older_than(file));
+        }
+        survey.read_lists(&server);
+        survey.read_authority_directory(&server);
+        survey.read_client_files(&server);
+        survey.read_pki(&server);
+        Self { server, ..survey }
+    }
+
+    /// Returns the user and the group of the server, if it gives up those of root.
+    pub(super) fn account(server: &VpnServer) -> Option<Account> {
+        let group = server.group.as_ref().map(|group| group.value.as_str());
+        Account::after_change(&server.user.as_ref()?.value, group)
+    }
+
+    /// Returns the directory that is `/` for the running server.
+    pub(super) fn root(server: &VpnServer) -> &Path {
+        server.chroot.as_ref().map_or_else(|| Path::new("/"), |jail| &jail.value)
+    }
+
+    fn note<T>(&mut self, path: &Path, read: impl FnOnce() -> io::Result<T>) -> Option<T> {
+        self.stamps.push(FileStamp::of(path));
+        read().inspect_err(|error| self.unread.push((path.to_owned(), error.to_string()))).ok()
+    }
+
+    fn read(&mut self, path: &Path) -> Option<Zeroizing<Vec<u8>>> {
+        self.note(path, || input::bytes(path, input::LIST_MAX))
+    }
+
+    fn names(&mut self, dir: &Path) -> Option<BTreeSet<String>> {
+        let entries = self.note(dir, || fs::read_dir(dir))?.take(ENTRIES_MAX);
+        Some(entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok()).collect())
+    }
+
+    fn certificates_of(&mut self, source: &PemSource) -> Option<Vec<String>> {
+        match source {
+            PemSource::File(path) => Some(certificates_in(&self.read(path)?)),
+            PemSource::Inline(text) => Some(certificates_in(text.as_bytes())),
+        }
+    }
+
+    fn read_certificates(&mut self, server: &VpnServer) {
+        self.authorities = match &server.ca {
+            Some(ca) => self.certificates_of(&ca.value),
+            None => server.pkcs12.is_none().then(Vec::new),
+        };
+        let own = server.cert.as_ref().and_then(|cert| self.certificates_of(&cert.value));
+        let extra = match &server.extra_certs {
+            Some(extra) => self.certificates_of(&extra.value),
+            None => Some(Vec::new()),
+        };
+        let own = own.filter(|own| !own.is_empty());
+        self.certificates = own.zip(extra).map(|(own, extra)| [own, extra].concat());
+    }
+
+    /// Reads `capath`, in which OpenSSL finds `HASH.0` and the list `HASH.r0`.
+    fn read_authority_directory(&mut self, server: &VpnServer) {
+        let Some(dir) = server.ca_directory.as_ref().map(|dir| &dir.value) else { return };
+        let Some(names) = self.names(dir) else {
+            self.authorities = None;
+            return;
+        };
+        let is_hashed = |name: &&String| {
+            name.split_once('.')
+                .is_some_and(|(hash, _)| hash.len() == 8 && u32::from_str_radix(hash, 16).is_ok())
+        };
+        for name in names.iter().filter(is_hashed) {
+            let Some(pem) = self.read(&dir.join(name)) else {
+                self.authorities = None;
+                continue;
+            };
+            self.authorities.iter_mut().for_each(|all| all.extend(certificates_in(&pem)));
+            let lists = lists_in(&pem);
+            if !lists.is_empty() {
+                self.lists.get_or_insert_default().extend(lists);
+            }
+        }
+    }
+
+    fn read_lists(&mut self, server: &VpnServer) {
+        match server.crl.as_ref().map(|crl| &crl.value) {
+            None => {}
+            Some(CrlVerify::Inline(text)) => self.lists = Some(lists_in(text.as_bytes())),
+            Some(CrlVerify::Directory(dir)) => {
+                self.revoked_serials = self.names(dir).unwrap_or_default();
+            }
+            Some(CrlVerify::File(file)) if matches!(file.try_exists(), Ok(false)) => {
+                self.stamps.push(FileStamp::of(file));
+                self.crl_obstacle = Some(CrlObstacle::Missing);
+            }
+            Some(CrlVerify::File(file)) => {
+                self.lists = self.read(file).map(|pem| lists_in(&pem));
+                let is_from_directory = server.crl_is_relative && server.chroot.is_none();
+                let start = if is_from_directory { &server.directory } else { Self::root(server) };
+                let closed =
+                    Self::account(server).and_then(|user| user.obstacle(file, start, READ));
+                self.stamps.extend(closed.as_deref().map(FileStamp::of));
+                self.crl_obstacle = closed.map(CrlObstacle::Closed);
+            }
+        }
+    }
+
+    fn read_client_files(&mut self, server: &VpnServer) {
+        let Some(dir) = server.client_config_dir.as_ref().map(|dir| &dir.value) else { return };
+        if matches!(dir.try_exists(), Ok(false)) {
+            self.stamps.push(FileStamp::of(dir));
+            self.client_files = Some(BTreeMap::new());
+            return;
+        }
+        let Some(names) = self.names(dir) else { return };
+        let mut files = BTreeMap::new();
+        for name in names {
+            let text = (files.len() < CLIENT_FILES_MAX).then(|| dir.join(&name)).and_then(|path| {
+                self.stamps.push(FileStamp::of(&path));
+                input::text(&path, input::SETTINGS_MAX).ok()
+            });
+            let disables = |line: &str| {
+                matches!(line.split_whitespace().next(), Some("disable" | "--disable"))
+            };
+            files.insert(name, text.is_some_and(|text| text.lines().any(disables)));
+        }
+        self.client_files = Some(files);
+    }
+
+    /// Reads the index of the PKI whose `ca.crt` the server trusts. Without access to it, nothing
+    /// is missing that a profile needs.
+    fn read_pki(&mut self, server: &VpnServer) {
+        let named = [&server.ca, &server.cert].into_iter().flatten();
+        let named = named.filter_map(|source| match &source.value {
+            PemSource::File(path) => Some(path),
+            PemSource::Inline(_) => None,
+        });
+        let beside =
+            named.chain(server.crl_file()).flat_map(|path| path.ancestors().skip(1).take(2));
+        let near = server.directory.ancestors().take(2);
+        let usual = near.flat_map(|dir| PKI_PLACES.map(|place| dir.join(place)));
+        let is_trusted = |pki: &PathBuf| {
+            let own = input::bytes(&pki.join("ca.crt"), input::KEY_MAX).unwrap_or_default();
+            let trusted = self.authorities.as_deref().unwrap_or_default();
+            certificates_in(&own).first().is_some_and(|own| trusted.contains(own))
+        };
+        let mut places = beside.map(Path::to_owned).chain(usual);
+        self.pki = places.find(|pki| pki.join("index.txt").is_file() && is_trusted(pki));
+        if let Some(index) = self.pki.as_ref().map(|pki| pki.join("index.txt")) {
+            self.stamps.push(FileStamp::of(&index));
+            let text = input::text(&index, input::LIST_MAX).unwrap_or_default();
+            self.revoked_users = revoked_users(&text);
+        }
+    }
+}

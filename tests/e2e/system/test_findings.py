@@ -1,0 +1,422 @@
+"""Findings beside a real server: a running node notices a change, the real client agrees, no use is
+spent, and the advice that jeton prints mends it."""
+
+import json
+import re
+import shlex
+import signal
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import sites
+from processes import must, wait_until
+from sites import Site, said
+
+TEMPLATE = "client-common.txt"
+METRICS = "127.0.0.1:21900"
+
+# A refused client waits for this long. Load only makes it fail sooner.
+SILENCE_S = 2
+
+
+def configure(site: Site, section: str, line: str) -> None:
+    """Sets a key of jeton.toml."""
+    key = line.split()[0]
+    text = site.config.read_text()
+    if f"\n[{section}]\n" not in text:
+        text += f"\n[{section}]\n"
+    head, title, rest = text.partition(f"\n[{section}]\n")
+    own, bracket, others = rest.partition("\n[")
+    own = re.sub(f"(?m)^{key} = .*$", "", own)
+    site.config.write_text(f"{head}{title}{line}\n{own}{bracket}{others}")
+
+
+def template(site: Site) -> Path:
+    return site.config.parent / re.findall(r'(?m)^template = "(.*)"', site.config.read_text())[0]
+
+
+def begin(site: Site, *options: str, under: tuple[str, ...] = ()) -> None:
+    site.start_vpn()
+    site.init(*options)
+    configure(site, "metrics", f'listen = "{METRICS}"')
+    if not under:
+        site.serve()
+
+
+def metric(site: Site, level: str, name: str) -> int:
+    page = site.run("curl", "--noproxy", "*", "-s", f"http://{METRICS}/metrics").stdout
+    return int(re.findall(rf'jeton_vpn_{level}s{{finding="{name}"}} (\d+)', page)[0])
+
+
+def checked(site: Site) -> dict[str, Any]:
+    done = site.jeton("config", "check", "--format", "json")
+    result: dict[str, Any] = json.loads(done.stdout)
+    assert done.returncode == bool(result["faults"]), done
+    return result
+
+
+def noticed(site: Site, name: str, level: str = "fault") -> str:
+    """Waits until the node has a finding, and returns it as `config check` prints it."""
+    wait_until(f"the {level} {name}", lambda: metric(site, level, name) > 0)
+    result = checked(site)
+    found: list[str] = [line for line in result[f"{level}s"] if line.startswith(f"{name}: ")]
+    assert found, result
+    return found[0]
+
+
+def gone(site: Site, name: str) -> None:
+    wait_until(
+        f"the end of {name}",
+        lambda: metric(site, "fault", name) + metric(site, "warning", name) == 0,
+    )
+    result = checked(site)
+    assert not any(name in line for line in result["faults"] + result["warnings"]), result
+
+
+def follow(site: Site, finding: str) -> None:
+    """Does what a finding says, by its words alone."""
+    if found := re.search(r"write `(\S+)([^`]*)` in (\S+?);?( |$)", finding):
+        option, rest, file = found[1], found[2], Path(found[3])
+        file.write_text(re.sub(f"(?m)^{option} .*\n", "", file.read_text()) + f"{option}{rest}\n")
+    elif found := re.search(r"from (\S+), and put the key of (\S+) there", finding):
+        site.add(f"<tls-auth>\n{Path(found[2]).read_text()}</tls-auth>", to=found[1])
+    elif found := re.search(r"remove `(\S+)` from (\S+)", finding):
+        site.edit(found[1], "", of=found[2])
+    elif found := re.search(r"add (`.*`) to (\S+),", finding):
+        site.add(*re.findall(r"`(.*?)`", found[1]), to=found[2])
+    elif found := re.search(r'set `(\w+)\.(\w+ = ".*?")`', finding):
+        configure(site, found[1], found[2])
+    elif found := re.search(r'set `profiles\.(\w+)` to (".*?")', finding):
+        site.edit("tls_(auth|crypt)", f"{found[1]} = {found[2]}", of=site.config)
+    else:
+        command = re.findall(r"run `(.*?)`", finding)[0]
+        jeton = shlex.join([str(site.program), "--config", str(site.config)])
+        tools = f'jeton() {{ {jeton} "$@"; }}; PATH=$PATH:/usr/share/easy-rsa EASYRSA_BATCH=1'
+        said(site.run("sh", "-c", f"{tools}; export EASYRSA_BATCH; {command}"), 0)
+    if "restart the server" in finding:
+        site.start_vpn()
+    if "reload the node" in finding or "`profiles." in finding:
+        site.node.process.send_signal(signal.SIGHUP)
+
+
+def story(name: str, change: Callable[[Site], object], *init: str) -> Callable[[Site], None]:
+    """After `change` of the server, no profile connects."""
+
+    def run(site: Site) -> None:
+        begin(site, *init)
+        old, link = site.download("mira"), site.mint("mira")
+        change(site)
+        site.start_vpn()
+        finding = noticed(site, name)
+        wait_until("the refusal", lambda: site.get(link, "--head") == 503)
+        assert site.get(link) == 503
+        assert not site.connects(old, wait_s=SILENCE_S), finding
+        follow(site, finding)
+        gone(site, name)
+        wait_until("the link", lambda: site.get(link, "--head") == 200)
+        assert site.get(link, to=site.dir / "new.ovpn") == 200
+        assert site.connects(site.dir / "new.ovpn"), finding
+
+    return run
+
+
+def adding(*lines: str) -> Callable[[Site], None]:
+    return lambda site: site.add(*lines)
+
+
+def new_key(site: Site) -> None:
+    must(["openvpn", "--genkey", "secret", site.vpn / "new.key"])
+    site.edit("tls-crypt ", "tls-auth new.key 0")
+
+
+def expired_list(site: Site) -> None:
+    site.easy_rsa("gen-crl", days_ago=181)
+    site.copy("crl.pem")
+
+
+def rules_by_name(site: Site) -> None:
+    site.write("ccd/mira", "")
+    site.add("client-config-dir ccd", "ccd-exclusive")
+
+
+def tls_auth_story(name: str, change: Callable[[Site], object]) -> Callable[[Site], None]:
+    def run(site: Site) -> None:
+        site.edit("tls-crypt ", "tls-auth tc.key 0")
+        story(name, change)(site)
+
+    return run
+
+
+def every_place_says_it(site: Site) -> None:
+    begin(site, "--issue")
+    link = site.mint("mira")
+    assert checked(site)["faults"] + checked(site)["warnings"] == []
+    site.edit("proto ", "proto tcp")
+    # The running server is still the old one.
+    noticed(site, "protocol-differs")
+    noticed(site, "server-not-restarted", "warning")
+    assert site.connects(site.download("mira"))
+    site.start_vpn()
+    wait_until("the refusal", lambda: site.get(link, "--head") == 503)
+    assert "protocol-differs" in said(site.jeton("mint", "--user", "mira"), 0)
+    assert "protocol-differs" in said(site.jeton("healthcheck"), 0)
+    assert "alarm: protocol-differs" in said(site.jeton("cluster", "status", "--check"), 1)
+    assert site.node.has_logged("ERROR.*protocol-differs")
+    # Revoking stays possible.
+    site.node.stop()
+    site.serve()
+    assert site.get(link) == 503
+    said(site.jeton("revoke", "--user", "noor"), 0)
+    configure(site, "openvpn", 'ignore = ["protocol-differ"]')
+    assert 'did you mean "protocol-differs"' in said(site.jeton("config", "check"), 1)
+    configure(site, "openvpn", 'ignore = ["protocol-differs"]')
+    site.node.process.send_signal(signal.SIGHUP)
+    gone(site, "protocol-differs")
+    assert site.get(link) == 200
+
+
+def one_good_instance_is_enough(site: Site) -> None:
+    begin(site)
+    second = site.write("tcp.conf", sites.SERVER.replace("udp", "tcp").replace("10.77", "10.78"))
+    configure(site, "openvpn", f'config = ["{site.vpn}/server.conf", "{second}"]')
+    site.node.process.send_signal(signal.SIGHUP)
+    assert checked(site)["faults"] + checked(site)["warnings"] == []
+    site.add("remote 127.0.0.1 21194 tcp", to=template(site))
+    site.add("data-ciphers AES-256-CBC", to="tcp.conf")
+    noticed(site, "cipher-differs", "warning")
+    assert site.connects(site.download("mira"))
+
+
+def another_port_stops_nothing(site: Site) -> None:
+    begin(site)
+    site.edit("port ", "port 21195")
+    site.start_vpn()
+    finding = noticed(site, "port-differs", "warning")
+    site.download("mira")
+    follow(site, finding)
+    gone(site, "port-differs")
+    assert site.connects(site.download("mira"))
+
+
+def ends_are_known_ahead(site: Site) -> None:
+    begin(site)
+    site.easy_rsa("gen-crl", days_ago=160)
+    site.copy("crl.pem")
+    follow(site, noticed(site, "crl-expires", "warning"))
+    gone(site, "crl-expires")
+    site.easy_rsa("--days=20", "build-server-full", "short", "nopass")
+    site.copy("issued/short.crt", "private/short.key")
+    site.edit("cert ", "cert short.crt")
+    site.edit("key ", "key short.key")
+    assert "the server's certificate" in noticed(site, "certificate-expires", "warning")
+    site.download("mira")
+
+
+def keys_follow_the_groups(groups: str) -> Callable[[Site], None]:
+    def run(site: Site) -> None:
+        site.easy_rsa("--use-algo=rsa", "build-server-full", "rsa", "nopass")
+        site.copy("issued/rsa.crt", "private/rsa.key")
+        site.edit("cert ", "cert rsa.crt")
+        site.edit("key ", "key rsa.key")
+        site.add(f"tls-groups {groups}", "tls-version-max 1.2")
+        begin(site, "--issue")
+        assert checked(site)["faults"] == []
+        assert site.connects(site.download("mira"))
+
+    return run
+
+
+def the_gate_is_missing(site: Site) -> None:
+    site.use_tls_crypt_v2(with_gate=False)
+    site.program = site.public_program()
+    begin(site)
+    finding = noticed(site, "gate-missing")
+    site.download("mira")
+    follow(site, finding)
+    gone(site, "gate-missing")
+    assert site.connects(site.download("mira"))
+
+
+def the_list_is_not_read(site: Site) -> None:
+    site.edit("crl-verify ", "")
+    begin(site, "--issue")
+    follow(site, noticed(site, "crl-verify-missing"))
+    gone(site, "crl-verify-missing")
+    site.edit("crl-verify ", f"crl-verify {site.pki}/crl.pem")
+    for _ in range(3):
+        wait_until("the fault", lambda: metric(site, "fault", "crl-unreadable") > 0)
+        for finding in checked(site)["faults"]:
+            follow(site, finding)
+        if not checked(site)["faults"]:
+            break
+    site.start_vpn()
+    gone(site, "crl-unreadable")
+    assert site.connects(site.download("mira"))
+
+
+def revoked_in_the_pki(site: Site) -> None:
+    begin(site, "--issue")
+    site.download("mira")
+    for user in "mira", "noor":
+        site.easy_rsa("revoke", user)
+    finding = noticed(site, "revoked-user-has-downloads", "warning")
+    assert metric(site, "warning", "revoked-user-has-downloads") == 1
+    follow(site, finding)
+    gone(site, "revoked-user-has-downloads")
+
+
+def a_second_authority(site: Site) -> None:
+    begin(site, "--issue")
+    wait_until("the list", lambda: (site.vpn / "crl.pem").read_text().count("BEGIN") == 2)
+    site.node.stop()
+    site.config = site.dir / "second" / "jeton.toml"
+    site.init("--issue")
+    assert any(line.startswith("other-authority: ") for line in checked(site)["warnings"])
+
+
+def one_users_trouble(site: Site) -> None:
+    site.easy_rsa("build-client-full", "omar", "nopass")
+    (site.pki / "private/omar.key").unlink()
+    rules_by_name(site)
+    begin(site)
+    assert "for noor" in noticed(site, "user-not-admitted", "warning")
+    result = checked(site)
+    assert result["faults"] == [] and "key of omar" in str(result["warnings"]), result
+    link = site.mint("noor")
+    assert [site.get(link), site.get(site.mint("omar"))] == [404, 404]
+    assert site.connects(site.download("mira"))
+    site.write("ccd/noor", "")
+    gone(site, "user-not-admitted")
+    assert site.get(link) == 200
+
+
+AS_NODE = ("setpriv", "--reuid", "games", "--regid", "games", "--clear-groups")
+
+
+def begin_as_service(site: Site, *options: str) -> None:
+    """Does what the units of the packages do."""
+    site.program = site.public_program()
+    begin(site, *options, under=AS_NODE)
+    site.config.write_text(re.sub("(?m)^(audit|crl|rules) = .*$", "", site.config.read_text()))
+    must(["chown", "-R", "games", site.config.parent / "ledger"])
+    assert "warning" not in said(site.jeton("config", "grant"), 0)
+    site.serve(*AS_NODE)
+
+
+def node_can(site: Site, access: str, path: Path) -> bool:
+    return site.run(*AS_NODE, "test", access, path).returncode == 0
+
+
+def the_service_gets_no_secret(site: Site) -> None:
+    key = (site.vpn / "gateway.key").read_text()
+    site.edit("key ", f"<key>\n{key}</key>")
+    site.write("password", "sesame-4711\n")
+    site.add("management socket unix password")
+    # Only their directory protects them, which the node must enter for the TLS key.
+    (site.vpn / "server.conf").chmod(0o644)
+    must(["chgrp", "nogroup", site.vpn])
+    site.add("group nogroup")
+    site.vpn.chmod(0o750)
+    begin_as_service(site, "--issue")
+    site.start_vpn()
+    assert node_can(site, "-r", site.vpn / "tc.key")
+    assert not node_can(site, "-r", site.vpn / "server.conf")
+    assert not node_can(site, "-r", site.vpn / "password")
+    assert (site.vpn / "socket").exists() and not node_can(site, "-w", site.vpn / "socket")
+    published = site.config.with_suffix(".openvpn.json").read_text()
+    secrets = ["sesame", key.splitlines()[1], (site.vpn / "tc.key").read_text().splitlines()[5]]
+    assert not any(secret in published for secret in secrets)
+    assert checked(site)["warnings"] == []
+    assert site.connects(site.download("mira"))
+    site.start("grant", site.program, "config", "grant", "--follow", "--config", site.config)
+    link = site.mint("mira")
+    site.edit("proto ", "proto tcp")
+    site.start_vpn()
+    wait_until("the refusal", lambda: site.get(link, "--head") == 503)
+
+
+def access_lasts(site: Site) -> None:
+    # As on Fedora, where the installer gives all to the server's user.
+    must(["chown", "-R", "daemon:", site.vpn.parent])
+    site.edit("user ", "user daemon")
+    begin_as_service(site)
+    assert checked(site)["warnings"] == []
+    link = site.mint("mira")
+    site.easy_rsa("revoke", "noor")
+    assert site.get(link) == 503
+    follow(site, noticed(site, "profiles-unreadable"))
+    gone(site, "profiles-unreadable")
+    site.start("grant", site.program, "config", "grant", "--follow", "--config", site.config)
+    site.easy_rsa("build-server-full", "second", "nopass")
+    site.easy_rsa("build-client-full", "omar", "nopass")
+    link = site.mint("omar")
+    wait_until("the new user", lambda: site.get(link, "--head") == 200)
+    assert site.connects(site.download("omar"))
+    for name in "ca", "gateway", "second":
+        assert not node_can(site, "-r", site.pki / f"private/{name}.key"), name
+
+
+def a_link_leads_to_no_file_of_root(site: Site) -> None:
+    must(["chown", "-R", "daemon:", site.vpn.parent])
+    begin_as_service(site)
+    secret = site.write(site.dir / "secret", "of root", 0o600)
+    key = site.pki / "private/noor.key"
+    key.unlink()
+    key.symlink_to(secret)
+    assert f"no access to {key}" in said(site.jeton("config", "grant"), 0)
+    assert not node_can(site, "-r", secret)
+
+
+def advice_keeps_the_service_working(site: Site) -> None:
+    begin_as_service(site, "--issue")
+    (site.vpn / "tc.key").chmod(0o644)
+    (warning,) = checked(site)["warnings"]
+    follow(site, f"run `{warning.rpartition(': ')[2]}`")
+    assert checked(site)["warnings"] == []
+    site.download("mira")
+
+
+class Findings(unittest.TestCase):
+    def test_a_fault_spends_no_use_and_its_advice_mends_it(self) -> None:
+        stories = {
+            "protocol-differs": story("protocol-differs", lambda s: s.edit("proto ", "proto tcp")),
+            "cipher-differs": story("cipher-differs", adding("data-ciphers AES-256-CBC")),
+            "fragment": story("framing-differs", adding("fragment 1300")),
+            "compression": story("framing-differs", adding("comp-lzo no")),
+            "suites": story("tls-differs", adding("tls-ciphersuites TLS_AES_128_CCM_SHA256")),
+            "control-key-differs": story("control-key-differs", new_key),
+            "digest-differs": tls_auth_story("digest-differs", adding("auth SHA256")),
+            "key-direction-differs": tls_auth_story(
+                "key-direction-differs", lambda site: site.edit("tls-auth ", "tls-auth tc.key")
+            ),
+            "crl-expired": story("crl-expired", expired_list, "--issue"),
+            "crl-invalid": story("crl-invalid", lambda site: site.write("crl.pem", "text\n")),
+            "name-rules-bypassed": story("name-rules-bypassed", rules_by_name, "--issue"),
+        }
+        sites.each(self, stories)
+
+    def test_the_node_watches_the_server(self) -> None:
+        plain = [
+            every_place_says_it,
+            one_good_instance_is_enough,
+            another_port_stops_nothing,
+            ends_are_known_ahead,
+            the_gate_is_missing,
+            the_list_is_not_read,
+            revoked_in_the_pki,
+            a_second_authority,
+            one_users_trouble,
+        ]
+        curves = {groups: keys_follow_the_groups(groups) for groups in ("secp521r1", "X25519")}
+        sites.each(self, {one.__name__: one for one in plain} | curves)
+
+    def test_the_service_has_the_access_that_it_needs_and_no_more(self) -> None:
+        stories = [
+            the_service_gets_no_secret,
+            access_lasts,
+            a_link_leads_to_no_file_of_root,
+            advice_keeps_the_service_working,
+        ]
+        sites.each(self, {one.__name__: one for one in stories})
