@@ -24,15 +24,18 @@ class Beside(Case):
     """jeton beside the default of the most used installer. The VPN server knows nothing of it but
     the file that `crl-verify` names."""
 
+    tls = "tls-crypt-v2"
+
     def setUp(self):
         self.dir = Path(tempfile.mkdtemp(prefix="jeton-e2e-issuing-"))
         self.addCleanup(shutil.rmtree, self.dir)
-        self.server = installers.angristan(self.dir)
+        self.server = installers.angristan(self.dir, self.tls)
         self.world = self.enterContext(World(init=["--openvpn", self.dir, "--issue"]))
         self.crl = self.dir / "crl.pem"
         self.trust = {"env": ENVIRONMENT | {"SSL_CERT_FILE": str(self.world.dir / "tls/cert.pem")}}
         rules = 'rules = "/var/cache/jeton/gate.rules"'
-        self.world.change(rules, f'rules = "{self.dir}/gate.rules"')
+        if rules in self.world.config.read_text():
+            self.world.change(rules, f'rules = "{self.dir}/gate.rules"')
 
     def write(self, profile, name):
         path = self.dir / f"{name}.ovpn"
