@@ -20,7 +20,9 @@ use crate::ca::ClientPublicKey;
 use crate::cache::{CacheSizes, Lookups, RenderedProfiles, VerifiedTokens};
 use crate::issuing::{IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 use crate::keyring::Keyring;
-use crate::ledger::{DownloadId, Issuance, Ledger, NodeId, RequestId, Spend, TokenRecord};
+use crate::ledger::{
+    DownloadId, Issuance, Ledger, NodeId, RequestId, Spend, TimeRange, TokenRecord,
+};
 use crate::profile::{
     AuthorityId, Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
 };
@@ -255,16 +257,9 @@ impl Redeemer {
         let Purpose::Profile(kind) = claims.purpose else {
             return Err(Refusal::NotAProfileToken);
         };
-
         let time = self.ledger.time();
         let now = time.latest;
-        claims.validate_time(now).map_err(|error| {
-            if time.proves(&error) { error.into() } else { Refusal::ClockUncertain }
-        })?;
-
-        if let Some(network) = claims.network.filter(|network| !network.contains(attempt.client)) {
-            return Err(Refusal::OutsideNetwork(network));
-        }
+        check_time_and_network(claims, time, attempt.client)?;
 
         let standing = self.ledger.standing(token)?;
         if standing.revoked {
@@ -282,7 +277,6 @@ impl Redeemer {
         if uses_left == Some(0) && !attempt.is_repeatable() {
             return Err(Refusal::UsedUp);
         }
-
         if kind == ProfileKind::Autologin && !standing.autologin_permitted {
             return Err(Refusal::AutologinDenied);
         }
@@ -315,21 +309,23 @@ impl Redeemer {
         let TokenId { key_id, nonce } = token.id();
         let name = DownloadName { token: nonce, number: spent.number };
         let at = dates.map_or(now, |dates| dates.of(spent.begun_at));
-        // A client may repeat its request after the download was ended.
-        let is_ended =
-            || self.ledger.download_rules().cover(token.id(), spent.number.get(), &claims.user, at);
-        if attempt.intent != Intent::Look
-            && attempt.is_repeatable()
-            && dates.is_some()
-            && is_ended()
-        {
+        let download = Download { name, key_id, kind, user: &claims.user, at };
+        if dates.is_some() && self.is_repeated_too_late(attempt, &download) {
             return Err(Refusal::Revoked);
         }
-        let download = Download { name, key_id, kind, user: &claims.user, at };
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let profile = profile.for_download(&download, issued);
         let (token, uses_left) = (Arc::clone(token), spent.uses_left);
         Ok(Delivery { token, kind, profile, name, uses_left, judged_at: now })
+    }
+
+    /// Returns `true` if `attempt` may be the repetition of a download that is ended by now.
+    fn is_repeated_too_late(&self, attempt: Attempt<'_>, download: &Download<'_>) -> bool {
+        let Download { name, key_id, user, at, .. } = *download;
+        let token = TokenId { key_id, nonce: name.token };
+        attempt.intent != Intent::Look
+            && attempt.is_repeatable()
+            && self.ledger.download_rules().cover(token, name.number.get(), user, at)
     }
 
     /// Returns the dates that the TLS key of a download may have.
@@ -343,7 +339,8 @@ impl Redeemer {
         if self.ledger.standing(token)?.revoked {
             return Err(Refusal::Revoked);
         }
-        let doubt = now.get().saturating_sub(self.ledger.time().earliest.get());
+        let time = self.ledger.time();
+        let doubt = time.latest.get().saturating_sub(time.earliest.get());
         let lag = status.staleness.seconds().saturating_add(doubt);
         Ok(KeyDates { issued_at: token.claims().issued_at, now, lag })
     }
@@ -409,6 +406,15 @@ impl Redeemer {
         let begun_at = record.map(|record| record.made_at);
         Ok(Spent { uses_left: grant.left(), number, begun_at, issued: Some(issued) })
     }
+}
+
+/// Checks that a token with these claims is valid now, and for this client.
+fn check_time_and_network(claims: &Claims, time: TimeRange, client: IpAddr) -> Result<(), Refusal> {
+    claims.validate_time(time.latest).map_err(|error| {
+        if time.proves(&error) { error.into() } else { Refusal::ClockUncertain }
+    })?;
+    let outside = claims.network.filter(|network| !network.contains(client));
+    outside.map_or(Ok(()), |network| Err(Refusal::OutsideNetwork(network)))
 }
 
 /// A use of a token, spent or only looked at.

@@ -6,8 +6,9 @@ use std::collections::{HashMap, HashSet};
 use std::num::NonZeroU32;
 
 use jeton::ledger::{
-    Command, DownloadId, DownloadRule, Entry, Issuance, NodeId, Note, Outcome, PublicKeyHash,
-    RequestId, Revocation, Spend, SpendRefusal, State, StateVersion, TokenQuery, TokenRecord,
+    Amendment, Command, DownloadId, DownloadRule, DownloadSerial, EndedPosition, Entry, IndexGap,
+    Issuance, NodeId, Note, Outcome, PublicKeyHash, RequestId, Revocation, SERVERS_MAX,
+    ServerReport, Spend, SpendRefusal, State, StateVersion, TokenQuery, TokenRecord,
     VERDICT_MEMORY, snapshot, snapshot::SnapshotError,
 };
 use jeton::token::{
@@ -390,6 +391,86 @@ fn one_command_revokes_links_and_ends_their_downloads_from_its_state_version_on(
                 [state.standing(token, &claims).revoked, record.ended_at.is_some(), is_covered];
             assert_eq!(effects, [is_named; 3], "{command:?}");
         }
+    }
+}
+
+fn amend(request: u8, amendment: Amendment) -> Command {
+    Command::Amend { request_id: RequestId([request; 16]), amendment }
+}
+
+fn amendable() -> State {
+    let mut state = State::new(at(BORN));
+    apply_one(&mut state, BORN + 11, Command::Upgrade(StateVersion::AMENDMENTS));
+    state
+}
+
+#[test]
+fn a_block_refuses_later_links_from_its_state_version_on_until_it_ends() {
+    let block = amend(1, Amendment::Block { user: user(1), at: at(BORN + 1) });
+    let mut old = State::new(at(BORN));
+    apply_one(&mut old, BORN + 11, Command::Upgrade(StateVersion::CERTIFICATES));
+    let before = bytes(&old);
+    apply_one(&mut old, BORN + 11, block.clone());
+    assert_eq!(bytes(&old), before);
+
+    let mut state = amendable();
+    apply_one(&mut state, BORN + 11, block.clone());
+    let mut state = snapshot::decode(&bytes(&state)).unwrap();
+    let (revoked, granted) =
+        (Outcome::Refused(SpendRefusal::Revoked), Outcome::Granted { used: 1 });
+    assert_eq!(spend_one(&mut state, BORN + 11, spend(9, 1)), revoked);
+    assert_eq!(spend_one(&mut state, BORN + 11, spend(2, 2)), granted);
+    let admin = Claims { purpose: Purpose::Admin(AdminRole::Admin), ..claims_of(&spend(9, 0)) };
+    assert!(!state.standing(token(9), &admin).revoked);
+    apply_one(&mut state, BORN + 11, amend(2, Amendment::Unblock(user(1))));
+    // A retry of the block arrives late.
+    apply_one(&mut state, BORN + 11, block);
+    assert_eq!(spend_one(&mut state, BORN + 11, spend(9, 3)), granted);
+    assert_eq!(spend_one(&mut state, BORN + 11, spend(1, 4)), revoked);
+}
+
+#[test]
+fn a_download_that_the_index_lacks_is_ended_by_its_name() {
+    let (mut state, id) = (amendable(), DownloadId { token: token(1), number: 1 });
+    apply_one(&mut state, BORN + 11, amend(1, Amendment::Keys(vec![id.token.key_id])));
+    let rule = DownloadRule::Download { token: id.token.nonce, number: 1 };
+    apply_one(&mut state, BORN + 11, Command::EndDownloads(rule));
+    let listed = |state: &State| state.revoked_certificates(at(2 * BORN + 1)).into_keys().next();
+    assert_eq!(listed(&state), Some(DownloadSerial(id.serial())));
+    // Once the index has it, it leaves the list when it expires.
+    apply_one(&mut state, BORN + 11, Command::Issue(issuance(1, UseLimit::Unlimited, 1)));
+    assert_eq!((state.revoked_certificates(at(BORN)).len(), listed(&state)), (1, None));
+}
+
+#[test]
+fn a_server_confirms_no_position_of_a_ledger_that_is_gone() {
+    let mut state = amendable();
+    apply_one(&mut state, BORN + 11, Command::EndDownloads(DownloadRule::Key(KeyId([9; 4]))));
+    let reached = state.endings().position();
+    for number in 0..=SERVERS_MAX {
+        let position = EndedPosition(reached.0 + u64::from(number > 0));
+        let report = ServerReport { position, ..ServerReport::default() };
+        let amendment = Amendment::Report { server: number.to_string().parse().unwrap(), report };
+        let request_id = RequestId(u128::try_from(number).unwrap().to_be_bytes());
+        apply_one(&mut state, BORN + 11, Command::Amend { request_id, amendment });
+    }
+    let confirming = |state: &State| {
+        let servers = state.servers();
+        (servers.len(), servers.values().filter(|report| report.position >= reached).count())
+    };
+    assert_eq!(confirming(&state), (SERVERS_MAX, 1));
+    assert_eq!(confirming(&state.with_new_birth(at(BORN + 100))), (SERVERS_MAX, 0));
+}
+
+#[test]
+fn the_revocation_of_the_doctor_is_forgotten_after_ten_minutes() {
+    let (mut state, user) = (amendable(), UserName::new("jeton  doctor").unwrap());
+    let revocation = Revocation::User { user, issued_until: at(BORN + 11) };
+    apply_one(&mut state, BORN + 11, Command::RevokeWithDownloads(revocation));
+    for (request, later, left) in [(1, 599, 1), (2, 600, 0)] {
+        let date = Amendment::DateList { last: at(0), next: at(BORN), by: NodeId(1) };
+        apply_one(&mut state, BORN + 11 + later, amend(request, date));
+        assert_eq!((state.revocations(), state.download_rules().len()), (left, left));
     }
 }
 
@@ -860,7 +941,7 @@ fn snapshots_of_earlier_state_versions_keep_their_bytes() {
 /// The files are an entry of the log and the snapshot after it, as state version 4 first wrote them.
 #[test]
 fn an_entry_and_a_snapshot_of_state_version_4_keep_their_bytes() {
-    let commands = vec![
+    let commands = [
         Command::Upgrade(StateVersion::REVOKE_WITH_DOWNLOADS),
         Command::Issue(issuance(1, UseLimit::Unlimited, 1)),
         Command::Spend(spend(2, 2)),
@@ -869,6 +950,23 @@ fn an_entry_and_a_snapshot_of_state_version_4_keep_their_bytes() {
             issued_until: at(BORN + 11),
         }),
     ];
+    let serials = vec![(DownloadSerial([64; 16]), at(BORN + 900))];
+    let report = ServerReport { position: EndedPosition(1), at: at(BORN), facts: "{}".to_owned() };
+    let amendments = [
+        Amendment::Barrier,
+        Amendment::Block { user: user(1), at: at(BORN + 11) },
+        Amendment::Unblock(user(2)),
+        Amendment::Keys(vec![token(1).key_id]),
+        Amendment::DateList { last: at(0), next: at(BORN - 60), by: NodeId(7) },
+        Amendment::SeenList { date: Some(at(BORN - 70)), server_now: at(BORN) },
+        Amendment::AcknowledgeLoss,
+        Amendment::Adopt { rules: Vec::new(), serials, were_lost: true },
+        Amendment::Gap(IndexGap { from: at(1), until: at(2), expires_at: at(3) }),
+        Amendment::Report { server: "one".parse().unwrap(), report },
+        Amendment::ForgetServer("two".parse().unwrap()),
+    ];
+    let amendments = amendments.into_iter().zip(100..).map(|(one, request)| amend(request, one));
+    let commands = commands.into_iter().chain(amendments).collect();
     let entry = Entry { timestamp: at(BORN + 12), commands };
     let mut state = State::new(at(BORN));
     state.apply(&entry);

@@ -15,7 +15,8 @@ create() {
     easyrsa=/usr/share/easy-rsa/easyrsa
     $easyrsa init-pki
     EASYRSA_REQ_CN="VPN CA" $easyrsa build-ca nopass
-    $easyrsa build-server-full server nopass
+    # As long as the authority: nothing renews it.
+    EASYRSA_CERT_EXPIRE=3650 $easyrsa build-server-full server nopass
     EASYRSA_CRL_DAYS=3650 $easyrsa gen-crl
     openvpn --genkey tls-crypt-v2-server tls-crypt-v2.key
     # jeton makes the TLS key of each download from this one.

@@ -1,7 +1,7 @@
 //! What a ledger has lost to a restore or to a disk that was set back, in words.
 
 use super::door::AdminDoor;
-use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken};
+use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
 use crate::humanize::counted;
 use crate::ledger::{Amendment, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
 use crate::token::KeyPurpose;
@@ -26,6 +26,7 @@ impl AdminDoor {
             gap.filter(|gap| new.ends_downloads() && self.now() < gap.expires_at)?;
         let batch = match new {
             NewRevocation::Download(_) => return None,
+            NewRevocation::User(RevokeUser { user, .. }) if user.is_doctor() => return None,
             NewRevocation::Token(RevokeToken { token, .. }) => Some(token.batch()),
             NewRevocation::Batch(RevokeBatch { batch, .. }) => Some(*batch),
             NewRevocation::User(_) | NewRevocation::Key(_) => None,

@@ -51,7 +51,7 @@ fn roster(redeemer: &Redeemer, state: &State) -> Result<Vec<UserInfo>, ProfileEr
     }
     let blocked = state.endings().blocked();
     let all: BTreeSet<_> = with_profile.union(&autologin).copied().chain(blocked).collect();
-    let users = all.into_iter().map(|user| UserInfo {
+    let users = all.into_iter().filter(|user| !user.is_doctor()).map(|user| UserInfo {
         blocked: blocked.contains(user),
         user: user.clone(),
         autologin: autologin.contains(user),
@@ -64,7 +64,7 @@ fn roster(redeemer: &Redeemer, state: &State) -> Result<Vec<UserInfo>, ProfileEr
 fn readiness(redeemer: &Redeemer, user: &UserInfo) -> ProfileReadiness {
     let mut ready = ProfileReadiness::default();
     if user.blocked {
-        return ProfileReadiness { problem: Some("the user is blocked".to_owned()), ..ready };
+        return ready;
     }
     let mut problem = None;
     for kind in ProfileKind::ALL {

@@ -23,7 +23,8 @@ pub(crate) struct UserInfo {
     /// Whether autologin profiles are allowed.
     pub(crate) autologin: bool,
     /// Whether all links of this user are refused.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
     pub(crate) blocked: bool,
     /// Whether there is a profile for this user.
     pub(crate) profile: bool,

@@ -9,11 +9,19 @@ use crate::ca::certificate_request;
 use crate::client::public::PublicClient;
 use crate::failure::Failure;
 use crate::os::durable;
-use crate::token::UntrustedToken;
 use crate::token::url::PublicUrl;
+use crate::token::{Claims, ProfileKind, Purpose, UntrustedToken};
 
 /// Spends a use of `token` at `url`, and writes the profile with its key to the new file `out`.
 pub(crate) fn fetch(url: &PublicUrl, token: &str, out: &Path) -> Result<(), Failure> {
+    if claims(token)
+        .is_some_and(|claims| claims.purpose == Purpose::Profile(ProfileKind::ServerLocked))
+    {
+        return Err(Failure::say(
+            "this link is for a server-locked profile, which has no certificate and needs no key",
+            "nothing was used up; open the link in a browser or in your VPN client",
+        ));
+    }
     let (key, request) = certificate_request()
         .map_err(|error| Failure::new(&error, "the system gives no randomness; try again"))?;
     let unwritable = Failure::cannot("write", out, "name another file with --out");
@@ -27,10 +35,14 @@ pub(crate) fn fetch(url: &PublicUrl, token: &str, out: &Path) -> Result<(), Fail
     durable::replace(out, 0o600, whole.as_bytes()).map_err(unwritable)
 }
 
+/// Returns what a token says, which only a node can verify.
+fn claims(token: &str) -> Option<Claims> {
+    UntrustedToken::parse(token).ok()?.untrusted_claims().ok()
+}
+
 /// Returns the name of the user in the token, as a file can have it.
 pub(crate) fn file_name(token: &str) -> String {
-    let claims = UntrustedToken::parse(token).ok();
-    let claims = claims.and_then(|token| token.untrusted_claims().ok());
+    let claims = claims(token);
     let user =
         claims.map_or_else(|| "profile".to_owned(), |claims| claims.user.as_str().to_owned());
     user.replace(|c: char| c.is_control() || c == '/', "_")

@@ -53,7 +53,11 @@ pub(crate) fn adoption_of_list(
 
 /// Returns the amendments after which `known` includes `rules`.
 pub(crate) fn adoption_of_rules(known: &DownloadRules, rules: &DownloadRules) -> Vec<Amendment> {
-    adoption_of(&rules.iter().filter(|rule| !known.has(rule)).collect::<Vec<_>>())
+    // The ledger forgets that rule.
+    let is_of_doctor =
+        |rule: &_| matches!(rule, DownloadRule::User { user, .. } if user.is_doctor());
+    let lost = rules.iter().filter(|rule| !known.has(rule) && !is_of_doctor(rule));
+    adoption_of(&lost.collect::<Vec<_>>())
 }
 
 fn adoption_of(rules: &[DownloadRule]) -> Vec<Amendment> {

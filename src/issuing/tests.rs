@@ -1,5 +1,7 @@
 //! Several nodes that share a ledger, one of which has the key of the authority.
 
+mod lists;
+
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZeroU32;

@@ -142,12 +142,26 @@ impl DownloadRules {
         self.iter().chain(other.iter()).collect()
     }
 
-    /// Returns these rules, of which none for a user reaches beyond `now`.
+    /// Returns these rules as the ledger may have them at `now`: none for a user reaches beyond it,
+    /// and that of `jeton doctor` is gone once its certificates have expired.
     #[must_use]
     pub fn until(&self, now: UnixSeconds) -> Self {
         let mut rules = self.clone();
         rules.users.values_mut().for_each(|until| *until = (*until).min(now));
+        if rules.has_outlived_doctor(now) {
+            rules.forget_doctor();
+        }
         rules
+    }
+
+    /// Returns `true` if there is a rule of `jeton doctor`, whose downloads have long expired at `now`.
+    pub(super) fn has_outlived_doctor(&self, now: UnixSeconds) -> bool {
+        let until = self.users.get(&UserName::doctor());
+        until.is_some_and(|until| until.plus(2 * UserName::DOCTOR_LIFETIME) <= now)
+    }
+
+    pub(super) fn forget_doctor(&mut self) {
+        self.users.remove(&UserName::doctor());
     }
 
     /// Returns the number of rules.

@@ -77,7 +77,9 @@ pub enum ProfileError {
         path: PathBuf,
     },
     /// The list of revoked certificates is out of date. OpenVPN then takes no client.
-    #[error("{path} expired at {at}: OpenVPN takes no client until `easyrsa gen-crl` renews it")]
+    #[error(
+        "{path} expired at {at}: OpenVPN takes no client until `easyrsa --days=3650 gen-crl` renews it"
+    )]
     CrlExpired {
         /// The file.
         path: PathBuf,

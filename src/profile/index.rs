@@ -177,6 +177,22 @@ pub(crate) fn revoked_users(text: &str) -> std::collections::BTreeSet<String> {
 mod tests {
     use super::*;
 
+    #[cfg(feature = "server")]
+    #[test]
+    fn a_certificate_is_valid_until_it_is_revoked_or_its_expiry_has_passed() {
+        let (alice, now) = (UserName::new("alice").unwrap(), 1_790_000_000);
+        for (line, is_valid) in [
+            ("V\t290101000000Z\t\t01\tunknown\t/CN=alice\n", true),
+            ("V\t20510101000000Z\t\t01\tunknown\t/CN=alice\n", true),
+            ("V\t250101000000Z\t\t01\tunknown\t/CN=alice\n", false),
+            ("R\t290101000000Z\t260101000000Z\t01\tunknown\t/CN=alice\n", false),
+            ("V\t290101000000Z\t\t01\tunknown\t/CN=alice2\n", false),
+        ] {
+            let now = crate::token::UnixSeconds::new(now);
+            assert_eq!(has_valid_certificate(line, &alice, now), Ok(is_valid), "{line}");
+        }
+    }
+
     const INDEX: &str = "V\t290225122213Z\t\t2AA9\tunknown\t/CN=alice\n\
          R\t290225122213Z\t261123122213Z,keyCompromise\t4F65\tunknown\t/C=DE/CN=carol/x=y\n\
          E\t20240225122213Z\t\t0B\tunknown\t/CN=dave\n";

@@ -1,12 +1,14 @@
 //! Whether the PKI of the VPN server has a certificate of a user. jeton cannot revoke that one.
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::config::{Config, ProfilesConfig};
+use crate::os::input;
 use crate::profile::has_valid_certificate;
 use crate::token::{UnixSeconds, UserName};
+use crate::vpn::findings::Survey;
+use crate::vpn::server::VpnServer;
 
 /// Where installers leave a PKI, from a directory of the server.
 const PKIS: [&str; 4] = ["easy-rsa/pki", "pki", "easy-rsa/easyrsa3/pki", ""];
@@ -28,7 +30,9 @@ pub(crate) fn find(config: &Config, user: &UserName, now: UnixSeconds) -> PkiCer
     for pki in candidates(config) {
         let index = pki.join("index.txt");
         let unknown = |why| PkiCertificate::Unknown(format!("{}: {why}", index.display()));
-        match fs::read_to_string(&index).map(|text| has_valid_certificate(&text, user, now)) {
+        match input::text(&index, input::LIST_MAX)
+            .map(|text| has_valid_certificate(&text, user, now))
+        {
             Ok(Ok(true)) => return PkiCertificate::Valid(pki),
             Ok(Ok(false)) => found = PkiCertificate::Absent,
             Ok(Err(fault)) => return unknown(fault.to_string()),
@@ -39,8 +43,13 @@ pub(crate) fn find(config: &Config, user: &UserName, now: UnixSeconds) -> PkiCer
     found
 }
 
-/// Returns the directories that may have the PKI.
+/// Returns the PKIs that the servers trust, or else the directories that may have one.
 fn candidates(config: &Config) -> Vec<PathBuf> {
+    let servers = config.openvpn.config.iter().filter_map(|path| VpnServer::read(path).ok());
+    let of_servers: Vec<_> = servers.filter_map(|server| Survey::of(server).pki).collect();
+    if !of_servers.is_empty() {
+        return of_servers;
+    }
     let mut files: Vec<&Path> = config.gate_crl.as_deref().into_iter().collect();
     match &config.profiles {
         Some(ProfilesConfig::EasyRsa { pki, .. }) => return vec![pki.clone()],

@@ -9,8 +9,10 @@ use crate::config::{Config, ControlKey, ProfilesConfig};
 use crate::issuing::{adoption_of_list, adoption_of_rules};
 use crate::ledger::raft::LedgerCopy;
 use crate::ledger::{Amendment, DownloadRules, IndexGap};
+use crate::os::input;
 use crate::text::plain_text::error_chain;
 use crate::token::UnixSeconds;
+use crate::vpn::server::VpnServer;
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -32,7 +34,12 @@ pub(crate) struct Takeover {
 /// Adds to `copy` what the files of the VPN servers on this machine refuse at `now`.
 pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds) -> Takeover {
     let (mut found, before) = (Takeover::default(), copy.state().endings().loss().adopted);
-    let (lists, rules) = files(config, &mut found.errors);
+    let servers = config.openvpn.config.iter().map(|path| VpnServer::read(path));
+    let mut note = |error| found.errors.push(error_chain(&error));
+    let servers: Vec<_> = servers.filter_map(|read| read.map_err(&mut note).ok()).collect();
+    let [lists, rules] = files(config, &servers);
+    let asks_gate =
+        servers.len() == config.openvpn.config.len() && servers.iter().all(VpnServer::asks_gate);
     let has_tls_keys =
         |key: &Option<ControlKey>| matches!(key, Some(ControlKey::TlsCryptV2Server(_)));
     match &config.profiles {
@@ -45,7 +52,7 @@ pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
                 Err(error) => found.errors.push(error_chain(&error)),
             }
             // The gate needs no index.
-            if !has_tls_keys(control_key) {
+            if !(has_tls_keys(control_key) && asks_gate) {
                 let expires_at = now.plus(u64::from(certificate_days.get()) * DAY);
                 let gap = IndexGap { from: copy.state().reached(), until: now, expires_at };
                 copy.amend([Amendment::Gap(gap)]);
@@ -63,12 +70,22 @@ pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
 }
 
 /// Returns the files that may have lists, and those that may have rules.
-fn files(config: &Config, _errors: &mut Vec<String>) -> (BTreeSet<PathBuf>, BTreeSet<PathBuf>) {
-    let with_copy = |path: &PathBuf| [path.clone(), path.with_added_extension("jeton-kept")];
-    (
-        config.gate_crl.iter().flat_map(with_copy).collect(),
-        config.gate_rules.iter().flat_map(with_copy).collect(),
-    )
+fn files(config: &Config, servers: &[VpnServer]) -> [BTreeSet<PathBuf>; 2] {
+    let lists = servers.iter().filter_map(VpnServer::crl_file).chain(&config.gate_crl).cloned();
+    let rules = servers.iter().filter_map(rules_file).chain(config.gate_rules.clone());
+    // The writer's copy of a list can be read like the list. Rules have the same format.
+    let with_copy = |path: PathBuf| [path.with_added_extension("jeton-kept"), path];
+    [lists.flat_map(with_copy).collect(), rules.flat_map(with_copy).collect()]
+}
+
+/// Returns the file that a server's gate reads, if its command names one.
+fn rules_file(server: &VpnServer) -> Option<PathBuf> {
+    let words = &server.gate.command.as_ref()?.value;
+    words
+        .iter()
+        .skip_while(|word| *word != "--rules")
+        .nth(1)
+        .map(|path| server.directory.join(path))
 }
 
 impl Takeover {
@@ -101,8 +118,8 @@ impl Takeover {
 
     /// Returns the content of a file, if it exists and can be read.
     fn read(&mut self, path: &Path) -> Option<Vec<u8>> {
-        match std::fs::read(path) {
-            Ok(bytes) => return Some(bytes),
+        match input::bytes(path, input::LIST_MAX) {
+            Ok(bytes) => return Some(bytes.to_vec()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => self.errors.push(format!("cannot read {}: {error}", path.display())),
         }

@@ -60,7 +60,6 @@ impl UserName {
 }
 
 /// The name for which `jeton doctor` downloads. With its two blanks, no new user can have it.
-#[cfg(feature = "server")]
 impl UserName {
     /// How long its certificates are valid, in seconds.
     pub(crate) const DOCTOR_LIFETIME: u64 = 300;

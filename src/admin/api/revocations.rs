@@ -232,7 +232,9 @@ mod tests {
     async fn check(new: NewRevocation, committed: UnixSeconds, command: Command) -> RevocationInfo {
         let ledger = VolatileLedger::new(NOW, Arc::new(ManualClock::at(committed)));
         let mut expected = ledger.copy().state;
-        expected.apply(&Entry { timestamp: committed, commands: vec![command] });
+        // A commit in a later second is followed by another one.
+        let commands = vec![command; 1 + usize::from(committed > NOW)];
+        expected.apply(&Entry { timestamp: committed, commands });
         let info = new.carry_out(&ledger, NOW).await.unwrap();
         assert_eq!(snapshot::encode(&ledger.copy().state), snapshot::encode(&expected), "{new:?}");
         info

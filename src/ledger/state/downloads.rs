@@ -476,7 +476,7 @@ mod tests {
         let serials: Vec<_> = (0..200).map(|number| record(number).id.serial()).collect();
         assert_eq!(serials.first(), Some(&record(0).id.serial()));
         assert!(serials.iter().all(|serial| (0x40..0x80).contains(&serial[0])));
-        let distinct: std::collections::BTreeSet<_> = serials.iter().collect();
+        let distinct: BTreeSet<_> = serials.iter().collect();
         assert_eq!(distinct.len(), serials.len());
         // Each part of the id counts.
         let DownloadId { token: TokenId { key_id, nonce }, number } = record(0).id;

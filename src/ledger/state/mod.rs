@@ -4,6 +4,7 @@
 //! entries have the same state. Time is the log's time, which only [`Command::SetTimeBack`] sets
 //! back.
 
+mod amending;
 pub(super) mod downloads;
 pub(super) mod endings;
 mod forgetting;

@@ -10,7 +10,9 @@ impl From<CaError> for Failure {
             CaError::OutdatedCrl(_) => "if this lasts, check the nodes: `jeton cluster status`",
             CaError::FutureCrl(_) => "check the clock of this machine, and those of the nodes",
             CaError::LinkedCrl(_) => "`realpath` prints it; the server can go on using the link",
-            CaError::DamagedCrl(_) => "write the list of the PKI there again: `easyrsa gen-crl`",
+            CaError::DamagedCrl(_) => {
+                "write the list of the PKI there again: `easyrsa --days=3650 gen-crl`"
+            }
             CaError::Key(error) => return Self::new(error, key_hint(error)),
             CaError::Io { .. } => "check the path and its permissions",
             CaError::NoCertificate(_) => "expected `-----BEGIN CERTIFICATE-----` and what follows",

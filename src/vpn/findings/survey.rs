@@ -85,7 +85,7 @@ pub(crate) struct Survey {
     /// The names in `client-config-dir`, each with whether its file says `disable`.
     pub(super) client_files: Option<BTreeMap<String, bool>>,
     /// The PKI of its authority, if that is in a usual place.
-    pub(super) pki: Option<PathBuf>,
+    pub(crate) pki: Option<PathBuf>,
     /// The names all of whose certificates are revoked there.
     pub(super) revoked_users: BTreeSet<String>,
     /// The files that could not be read, each with the error.

@@ -24,6 +24,8 @@ class Running(Beside):
     def setUp(self):
         vpn.require_tunnel()
         super().setUp()
+        self.server.easy_rsa("--days=3650", "gen-crl")
+        self.server.copy("crl.pem")
         self.clock = Clock(self.world)
         self.faked = {"env": ENVIRONMENT | self.clock.environment}
         self.serve()
@@ -173,10 +175,8 @@ class Ledgers(Running):
 class Clocks(Running):
     def test_a_list_after_a_reboot_is_later_than_that_of_the_idle_node(self):
         kept, ended = self.download("alice"), self.download("alice")
-        # The node renews its list 200 s after the last download.
+        # Its last list is 200 s later than the last download.
         self.clock.set("+200")
-        self.must("ledger", "trust-clock")
-        self.reboot("+200")
         self.must("ledger", "trust-clock")
         self.stop(self.world)
         self.serve()

@@ -187,6 +187,8 @@ class Devices(Beside):
         self.assertFalse((self.dir / "b").exists())
         bare = run([JETON, "fetch", "-"], input=world.mint().token, **self.trust)
         self.assert_failed(bare, "that is no link to a profile")
+        locked = world.mint(profile_type="server-locked").share_url
+        self.assert_failed(run([JETON, "fetch", locked], **self.trust), "server-locked")
 
     def test_a_damaged_authority_at_a_reload_leaves_the_old_one_in_use_until_its_key_is_gone(self):
         world = self.world

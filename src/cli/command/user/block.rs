@@ -15,6 +15,7 @@ use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::pki_certificate::{self, PkiCertificate};
+use crate::text::shell;
 use crate::token::UserName;
 
 const BLOCK_EXAMPLES: &str = "\
@@ -130,10 +131,11 @@ fn report_pki(info: &BlockInfo, pki: &PkiCertificate) -> Result<(), Failure> {
         PkiCertificate::Valid(pki) => (
             format!("the PKI still has a valid certificate of {user}, which can connect"),
             format!(
-                "revoke it in the installer's menu, or with `easyrsa --pki-dir={pki} revoke {user}` \
+                "revoke it in the installer's menu, or with `easyrsa --pki-dir={pki} revoke {name}` \
                  and `easyrsa --pki-dir={pki} --days=3650 gen-crl`; then copy crl.pem from there to \
                  the file of the server's `crl-verify`",
-                pki = pki.display()
+                pki = shell::path(pki),
+                name = shell::word(user.as_str())
             ),
         ),
         PkiCertificate::Unknown(why) => (

@@ -193,7 +193,8 @@ fn table(users: &[UserInfo], name: fn(&UserInfo) -> Value) -> Table {
             ("problem", |user| {
                 let needs =
                     |ready: &ProfileReadiness| Some(format!("needs {}", ready.needs.as_ref()?));
-                ready(user, |ready| ready.problem.clone().or_else(|| needs(ready))).into()
+                let problem = ready(user, |ready| ready.problem.clone().or_else(|| needs(ready)));
+                user.blocked.then(|| "the user is blocked".to_owned()).or(problem).into()
             }),
         ],
     )

@@ -1,0 +1,225 @@
+//! Ends downloads, and carries out amendments. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::State;
+use super::endings::{Endings, ListDate, Loss, RevokedDates};
+use crate::ledger::{
+    Amendment, DownloadId, DownloadRecord, DownloadRule, DownloadSerial, EndedPosition, IndexGap,
+    Outcome, RequestId, Revocation, ServerName, ServerReport, StateVersion,
+};
+use crate::token::{Nonce, TokenId, UnixSeconds, UserName};
+
+/// How many positions a second of the log's time has. Positions stay below 2^53, so that programs
+/// can read them from JSON.
+const POSITIONS_PER_SECOND: u64 = 1 << 16;
+
+/// The expiry of a certificate of which only the name is known.
+const NEVER: UnixSeconds = UnixSeconds::new(u64::MAX);
+
+impl State {
+    /// Returns what the ledger knows of ended downloads, beside the rules and the index.
+    #[must_use]
+    pub const fn endings(&self) -> &Endings {
+        &self.parts.endings
+    }
+
+    /// Returns the VPN servers that have reported and were not removed, each with its last report.
+    #[must_use]
+    pub fn servers(&self) -> &BTreeMap<ServerName, ServerReport> {
+        &self.parts.endings.servers
+    }
+
+    /// Returns the revoked certificates that have not expired at `date`.
+    #[must_use]
+    pub fn revoked_certificates(
+        &self,
+        date: UnixSeconds,
+    ) -> BTreeMap<DownloadSerial, RevokedDates> {
+        let indexed = self.downloads.ended().filter_map(|record| {
+            let dates = RevokedDates { ended_at: record.ended_at?, not_after: record.not_after };
+            Some((DownloadSerial(record.id.serial()), dates))
+        });
+        let strays = self.parts.endings.strays.iter().map(|(serial, dates)| (*serial, *dates));
+        indexed.chain(strays).filter(|(_, dates)| date < dates.not_after).collect()
+    }
+
+    /// Returns `true` if the amendment with this id was applied in the last half minute.
+    #[cfg(feature = "raft")]
+    pub(in crate::ledger) fn has_amendment(&self, request_id: RequestId) -> bool {
+        self.parts.verdicts.get(&(request_id, super::NO_TOKEN)).is_some()
+    }
+
+    pub(super) fn amend_once(&mut self, request_id: RequestId, amendment: &Amendment) -> Outcome {
+        self.once((request_id, super::NO_TOKEN), |state| {
+            state.amend(amendment);
+            Outcome::Done
+        })
+    }
+
+    /// Carries out an amendment, whatever the state version is.
+    pub(in crate::ledger) fn amend(&mut self, amendment: &Amendment) {
+        let endings = &mut self.parts.endings;
+        match amendment {
+            Amendment::Barrier => {}
+            Amendment::Block { user, at } => {
+                Arc::make_mut(&mut endings.blocked).insert(user.clone());
+                self.revoke_and_end(&Revocation::User { user: user.clone(), issued_until: *at });
+            }
+            Amendment::Unblock(user) => drop(Arc::make_mut(&mut endings.blocked).remove(user)),
+            Amendment::Keys(keys) => endings.keys.extend(keys),
+            Amendment::DateList { last, next, by } => {
+                endings.date_list(*last, *next, *by);
+                self.forget_doctor();
+            }
+            Amendment::SeenList { date, server_now } => {
+                endings.list.server_now = *server_now;
+                if let Some(date) = date.filter(|date| endings.list.date <= *date) {
+                    endings.list = ListDate { date, by: None, ..endings.list };
+                }
+                self.outdate_lists();
+            }
+            Amendment::Adopt { rules, serials, were_lost } => {
+                self.adopt(rules, serials, *were_lost);
+            }
+            Amendment::Gap(gap) => {
+                let old = endings.loss.gap.filter(|old| gap.until < old.expires_at).unwrap_or(*gap);
+                let (from, expires_at) =
+                    (old.from.min(gap.from), old.expires_at.max(gap.expires_at));
+                endings.loss.gap = Some(IndexGap { from, expires_at, until: gap.until });
+            }
+            Amendment::AcknowledgeLoss => {
+                endings.loss = Loss { adopted_at: None, gap: None, ..endings.loss };
+            }
+            Amendment::Report { server, report } => endings.report(server, report),
+            Amendment::ForgetServer(server) => {
+                Arc::make_mut(&mut endings.servers).remove(server);
+            }
+        }
+    }
+
+    /// Drops the revocation of `jeton doctor`, whose links and certificates last minutes.
+    fn forget_doctor(&mut self) {
+        if self.parts.download_rules.has_outlived_doctor(self.log_time()) {
+            Arc::make_mut(&mut self.parts.download_rules).forget_doctor();
+            Arc::make_mut(&mut self.parts.revoked).users.remove(&UserName::doctor());
+        }
+    }
+
+    /// Revokes tokens and ends their downloads.
+    pub(super) fn revoke_and_end(&mut self, revocation: &Revocation) {
+        self.apply_revocation(revocation);
+        self.end(&revocation.downloads());
+        if let Revocation::User { user, .. } = revocation {
+            // They were made before this command, by a node whose clock was ahead.
+            let is_left = |one: &&DownloadRecord| one.user == *user && one.ended_at.is_none();
+            let left: Vec<_> = self.downloads.iter().filter(is_left).map(|one| one.id).collect();
+            for DownloadId { token, number } in left {
+                self.end(&DownloadRule::Download { token: token.nonce, number });
+            }
+        }
+    }
+
+    /// Ends the downloads that `rule` names. One that is named by its number need not be known.
+    pub(super) fn end_downloads(&mut self, rule: &DownloadRule) {
+        self.end(rule);
+        let DownloadRule::Download { token: nonce, number } = *rule else { return };
+        let ids = self.token_ids(nonce).map(|token| DownloadId { token, number });
+        let ids: Vec<_> = ids.collect();
+        let is_known = |id: &DownloadId| {
+            self.downloads.get(*id).is_some()
+                || self.token(id.token).is_some_and(|token| number <= token.used)
+        };
+        if !ids.iter().any(is_known) {
+            let dates = RevokedDates { ended_at: self.log_time(), not_after: NEVER };
+            for id in ids {
+                self.parts.endings.add_stray(DownloadSerial(id.serial()), dates);
+            }
+        }
+    }
+
+    /// Returns the ids that a token with this nonce can have.
+    fn token_ids(&self, nonce: Nonce) -> impl Iterator<Item = TokenId> {
+        self.parts.endings.keys.iter().map(move |key_id| TokenId { key_id: *key_id, nonce })
+    }
+
+    /// Adds a rule, revokes the certificates that it covers, and notes whose they are.
+    fn end(&mut self, rule: &DownloadRule) {
+        Arc::make_mut(&mut self.parts.download_rules).add(rule.clone());
+        let mut users = self.downloads.end(rule, self.parts.log_time);
+        if self.version() < StateVersion::AMENDMENTS {
+            return;
+        }
+        let records = || self.tokens.iter().map(|token| token.record);
+        // The ledger forgets tokens that have expired, and their downloads may live on.
+        let is_complete = match rule {
+            DownloadRule::User { user, .. } => {
+                users.insert(user.clone());
+                true
+            }
+            DownloadRule::Token(nonce) | DownloadRule::Download { token: nonce, .. } => {
+                let known = self.token_ids(*nonce).filter_map(|id| self.token(id));
+                users.extend(known.map(|token| token.record.user));
+                !users.is_empty()
+            }
+            DownloadRule::Batch(batch) => {
+                let named = records().filter(|record| record.token.nonce.batch() == *batch);
+                users.extend(named.map(|record| record.user));
+                false
+            }
+            DownloadRule::Key(key_id) => {
+                let named = records().filter(|record| record.token.key_id == *key_id);
+                users.extend(named.map(|record| record.user));
+                false
+            }
+        };
+        self.advance(users, is_complete);
+    }
+
+    /// Takes the next position, for an ending of downloads of `users`.
+    fn advance(&mut self, users: BTreeSet<UserName>, is_complete: bool) {
+        let (now, endings) = (self.parts.log_time, &mut self.parts.endings);
+        let by_time = now.get().saturating_mul(POSITIONS_PER_SECOND);
+        let position = EndedPosition(by_time.max(endings.position.0.saturating_add(1)));
+        endings.position = position;
+        Arc::make_mut(&mut endings.users)
+            .extend(users.into_iter().map(|one| (one, (position, now))));
+        if !is_complete {
+            endings.unknown = position;
+        }
+    }
+
+    fn adopt(
+        &mut self,
+        rules: &[DownloadRule],
+        serials: &[(DownloadSerial, UnixSeconds)],
+        were_lost: bool,
+    ) {
+        let (ended_at, mut new) = (self.log_time(), 0);
+        for rule in rules {
+            if !self.parts.download_rules.has(rule) {
+                self.end(rule);
+                new += 1;
+            }
+        }
+        for (serial, not_after) in serials {
+            let dates = RevokedDates { ended_at, not_after: *not_after };
+            new += u64::from(self.parts.endings.add_stray(*serial, dates));
+        }
+        if !serials.is_empty() {
+            self.advance(BTreeSet::new(), false);
+            self.outdate_lists();
+        }
+        if were_lost && new > 0 {
+            let loss = &mut self.parts.endings.loss;
+            (loss.adopted, loss.adopted_at) = (loss.adopted.saturating_add(new), Some(ended_at));
+        }
+    }
+
+    /// Has all nodes make their lists of ended downloads anew: they do when the rules are another
+    /// `Arc`.
+    pub(super) fn outdate_lists(&mut self) {
+        Arc::make_mut(&mut self.parts.download_rules);
+    }
+}
