@@ -10,6 +10,9 @@ use crate::token::UnixSeconds;
 /// The most bytes of a common name that OpenVPN accepts (`TLS_USERNAME_LEN` in its `ssl_verify.h`).
 const COMMON_NAME_LEN_MAX: usize = 64;
 
+/// How long a tunnel can outlast the end of its download with OpenVPN's defaults, in seconds.
+const TUNNEL_LIFE: u64 = 2 * 60 * 60;
+
 /// The last time at which each download was connected, by the common name of its certificate.
 #[derive(Debug, Default)]
 pub struct LastSeen(Mutex<HashMap<String, UnixSeconds>>);
@@ -27,6 +30,27 @@ impl LastSeen {
         for name in common_names(status) {
             times.insert(name.to_owned(), at);
         }
+    }
+
+    /// Notes the clients in a status file if certificates have the plain names of their users. The
+    /// file does not say which download a client has, so only a user's only one is noted.
+    pub fn note_users<'a>(
+        &self,
+        status: &str,
+        at: UnixSeconds,
+        downloads: impl Iterator<Item = &'a DownloadRecord>,
+    ) {
+        let mut users: HashMap<_, Vec<_>> =
+            clients(status).filter_map(user_name).map(|user| (user, Vec::new())).collect();
+        for download in downloads {
+            let may_be_connected = (download.made_at..download.not_after).contains(&at)
+                && download.ended_at.is_none_or(|ended| at < ended.plus(TUNNEL_LIFE));
+            if may_be_connected && let Some(own) = users.get_mut(download.user.as_str()) {
+                own.push(download);
+            }
+        }
+        let only = users.values().filter(|own| own.len() == 1).flatten();
+        self.0.lock().extend(only.map(|download| (download.common_name(), at)));
     }
 
     /// Forgets what is not in `downloads`, and returns the rest as text, for
@@ -51,19 +75,27 @@ impl LastSeen {
     }
 }
 
-/// Returns the common names of the clients in a status file of version 1, 2 or 3, if they are those
-/// of downloads.
+/// Returns the common names of the clients in a status file, if they are those of downloads.
+fn common_names(status: &str) -> impl Iterator<Item = &str> {
+    clients(status).filter_map(common_name)
+}
+
+/// Returns the line of each client in a status file of version 1, 2 or 3, from its common name on.
 ///
 /// Source: `multi_print_status` in OpenVPN's `multi.c`. The server overwrites the file in place, so
 /// its end may be what is left of an older one.
-fn common_names(status: &str) -> impl Iterator<Item = &str> {
+fn clients(status: &str) -> impl Iterator<Item = &str> {
     let is_version_1 = status.starts_with("OpenVPN CLIENT LIST");
     let clients = status.lines().take_while(|line| *line != "ROUTING TABLE");
     clients.filter_map(move |line| {
-        let client =
-            if is_version_1 { line } else { line.strip_prefix("CLIENT_LIST")?.get(1..)? };
-        common_name(client)
+        if is_version_1 { Some(line) } else { line.strip_prefix("CLIENT_LIST")?.get(1..) }
     })
+}
+
+/// Returns the text before the client's address, which is the first field with a colon.
+fn user_name(line: &str) -> Option<&str> {
+    let (before, _port) = line.split_once(':')?;
+    before.rsplit_once([',', '\t']).map(|(name, _address)| name)
 }
 
 /// Returns the first text in a line that ends as the common name of a download does. OpenVPN quotes
@@ -98,6 +130,16 @@ mod tests {
             made_by: NodeId(1),
             ended_at: None,
         }
+    }
+
+    #[test]
+    fn a_plain_name_stands_for_the_only_download_that_may_be_connected() {
+        let old = DownloadRecord { ended_at: Some(AT.minus(TUNNEL_LIFE)), ..download("a, b", 1) };
+        let all = [old, download("a, b", 2), download("a", 3), download("c", 4), download("c", 5)];
+        let seen = LastSeen::default();
+        let status = "CLIENT_LIST,a, b,192.0.2.1:5,10.8.0.2\nCLIENT_LIST\tc\tudp6:[::1]:6\t\n";
+        seen.note_users(status, AT, all.iter());
+        assert_eq!(all.each_ref().map(|one| seen.get(one)), [None, Some(AT), None, None, None]);
     }
 
     /// OpenVPN 2.6.14 wrote the files for two clients.

@@ -6,18 +6,21 @@ use clap::ValueHint;
 
 use crate::cli::global::{Global, LazyConfig};
 use crate::cli::key_choice::{self, KeyChoice};
+use crate::cli::terminal::output;
 use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
 use crate::client::recording::Recorder;
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::ledger::Note;
+use crate::mint::bulk::orders_csv::Orders;
 use crate::mint::permission::Permissions;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::mint::{Minter, users_file};
 use crate::profile::Passwords;
-use crate::token::KeyPurpose;
+use crate::setup::openvpn_server::one_device_remark;
 use crate::token::url::PublicUrl;
+use crate::token::{KeyPurpose, UseLimit};
 
 #[derive(clap::Args)]
 pub(crate) struct MinterArgs {
@@ -61,6 +64,15 @@ pub(crate) fn passwords(global: &Global) -> Passwords {
     let config = LazyConfig::new(global);
     let profiles = config.get().ok().and_then(|config| config.profiles.as_ref());
     profiles.map_or_else(Passwords::default, ProfilesConfig::passwords)
+}
+
+/// Says that a user has one device connected at a time, if that is so and a link has several uses.
+pub(crate) fn remark_on_devices(global: &Global, orders: &Orders<'_>) {
+    if let Some(remark) = LazyConfig::new(global).get().ok().and_then(one_device_remark)
+        && orders.rows().flatten().any(|row| row.order.uses != UseLimit::ONCE)
+    {
+        output::remark(&remark);
+    }
 }
 
 fn no_public_url() -> Failure {

@@ -13,6 +13,7 @@ use crate::api::users::UserList;
 use crate::failure::Failure;
 use crate::mint::Order;
 use crate::profile::{Passwords, ProfileError, ProfileSource};
+use crate::text::shell;
 use crate::token::{ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
 
 /// What is known about the users.
@@ -119,6 +120,14 @@ impl OrderCheck {
             {
                 "if it signs in by a password alone, add `--profile-type server-locked`".to_owned()
             }
+            OrderError::NoProfile {
+                reason: ProfileError::WrongCertificate { name: Some(name), .. },
+                ..
+            } => format!(
+                "a user's name is the common name of the certificate: rename the user's files to \
+                 that name, and mint with {}",
+                shell::option("--user", name)
+            ),
             OrderError::NoProfile { user, .. } => {
                 let alike = alike(user).map(|alike| format!("did you mean {alike}? "));
                 format!(

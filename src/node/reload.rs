@@ -40,7 +40,8 @@ impl Services {
         let revoking =
             with(crl, async |path| gate_crl::keep(path, &**ledger, faults, issuing).await);
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
-            vpn::status::watch(path, &log.activity, &**ledger, &config.ledger.dir).await;
+            let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
+            vpn::status::watch(path, is_plain, &log.activity, &**ledger, &config.ledger.dir).await;
         });
         let wiping = async {
             loop {

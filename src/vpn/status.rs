@@ -25,10 +25,14 @@ const SAVE: Duration = Duration::from_secs(600);
 /// returns.
 pub(crate) async fn watch(
     status: &Path,
+    has_plain_names: bool,
     activity: &Arc<Activity>,
     ledger: &dyn Ledger,
     dir: &Path,
 ) {
+    if has_plain_names {
+        tracing::info!(target: "jeton::node::vpn_status", "the status file names users, not downloads: a user with several has no last connection");
+    }
     // Without the file, the times are unknown until the next connection.
     activity.last_seen.restore(&fs::read_to_string(saved_in(dir)).unwrap_or_default());
     let (mut noted, mut saved_at, mut is_failing) = (None, Instant::now(), false);
@@ -39,6 +43,14 @@ pub(crate) async fn watch(
             Ok((_, written_at)) if noted == Some(written_at) => is_failing = false,
             Ok((text, written_at)) => {
                 activity.last_seen.note(&text, written_at);
+                if has_plain_names {
+                    let (activity, state) = (Arc::clone(activity), ledger.copy().state);
+                    let note = move || {
+                        activity.last_seen.note_users(&text, written_at, state.downloads().iter());
+                    };
+                    // It fails only if the node stops.
+                    let _ = tokio::task::spawn_blocking(note).await;
+                }
                 (noted, is_failing) = (Some(written_at), false);
             }
             Err(error) if !is_failing => {
@@ -116,7 +128,9 @@ mod tests {
         );
         let (activity, status) = (Arc::default(), temp.path().join("missing"));
         for (time, expected) in [(SAVE / 2, "9 alice.0a1b2c3d\n"), (SAVE * 2, "")] {
-            timeout(time, watch(&status, &activity, &ledger, temp.path())).await.unwrap_err();
+            timeout(time, watch(&status, false, &activity, &ledger, temp.path()))
+                .await
+                .unwrap_err();
             assert_eq!(fs::read_to_string(&saved).unwrap(), expected);
         }
     }

@@ -191,6 +191,7 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         output::remark(&batch_remark(count, batch));
     }
     remarks.iter().for_each(|remark| output::remark(remark));
+    minting::remark_on_devices(global, &orders);
     recorder.map_or(Ok(()), |recorder| record(&recorder, &tokens, &notes))
 }
 
