@@ -71,6 +71,7 @@ test-e2e: ## the program with curl, easy-rsa and Chromium; no root. One: T=test_
 test-system: ## tunnels, namespaces, disks, packages and guides; needs root. One: T=test_disks, as above
 	$(NEEDS) system
 	$(MAKE) old
+	$(if $(T),,$(TEST) --lib -- --ignored with_root::)
 	$(E2E) $(or $(T),system)
 
 test-long: ## 1,000 simulated runs, models, planted faults, fuzzing, instructions. Tests of the ledger: T=part_of_a_name

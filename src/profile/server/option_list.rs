@@ -130,12 +130,11 @@ impl OptionList {
         Ok(self.directory.join(path).components().collect())
     }
 
-    /// Returns the direction of a `tls-auth` key, and the option that sets it. A later `tls-auth`
-    /// without one does not take it back.
-    pub(crate) fn key_direction(&self) -> Option<(&str, &ConfigOption)> {
-        self.all(&["key-direction", "tls-auth"]).rev().find_map(|option| {
-            Some((option.arg(usize::from(option.name() == "tls-auth"))?, option))
-        })
+    /// Returns the direction of a `tls-auth` key. A later `tls-auth` without one does not take it
+    /// back.
+    pub(crate) fn key_direction(&self) -> Option<&str> {
+        let mut options = self.all(&["key-direction", "tls-auth"]).rev();
+        options.find_map(|option| option.arg(usize::from(option.name() == "tls-auth")))
     }
 
     /// Returns the fingerprints of all options `name`, in upper case. A block has one on each line.

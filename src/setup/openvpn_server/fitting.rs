@@ -137,9 +137,9 @@ pub(super) fn fit(template: &mut ClientTemplate, server: &VpnServer) {
 
 /// Takes out what stands for the files of one client, as in OpenVPN's sample or in a profile.
 pub(super) fn remove_identity(template: &mut ClientTemplate) {
-    template.remove(&["cert", "key", "pkcs12"], |_| true, "each profile gets its own");
     let is_missing = |ca: &ConfigOption| !ca.is_inline || ca.public_blocks().is_empty();
     template.remove(&["ca"], is_missing, "profiles get the authority of the PKI");
+    template.remove(&["cert", "key", "pkcs12"], |_| true, "each profile gets its own");
 }
 
 /// Makes profiles use the control channel key that the server has. `digest` is that of `key`, if

@@ -1,1 +1,241 @@
+use tempfile::TempDir;
 
+use super::*;
+use crate::token::UnixSeconds;
+
+const SERVER: &str = "server 10.8.0.0 255.255.255.0\ndev tun\nca ca.crt\nport 1195\n";
+const CLIENT: &str = "client\ndev tun\nremote vpn.example.com 1195\n";
+const STATIC_KEY: &str =
+    "-----BEGIN OpenVPN Static key V1-----\nab\n-----END OpenVPN Static key V1-----\n";
+
+/// A server in `server`, with an easy-rsa PKI.
+struct Machine(TempDir);
+
+impl Machine {
+    fn with(lines: &str) -> Self {
+        let machine = Self(tempfile::tempdir().unwrap());
+        machine.write("server/server.conf", &format!("{SERVER}{lines}\n"));
+        machine.write("server/easy-rsa/pki/index.txt", "");
+        machine.write("server/easy-rsa/pki/issued/alice.crt", "");
+        machine
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, text: &str) -> &Self {
+        fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
+        fs::write(self.path(name), text).unwrap();
+        self
+    }
+
+    fn search(&self, path: &str, issues: bool, service: bool) -> Result<FoundServer, Failure> {
+        let paths = &[self.path(path)];
+        let search =
+            ServerSearch { paths, pki: None, template: None, host: "h.example", port: 443, issues };
+        find(&search, &Layout { dir: self.path("node"), service })
+    }
+
+    fn found(&self, issues: bool) -> FoundServer {
+        self.search("server", issues, false).unwrap()
+    }
+
+    fn failure(&self, path: &str, issues: bool) -> String {
+        self.search(path, issues, false).unwrap_err().to_string()
+    }
+}
+
+fn file<'a>(found: &'a FoundServer, name: &str) -> Option<&'a str> {
+    found.files.iter().find(|(own, _)| *own == name).map(|(_, text)| text.as_str())
+}
+
+fn root() -> String {
+    let now = UnixSeconds::new(1_790_000_000);
+    NewAuthority::root("a root", now, now.plus(100)).unwrap().certificates
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "no {part:?} in:\n{text}");
+}
+
+#[test]
+fn finds_the_files_of_an_installer() {
+    let machine = Machine::with("tls-crypt-v2 v2.key");
+    let found = machine.write("server/client-template.txt", CLIENT).found(false);
+    let at = machine.path("server").display().to_string();
+    let expected = format!(
+        "[profiles]\n# Found by {at}/server.conf.\nsource = \"easy-rsa\"\npki = \"{at}/easy-rsa/pki\"\n\
+         template = \"{at}/client-template.txt\"\ntls_crypt_v2_server = \"{at}/v2.key\"\n\
+         # The server checks certificates only.\npasswords = \"none\"\n\n\
+         [openvpn]\nconfig = [\"{at}/server.conf\"]\n\n[gate]\n"
+    );
+    assert!(found.section.starts_with(&expected) && found.files.is_empty(), "{found:?}");
+    assert_has(&found.summary(""), "Profiles connect to:\n  remote vpn.example.com 1195 udp\n");
+    // The packages have both directories.
+    assert_eq!(machine.search("", false, false).unwrap().section, found.section);
+}
+
+#[test]
+fn writes_a_template_with_what_must_be_equal() {
+    let lines = "proto tcp6-server\ndev office1\ndev-type tap\nlport 5\ncomp-lzo no\ntun-mtu 1400\n\
+                 auth SHA512\nncp-ciphers AES-256-CBC\ntls-groups brainpoolP256r1";
+    let expected = "client\nremote h.example 5\nproto tcp-client\ndev tap\nauth SHA512\n\
+        data-ciphers AES-256-CBC\ncomp-lzo no\ntun-mtu 1400\ntls-groups brainpoolP256r1\nnobind\n\
+        persist-tun\nresolv-retry infinite\nremote-cert-tls server\nverb 3\n";
+    assert_eq!(file(&Machine::with(lines).found(false), TEMPLATE), Some(expected));
+    let found = Machine::with("compress migrate\nfragment 1300").found(false);
+    let template = file(&found, TEMPLATE).unwrap();
+    assert!(template.ends_with("fragment 1300\n") && !template.contains("compress"), "{template}");
+}
+
+#[test]
+fn fits_a_copy_of_the_template_and_says_each_change() {
+    let inline = format!("<tls-auth>\n{STATIC_KEY}</tls-auth>\n");
+    for (server, client, expected, said) in [
+        (
+            "tls-auth k 1",
+            "key-direction 1\n",
+            "key-direction 0\n",
+            "line 4 is now `key-direction 0`",
+        ),
+        ("tls-auth k", "key-direction 1\n", &inline, "line 4, `key-direction`, is left out"),
+        ("tls-crypt k", "# a\ntls-auth k 1\n", "# a\n", "line 5, `tls-auth`, is left out"),
+        ("", "<key>\nx\n</key>\nverb 3\n", "verb 3\n", "line 4, `key`, is left out"),
+        ("tls-auth k 0\nauth SHA256", "", "auth SHA256\n", "`auth SHA256` is added"),
+        ("", "comp-lzo\n", "", "line 4, `comp-lzo`, is left out"),
+    ] {
+        let machine = Machine::with(server);
+        machine
+            .write("server/k", STATIC_KEY)
+            .write("server/base.conf", &format!("{CLIENT}{client}"));
+        let found = machine.found(false);
+        assert_eq!(
+            file(&found, TEMPLATE),
+            Some(format!("{CLIENT}{expected}").as_str()),
+            "{server}"
+        );
+        assert_has(&found.summary(""), said);
+    }
+}
+
+#[test]
+fn names_the_lines_that_profiles_do_not_get() {
+    let machine = Machine::with("");
+    machine
+        .write("server/base.conf", &format!("{CLIENT}auth-user-pass\nstatic-challenge Code 1\n"));
+    let summary = machine.found(false).summary("");
+    assert_has(&summary, "do not get `auth-user-pass` in ");
+    assert_has(&summary, "do not get `static-challenge` in ");
+    machine.write("server/server.conf", &format!("{SERVER}plugin auth-pam.so\n"));
+    assert!(!machine.found(false).summary("").contains("do not get"));
+}
+
+#[test]
+fn keeps_a_port_that_may_be_forwarded_but_not_that_of_another_instance() {
+    let machine = Machine::with("port 1196");
+    let found = machine.write("server/client-common.txt", CLIENT).found(false);
+    assert!(found.files.is_empty());
+    assert_has(&found.summary(""), "listens on udp 1196, which no `remote`");
+    machine.write("server/other.conf", SERVER);
+    let found = machine.search("server/server.conf", false, false).unwrap();
+    assert_has(file(&found, TEMPLATE).unwrap(), "\nremote vpn.example.com 1196 udp\n");
+    assert_has(&found.summary(""), "other.conf is left out");
+}
+
+#[test]
+fn a_directory_stands_for_its_instances_with_one_authority() {
+    let machine = Machine::with("");
+    machine.write("server/ca.crt", &root()).write("server/other.crt", &root());
+    machine
+        .write("server/shared.conf", SERVER)
+        .write("server/tcp.conf", "config shared.conf\nproto tcp");
+    machine.write("server/guests.conf", &format!("{SERVER}ca other.crt\n"));
+    let found = machine.write("server/client.conf", CLIENT).found(false);
+    let at = machine.path("server").display().to_string();
+    assert_has(&found.section, &format!("config = [\"{at}/server.conf\", \"{at}/tcp.conf\"]"));
+    assert_has(&found.summary(""), "  remote h.example 1195 udp\n  remote h.example 1195 tcp\n");
+    assert_has(&found.summary(""), "guests.conf is left out, because it trusts another authority");
+    fs::remove_file(machine.path("server/server.conf")).unwrap();
+    assert_has(&machine.failure("server", false), "several servers");
+}
+
+#[test]
+fn chooses_the_users_name_if_the_server_may_key_on_it() {
+    for (lines, setting, has_one_device) in [
+        ("", "\"per-download\"\ntemplate", false),
+        ("ifconfig-pool-persist empty.txt", "\"per-download\"\ntemplate", false),
+        ("ifconfig-pool-persist ipp.txt", "\"user\"\ntemplate", true),
+        ("client-connect x", "\"user\"\ntemplate", true),
+        ("duplicate-cn", "\"user\"\nduplicate_cn = true\ntemplate", false),
+    ] {
+        let machine = Machine::with(lines);
+        machine.write("server/empty.txt", "").write("server/ipp.txt", "alice,10.8.0.2,\n");
+        let found = machine.found(true);
+        assert_has(&found.section, &format!("common_name = {setting}"));
+        let reason = lines.split(' ').next().filter(|_| setting.contains("user"));
+        assert_has(&found.summary(""), reason.unwrap_or("no option of the server keys on"));
+        assert_eq!(found.summary("").contains("one device"), has_one_device, "{lines}");
+    }
+}
+
+#[test]
+fn names_the_list_that_the_server_reads() {
+    let machine = Machine::with("chroot jail\ncrl-verify crl.pem");
+    assert_has(
+        &machine.write("server/crl.pem", "").failure("server", true),
+        "jail/crl.pem, which does not",
+    );
+    let found = machine.write("server/jail/crl.pem", "").found(true);
+    assert_eq!(found.crl, Some(machine.path("server/jail/crl.pem")));
+    assert_has(&found.section, "/jail/crl.pem\"");
+    let machine = Machine::with("crl-verify crl.pem");
+    machine.write("server/easy-rsa/pki/crl.pem", "");
+    std::os::unix::fs::symlink("easy-rsa/pki/crl.pem", machine.path("server/crl.pem")).unwrap();
+    assert!(machine.found(true).crl.unwrap().ends_with("pki/crl.pem"));
+}
+
+#[test]
+fn copies_an_inline_key_rather_than_naming_a_file_with_other_secrets() {
+    let block = format!("<tls-crypt>\n{STATIC_KEY}</tls-crypt>\n");
+    let machine = Machine::with(&block);
+    assert_has(&machine.found(false).section, "/server.conf\"\n# The server checks");
+    assert_eq!(file(&machine.search("server", false, true).unwrap(), KEY_COPY), Some(STATIC_KEY));
+    let found = Machine::with(&format!("{block}<key>\nsecret\n</key>")).found(false);
+    assert_eq!(file(&found, KEY_COPY), Some(STATIC_KEY));
+    assert_has(&found.section, "tls_crypt = \"control-channel.key\"");
+}
+
+#[test]
+fn finds_a_server_without_an_authority() {
+    let machine = Machine::with("");
+    machine.write("server/server.conf", "tls-server\ncert server.crt\npeer-fingerprint 00\n");
+    assert_has(&machine.found(false).section, "fingerprints = \"");
+    assert_has(&machine.failure("server", true), "has no authority");
+}
+
+#[test]
+fn takes_only_a_pki_of_the_servers_authority() {
+    let (machine, own, other) = (Machine::with(""), root(), root());
+    machine.write("server/easy-rsa/pki/ca.crt", &other).write("server/ca.crt", &own);
+    assert_has(&machine.failure("server", false), "is not the PKI of the server's authority");
+    machine.write("server/keys/ca.crt", &own).write("server/keys/ca-key.pem", "");
+    assert_has(&machine.failure("server", false), "add --issue");
+    assert_eq!(machine.found(true).pki, machine.path("server/keys"));
+    machine.write("server/ca.crt", &(own + &other));
+    assert_eq!(machine.found(false).pki, machine.path("server/easy-rsa/pki"));
+}
+
+#[test]
+fn says_what_it_cannot_find() {
+    let machine = Machine::with("");
+    machine.write("a/b/client.conf", CLIENT);
+    assert_has(&machine.failure("a/b", false), "has no configuration");
+    assert_has(&machine.failure("a/b/client.conf", false), "is not the configuration");
+    assert_has(&machine.write("a/b/a.conf", SERVER).failure("a/b", false), "--pki DIR");
+    assert_has(
+        &machine.write("a/b/a.conf", "port \"1").failure("a/b", false),
+        "a.conf:1: has a quote",
+    );
+}

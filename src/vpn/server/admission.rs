@@ -1,6 +1,6 @@
 //! Whom a server lets in: logins, checks of certificates, the gate, and rules for names. Pure.
 
-use super::argument::{line, located, number, text};
+use super::argument::{last_parsed, line, located, number, text};
 use super::known::may_key_on_name;
 use super::value::{GateLines, LoginRules, NameRule, PeerChecks};
 use crate::profile::server::option_list::{OptionList, plugin_checks_passwords};
@@ -11,16 +11,16 @@ pub(super) fn login(list: &OptionList) -> Result<LoginRules, RefusedLine> {
         list.all(&["plugin"]).find(|plugin| plugin_checks_passwords(plugin.value()) == checks)
     };
     let checker = list.last(&["auth-user-pass-verify", "management-client-auth"]);
-    let certificates = list.last(&["verify-client-cert", "client-cert-not-required"]);
-    let (is_optional, ignores_certificates) = match certificates {
-        None => (false, false),
-        Some(option) => match (option.name(), option.arg(0)) {
-            ("client-cert-not-required", _) | (_, Some("none")) => (true, true),
-            (_, Some("optional")) => (true, false),
-            (_, None | Some("require")) => (false, false),
-            (_, Some(_)) => return Err(option.refused("takes none, optional or require")),
-        },
-    };
+    let names = ["verify-client-cert", "client-cert-not-required"];
+    let certificates = last_parsed(list, &names, |option| match (option.name(), option.arg(0)) {
+        ("client-cert-not-required", _) | (_, Some("none")) => {
+            Ok((Some(option.place.clone()), true))
+        }
+        (_, Some("optional")) => Ok((Some(option.place.clone()), false)),
+        (_, None | Some("require")) => Ok((None, false)),
+        (_, Some(_)) => Err(option.refused("takes none, optional or require")),
+    });
+    let (certificate_optional, ignores_certificates) = certificates?.unwrap_or_default();
     let file_name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
     Ok(LoginRules {
         checker: checker
@@ -28,7 +28,7 @@ pub(super) fn login(list: &OptionList) -> Result<LoginRules, RefusedLine> {
             .map(|option| located(option, option.name().to_owned())),
         unknown_plugin: plugin(None).map(|option| located(option, file_name(option.value()))),
         password_optional: line(list, "auth-user-pass-optional"),
-        certificate_optional: certificates.filter(|_| is_optional).map(|one| one.place.clone()),
+        certificate_optional,
         ignores_certificates,
         username_as_common_name: line(list, "username-as-common-name"),
         generates_tokens: line(list, "auth-gen-token"),
@@ -43,14 +43,15 @@ pub(super) fn peer(list: &OptionList) -> Result<PeerChecks, RefusedLine> {
         listed.retain(|one| one.split(':').all(|byte| byte.len() == 2) && one.contains(':'));
         Some(located(first, listed))
     };
-    let x509_name =
-        list.last(&["verify-x509-name"]).map(|option| match option.arg(1).unwrap_or("subject") {
+    let x509_name = last_parsed(list, &["verify-x509-name"], |option| {
+        match option.arg(1).unwrap_or("subject") {
             part @ ("subject" | "name" | "name-prefix") => {
                 Ok(located(option, (option.value().to_owned(), part.to_owned())))
             }
             _ => Err(option.refused("takes subject, name or name-prefix after the name")),
-        });
-    let usage = list.last(&["remote-cert-eku", "remote-cert-tls"]).map(|option| {
+        }
+    });
+    let usage = last_parsed(list, &["remote-cert-eku", "remote-cert-tls"], |option| {
         let usage = match (option.name(), option.value()) {
             ("remote-cert-eku", usage) => usage,
             (_, "client") => "TLS Web Client Authentication",
@@ -67,9 +68,9 @@ pub(super) fn peer(list: &OptionList) -> Result<PeerChecks, RefusedLine> {
     Ok(PeerChecks {
         fingerprints: fingerprints("peer-fingerprint"),
         issuer_fingerprints: fingerprints("verify-hash"),
-        x509_name: x509_name.transpose()?,
+        x509_name: x509_name?,
         username_fields: fields.map(|one| located(one, one.args().map(str::to_owned).collect())),
-        extended_key_usage: usage.transpose()?,
+        extended_key_usage: usage?,
         key_usage,
         ns_cert_type: text(list, "ns-cert-type"),
         script: line(list, "tls-verify"),

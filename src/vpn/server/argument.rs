@@ -2,10 +2,20 @@
 
 use super::value::Located;
 use crate::profile::server::option_list::OptionList;
-use crate::profile::server::syntax::{ConfigLine, ConfigOption};
+use crate::profile::server::syntax::{ConfigLine, ConfigOption, RefusedLine};
 
 pub(super) fn located<T>(option: &ConfigOption, value: T) -> Located<T> {
     Located { value, place: option.place.clone() }
+}
+
+/// Returns what `parse` makes of the last option with one of these names. OpenVPN refuses a wrong
+/// one even if another follows, so this parses each.
+pub(super) fn last_parsed<T>(
+    list: &OptionList,
+    names: &[&str],
+    parse: impl Fn(&ConfigOption) -> Result<T, RefusedLine>,
+) -> Result<Option<T>, RefusedLine> {
+    list.all(names).try_fold(None, |_, option| parse(option).map(Some))
 }
 
 /// Returns the last line with the option `name`.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-use super::argument::{line, located, number, text};
+use super::argument::{last_parsed, line, located, number, text};
 use super::key_digest::key_digest;
 use super::paths::{self, ServerPaths};
 use super::value::{
@@ -193,12 +193,13 @@ fn control_keys(
     list: &OptionList,
     paths: &ServerPaths<'_>,
 ) -> Result<Vec<ControlChannelKey>, RefusedLine> {
-    let direction = match list.key_direction() {
-        None => None,
-        Some(("0", _)) => Some(0),
-        Some(("1", _)) => Some(1),
-        Some((_, option)) => return Err(option.refused("has a direction other than 0 and 1")),
-    };
+    last_parsed(list, &["key-direction", "tls-auth"], |option| {
+        match option.arg(usize::from(option.name() == "tls-auth")) {
+            None | Some("0" | "1") => Ok(()),
+            Some(_) => Err(option.refused("has a direction other than 0 and 1")),
+        }
+    })?;
+    let direction = list.key_direction().map(|direction| u8::from(direction == "1"));
     if let (Some(_), Some(crypt)) = (list.last(&["tls-auth"]), list.last(&["tls-crypt"])) {
         return Err(crypt.refused("cannot be combined with `tls-auth`"));
     }

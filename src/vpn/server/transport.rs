@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::argument::{located, number, text};
+use super::argument::{last_parsed, located, number, text};
 use super::value::{
     Compression, DeviceType, IpFamily, Located, Negotiation, VpnListener, VpnProtocol,
 };
@@ -16,7 +16,7 @@ const PORT: u16 = 1194;
 /// Returns the sockets. 2.7 opens one for each `local`, and 2.6 takes the last.
 pub(super) fn listeners(list: &OptionList) -> Result<Vec<VpnListener>, RefusedLine> {
     let (port_option, proto) = (list.last(&["port", "lport"]), list.last(&["proto"]));
-    let general = proto.map(|option| protocol(option, 0)).transpose()?;
+    let general = last_parsed(list, &["proto"], |option| protocol(option, 0))?;
     let (general, family) = general.unwrap_or((VpnProtocol::Udp, None));
     let listener = |local: Option<&ConfigOption>| {
         let with = |index| local.filter(|local| local.arg(index).is_some());
@@ -101,11 +101,11 @@ pub(super) fn negotiation(list: &OptionList) -> Result<Negotiation, RefusedLine>
         data_ciphers: names(&["data-ciphers", "ncp-ciphers"]),
         fallback_cipher: text(list, "data-ciphers-fallback"),
         cipher: text(list, "cipher"),
-        compat_mode: list.last(&["compat-mode"]).map(compat_mode).transpose()?,
+        compat_mode: last_parsed(list, &["compat-mode"], compat_mode)?,
         auth: text(list, "auth"),
         groups: names(&["tls-groups"]),
-        tls_min: list.last(&["tls-version-min"]).map(tls_version).transpose()?,
-        tls_max: list.last(&["tls-version-max"]).map(tls_version).transpose()?,
+        tls_min: last_parsed(list, &["tls-version-min"], tls_version)?,
+        tls_max: last_parsed(list, &["tls-version-max"], tls_version)?,
         tls_ciphers: names(&["tls-cipher"]),
         tls_suites: names(&["tls-ciphersuites"]),
         cert_profile: text(list, "tls-cert-profile"),

@@ -121,6 +121,7 @@ class Browser(Case):
         installers.angristan(directory)
         world = World(init=["--openvpn", directory, "--issue"])
         self.enterContext(world.with_signing_key())
+        world.change('common_name = "user"', 'common_name = "per-download"')
         source = 'source = "issue"\n'
         world.change(source, f"{source}certificate_days = 10\n")
         world.serve()
