@@ -109,13 +109,17 @@ impl FromStr for NodeUrl {
 
 /// Returns a configuration that trusts the authorities that this machine trusts, or those in the
 /// file that `SSL_CERT_FILE` names.
-fn tls() -> TlsConfig {
+pub(crate) fn tls() -> TlsConfig {
     let roots = match env::var_os("SSL_CERT_FILE") {
         Some(file) => fs::read(file).ok(),
         None => ROOTS.iter().map(Path::new).find_map(|file| fs::read(file).ok()),
     };
-    let roots = roots.unwrap_or_default();
-    let certificates = parse_pem(&roots).filter_map(|item| match item {
+    tls_trusting(&roots.unwrap_or_default())
+}
+
+/// Returns a configuration that trusts the certificates in `roots`, which is PEM.
+pub(crate) fn tls_trusting(roots: &[u8]) -> TlsConfig {
+    let certificates = parse_pem(roots).filter_map(|item| match item {
         Ok(PemItem::Certificate(certificate)) => Some(certificate),
         Ok(_) | Err(_) => None,
     });

@@ -21,8 +21,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The most bytes of a response that are read. A node's response is shorter.
 const BODY_MAX: u64 = 1_000;
 
-/// Returns the status of the answer of `url`, and the first line of its body.
-pub(crate) fn ask(url: &str, header: ProxyHeader) -> Result<(u16, Option<String>), ureq::Error> {
+/// Returns an agent that verifies no certificate.
+pub(crate) fn agent(header: ProxyHeader) -> Agent {
     let tls = TlsConfig::builder()
         .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
         .disable_verification(true)
@@ -36,8 +36,12 @@ pub(crate) fn ask(url: &str, header: ProxyHeader) -> Result<(u16, Option<String>
         .build();
     let connector = ().chain(TcpConnector::default()).chain(header);
     let connector = connector.chain(RustlsConnector::default());
-    let agent = Agent::with_parts(config, connector, DefaultResolver::default());
-    let mut response = agent.get(url).call()?;
+    Agent::with_parts(config, connector, DefaultResolver::default())
+}
+
+/// Returns the status of the answer of `url`, and the first line of its body.
+pub(crate) fn ask(url: &str, header: ProxyHeader) -> Result<(u16, Option<String>), ureq::Error> {
+    let mut response = agent(header).get(url).call()?;
     let body = response.body_mut().with_config().limit(BODY_MAX).read_to_string();
     let line = body.ok().and_then(|body| body.lines().next().map(str::to_owned));
     Ok((response.status().as_u16(), line.filter(|line| !line.is_empty())))
@@ -78,10 +82,15 @@ impl<In: Transport> Connector<In> for ProxyHeader {
     }
 }
 
-/// Returns the URL of the public listener, as seen from its own machine.
+/// Returns the URL at which the public listener's own machine asks it.
 pub(crate) fn local(public: &Public) -> String {
+    origin(public) + "/readyz"
+}
+
+/// Returns the start of the public listener's URLs, as seen from its own machine.
+pub(crate) fn origin(public: &Public) -> String {
     let scheme = if public.plain_http { "http" } else { "https" };
-    format!("{scheme}://{}/readyz", reachable(public.listen))
+    format!("{scheme}://{}", reachable(public.listen))
 }
 
 /// Returns the address to connect to for a listener at `listen`: the loopback address if it listens

@@ -4,12 +4,13 @@
 //! [`staging`], all or nothing, to where [`layout`] says. [`openvpn_server`] finds the files of a
 //! VPN server, [`authority`] creates the authority for downloads, and [`ledger`] and [`restore`]
 //! create a ledger. [`check`] finds the faults of a configuration, and [`grant`] lets the node read
-//! what it names.
+//! what it names. [`doctor`] proves that a link gives a profile that connects.
 
 pub(crate) mod authority;
 mod certificate;
 pub(crate) mod check;
 pub(crate) mod demo;
+pub(crate) mod doctor;
 pub(crate) mod grant;
 pub(crate) mod join;
 pub(crate) mod layout;

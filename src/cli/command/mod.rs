@@ -8,6 +8,7 @@ mod completions;
 mod config;
 mod crl;
 mod demo;
+mod doctor;
 mod downloads;
 mod fetch;
 mod gate;
@@ -49,6 +50,7 @@ pub(crate) enum CliCommand {
     Ledger(ledger::LedgerArgs),
     Cluster(cluster::ClusterArgs),
     Config(config::ConfigArgs),
+    Doctor(doctor::DoctorArgs),
     Healthcheck(healthcheck::HealthcheckArgs),
     Sacli(sacli::SacliArgs),
     Completions(completions::CompletionsArgs),
@@ -82,6 +84,7 @@ impl CliCommand {
             Self::Ledger(args) => ledger::run(args, global),
             Self::Cluster(args) => cluster::run(args, global),
             Self::Config(args) => config::run(args, global),
+            Self::Doctor(args) => doctor::run(&args, global),
             Self::Healthcheck(args) => healthcheck::run(args, global),
             Self::Sacli(args) => sacli::run(args, global),
             Self::Completions(args) => completions::run(args, &mut command_line),

@@ -1,0 +1,256 @@
+//! One handshake of the real `openvpn` with a server, through a relay that stops before its end.
+//!
+//! The client logs that the handshake is done before it acknowledges the server's last packet. The
+//! relay reads the log before it passes on each packet of the client, and withholds that one. So
+//! the server has checked the TLS key, the gate and the certificate, but never admits the client
+//! (`session_move_active` in OpenVPN's `ssl.c`). It gives out no address, runs no `client-connect`,
+//! and drops no other client of that name.
+
+use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, thread};
+
+use rustix::process::geteuid;
+
+use super::probe::{Probe, ProbeRemote};
+use super::relay::Relay;
+
+/// The user and group of the client if root starts it. No account has this id, unlike that of
+/// `nobody`, so no other process can read the keys in the client's memory.
+const NO_ACCOUNT: u32 = 65_533;
+
+/// Where `openvpn` is, although only root's `PATH` may have it.
+const PLACES: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
+
+/// How long `openvpn` may take until it sends its first packet.
+const START: Duration = Duration::from_secs(10);
+
+/// How long the relay waits when neither side has sent anything.
+const IDLE: Duration = Duration::from_millis(2);
+
+/// The most bytes of a datagram.
+const PACKET_LEN_MAX: usize = 65_535;
+
+/// The most bytes of the client's log. A handshake makes some 3,000.
+const LOG_LEN_MAX: u64 = 1 << 20;
+
+/// How a handshake ended.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) enum Handshake {
+    /// Each side accepted the other, after this time.
+    Passed(Duration),
+    /// The name of the server has no address.
+    Unresolved,
+    /// No packet arrives there, with the system's reason.
+    Unreachable(String),
+    /// The server did not answer.
+    Silent,
+    /// It answered, and stopped before it showed its certificate.
+    Dropped,
+    /// The client refused its certificate, with this line.
+    Distrusted(String),
+    /// It stopped after the client's certificate. Only OpenVPN 2.7 over TCP sends a reason.
+    Refused(Option<String>),
+    /// `openvpn` does not start with the keys or options of the profile, and logs this.
+    Invalid(String),
+    /// There was no handshake, for a reason of this machine.
+    NotRun(String),
+}
+
+/// How far a handshake has come.
+#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
+enum HandshakeStage {
+    #[default]
+    Starting,
+    Sent,
+    Answered,
+    Verified,
+    Done,
+}
+
+/// Shakes hands with the server at `address`. Gives up when `silence` has passed without progress,
+/// and `may_give_up`.
+pub(super) fn shake(
+    probe: &Probe,
+    remote: &ProbeRemote,
+    address: SocketAddr,
+    silence: Duration,
+    may_give_up: &dyn Fn() -> bool,
+) -> Handshake {
+    let Some(program) = program() else {
+        return Handshake::NotRun("`openvpn` is not installed".to_owned());
+    };
+    let mut relay = match Relay::open(address, remote.protocol, silence) {
+        Ok(relay) => relay,
+        Err(error) if error.kind() == ErrorKind::TimedOut => return Handshake::Silent,
+        Err(error) => return Handshake::Unreachable(error.kind().to_string()),
+    };
+    let started = relay.port().and_then(|port| {
+        ProbeClient::start(Command::new(&program), &probe.configuration(remote, port))
+    });
+    let mut client = match started {
+        Ok(client) => client,
+        Err(error) => {
+            return Handshake::NotRun(format!("cannot start {}: {error}", program.display()));
+        }
+    };
+    let began = Instant::now();
+    let relayed = client.relay(&mut relay, silence, may_give_up);
+    client.read_log();
+    match relayed.map_err(|error| error.kind()) {
+        Err(
+            kind @ (ErrorKind::ConnectionRefused
+            | ErrorKind::HostUnreachable
+            | ErrorKind::NetworkUnreachable
+            | ErrorKind::PermissionDenied),
+        ) if client.stage == HandshakeStage::Sent => Handshake::Unreachable(kind.to_string()),
+        Ok(()) | Err(_) => outcome(client.stage, &client.text(), began.elapsed()),
+    }
+}
+
+fn program() -> Option<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let places = env::split_paths(&path).chain(PLACES.map(PathBuf::from));
+    places.filter(|dir| dir.is_absolute()).map(|dir| dir.join("openvpn")).find(|it| it.is_file())
+}
+
+/// A running `openvpn`. It is killed when this is dropped.
+struct ProbeClient {
+    process: Child,
+    output: io::Take<UnixStream>,
+    log: Vec<u8>,
+    stage: HandshakeStage,
+}
+
+impl ProbeClient {
+    fn start(mut command: Command, configuration: &str) -> io::Result<Self> {
+        let (output, its_output) = UnixStream::pair()?;
+        output.set_nonblocking(true)?;
+        command.args(["--config", "stdin"]).current_dir("/").stdin(Stdio::piped());
+        command.stderr(OwnedFd::from(its_output.try_clone()?)).stdout(OwnedFd::from(its_output));
+        for (name, _) in env::vars_os() {
+            let is_ours = name.to_str().is_some_and(|name| name.starts_with("JETON"));
+            if is_ours || name == "NOTIFY_SOCKET" || name == "TMPDIR" {
+                command.env_remove(name);
+            }
+        }
+        if geteuid().is_root() {
+            command.uid(NO_ACCOUNT).gid(NO_ACCOUNT);
+        }
+        let (process, output) = (command.spawn()?, output.take(LOG_LEN_MAX));
+        let mut client = Self { process, output, log: Vec::new(), stage: HandshakeStage::Starting };
+        if let Some(mut input) = client.process.stdin.take() {
+            // A client that stops reading says why in its log.
+            let _ = input.write_all(configuration.as_bytes());
+        }
+        Ok(client)
+    }
+
+    /// Relays until the handshake is done, the client exits, or it is time to give up.
+    fn relay(
+        &mut self,
+        relay: &mut Relay,
+        silence: Duration,
+        may_give_up: &dyn Fn() -> bool,
+    ) -> io::Result<()> {
+        let mut buffer = vec![0; PACKET_LEN_MAX];
+        let (mut known, mut deadline) = (self.stage, Instant::now() + START);
+        loop {
+            // In this order: the log has all that the client knew when it sent the packet.
+            let held = relay.hold(&mut buffer)?;
+            if !self.read_log() || self.stage == HandshakeStage::Done {
+                return Ok(());
+            }
+            if let Some(bytes) = held {
+                self.stage = self.stage.max(HandshakeStage::Sent);
+                relay.release(bytes)?;
+            }
+            let is_busy = held.is_some() | relay.answer(&mut buffer)?;
+            if self.stage > known {
+                (known, deadline) = (self.stage, Instant::now() + silence);
+            }
+            if Instant::now() > deadline && may_give_up() {
+                return Ok(());
+            }
+            if !is_busy {
+                thread::sleep(IDLE);
+            }
+        }
+    }
+
+    /// Reads all that the client has logged. Returns `false` if no more will be read.
+    fn read_log(&mut self) -> bool {
+        let mut buffer = [0; 4_096];
+        loop {
+            match self.output.read(&mut buffer) {
+                Ok(0) => return false,
+                Ok(len) => self.log.extend(buffer.iter().take(len)),
+                Err(error) => return error.kind() == ErrorKind::WouldBlock,
+            }
+            self.stage = self.stage.max(stage(&self.text()));
+        }
+    }
+
+    fn text(&self) -> String {
+        String::from_utf8_lossy(&self.log).into_owned()
+    }
+}
+
+impl Drop for ProbeClient {
+    fn drop(&mut self) {
+        // Both fail only if it is gone.
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+fn stage(log: &str) -> HandshakeStage {
+    let of_line = |line: &str| {
+        // Either line is enough, so that a new wording of one disconnects no user.
+        if line.starts_with("Control Channel: ") || line.contains("Peer Connection Initiated") {
+            HandshakeStage::Done
+        } else if line.starts_with("VERIFY OK: depth=0") {
+            HandshakeStage::Verified
+        } else if line.starts_with("TLS: Initial packet") {
+            HandshakeStage::Answered
+        } else {
+            HandshakeStage::Starting
+        }
+    };
+    log.lines().map(of_line).max().unwrap_or_default()
+}
+
+/// Returns what the client's log says of a handshake that ended at `stage`. Exit codes do not tell.
+fn outcome(stage: HandshakeStage, log: &str, took: Duration) -> Handshake {
+    let find = |words: &[&str]| {
+        let line = log.lines().find(|line| words.iter().all(|word| line.contains(word)));
+        line.map(|line| line.chars().take(200).collect::<String>())
+    };
+    let distrust = find(&["VERIFY", "ERROR"]).or_else(|| find(&["verif", "failed"]));
+    match (stage, distrust) {
+        (HandshakeStage::Done, _) => Handshake::Passed(took),
+        (HandshakeStage::Answered | HandshakeStage::Verified, Some(line)) => {
+            Handshake::Distrusted(line)
+        }
+        (HandshakeStage::Verified, None) => Handshake::Refused(find(&["Received fatal"])),
+        (HandshakeStage::Answered, None) => Handshake::Dropped,
+        (HandshakeStage::Sent, _) => Handshake::Silent,
+        (HandshakeStage::Starting, _) => {
+            // OpenVPN 2.5 takes no inline password, and /tmp may be closed.
+            let ours = find(&["error", "auth-user-pass"]).or_else(|| find(&["--tmp-dir"]));
+            let before_exit = log.lines().rev().skip_while(|line| !line.contains("fatal error"));
+            let fatal = before_exit.map(str::to_owned).nth(1);
+            match (ours, find(&["Options error"]).or(fatal)) {
+                (None, Some(line)) => Handshake::Invalid(line),
+                (Some(line), _) => Handshake::NotRun(format!("`openvpn` says: {line}")),
+                (None, None) => Handshake::NotRun("`openvpn` sent nothing".to_owned()),
+            }
+        }
+    }
+}

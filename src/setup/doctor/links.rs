@@ -1,0 +1,144 @@
+//! Reaches the public listener as a recipient does: through `public_url`.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use rustls::CertificateError;
+use ureq::Agent;
+use ureq::tls::TlsConfig;
+use zeroize::Zeroizing;
+
+use super::check::{CheckResult, DoctorCheck};
+use super::routes;
+use crate::client::endpoint;
+use crate::client::health::{self, ProxyHeader};
+use crate::config::Config;
+use crate::os::input;
+use crate::token::Token;
+use crate::token::url::{PublicUrl, REST_PATH};
+
+/// How long a name and a connection may take, each.
+const CONNECTING: Duration = Duration::from_secs(2);
+
+/// How long a request may take.
+const ANSWERING: Duration = Duration::from_secs(5);
+
+/// The most bytes of a profile that are read.
+const PROFILE_LEN_MAX: usize = 1 << 20;
+
+/// A way to download on which no one else can read a token.
+pub(super) struct LinkWay {
+    agent: Agent,
+    /// The start of each URL.
+    pub(super) origin: String,
+    /// `false` if it is the listener on this machine, because `public_url` does not lead there.
+    pub(super) is_public: bool,
+}
+
+impl LinkWay {
+    /// Spends a use of `token`. Returns the status and the body.
+    pub(super) fn fetch(&self, token: &Token) -> Result<(u16, Zeroizing<Vec<u8>>), String> {
+        let url = Zeroizing::new([&self.origin, REST_PATH, "?token=", token.as_str()].concat());
+        let hidden = |error: ureq::Error| error.to_string().replace(token.as_str(), "TOKEN");
+        let response = self.agent.get(url.as_str()).call().map_err(hidden)?;
+        let status = response.status().as_u16();
+        let body = input::stream(response.into_body().into_reader(), PROFILE_LEN_MAX);
+        Ok((status, body.map_err(|error| error.to_string())?))
+    }
+
+    fn public(url: &PublicUrl, tls: TlsConfig) -> Self {
+        // No proxy and no redirect, because either could read the token.
+        let config = Agent::config_builder()
+            .proxy(None)
+            .max_redirects(0)
+            .max_redirects_will_error(false)
+            .http_status_as_error(false)
+            .timeout_resolve(Some(CONNECTING))
+            .timeout_connect(Some(CONNECTING))
+            .timeout_global(Some(ANSWERING))
+            .tls_config(tls);
+        Self { agent: config.build().new_agent(), origin: url.to_string(), is_public: true }
+    }
+
+    /// Returns the way to the listener on this machine.
+    pub(super) fn local(config: &Config) -> Self {
+        let agent = health::agent(ProxyHeader::of(&config.public));
+        Self { agent, origin: health::origin(&config.public), is_public: false }
+    }
+
+    fn readiness(&self) -> Result<u16, ureq::Error> {
+        let response = self.agent.get(format!("{}/readyz", self.origin)).call()?;
+        Ok(response.status().as_u16())
+    }
+}
+
+/// Asks the node on this machine whether it is ready.
+pub(super) fn node(config: &Config) -> DoctorCheck {
+    let url = health::local(&config.public);
+    let fault = |detail: String| CheckResult::Fault.of("node", detail);
+    match health::ask(&url, ProxyHeader::of(&config.public)) {
+        Ok((200, _)) => CheckResult::Ok.of("node", format!("ready at {}", config.public.listen)),
+        Ok((status, line)) => {
+            fault(format!("{url} answers {status}: {}", line.as_deref().unwrap_or("no message")))
+                .hint("see its log, or `jeton cluster status`")
+        }
+        Err(error) => fault(format!("{url} does not answer: {error}"))
+            .hint("start it: `systemctl start jeton`, or `jeton serve` with this configuration"),
+    }
+}
+
+/// Checks what recipients meet at `url`. Returns the way there, if the other end proves who it is.
+pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<LinkWay>) {
+    let say = |result: CheckResult, what: &str| result.of("links", format!("{url} {what}"));
+    let proxy = "check that `public_url`, DNS and a proxy, if there is one, lead to this node";
+    let way = LinkWay::public(url, endpoint::tls());
+    let error = match way.readiness() {
+        Ok(200) => return (say(CheckResult::Ok, "answers, with a trusted certificate"), Some(way)),
+        // A proxy need not pass this path on.
+        Ok(status) => {
+            let result = if status >= 500 { CheckResult::Fault } else { CheckResult::Warning };
+            return (say(result, &format!("answers {status} for /readyz")).hint(proxy), Some(way));
+        }
+        Err(error) => error,
+    };
+    let Some(refused) = certificate_error(&error) else {
+        let addresses = routes::resolve(url.host(), 0);
+        let is_certain = addresses.iter().any(|address| address.ip().is_loopback());
+        let result = if is_certain { CheckResult::Fault } else { CheckResult::Warning };
+        return (say(result, &format!("is not reached from here: {error}")).hint(proxy), None);
+    };
+    let seen = "browsers show recipients a security warning, and apps may refuse the link";
+    let hint = "get a certificate for this host from a public authority: see \"Certificate of the \
+                links\" in the guide";
+    let is_wrong = matches!(
+        refused,
+        CertificateError::Expired
+            | CertificateError::ExpiredContext { .. }
+            | CertificateError::NotValidYet
+            | CertificateError::NotValidYetContext { .. }
+            | CertificateError::NotValidForName
+            | CertificateError::NotValidForNameContext { .. }
+    );
+    let check = if is_wrong {
+        say(CheckResult::Fault, &format!("has a wrong certificate ({refused}): {seen}"))
+    } else {
+        let what = "has a certificate that is self-signed, or of an authority not trusted here";
+        say(CheckResult::Warning, &format!("{what}: {seen}"))
+    };
+    let own = config.public.tls_cert.as_ref();
+    let own = own.and_then(|path| input::bytes(path, input::KEY_MAX).ok());
+    let pinned = own.map(|pem| LinkWay::public(url, endpoint::tls_trusting(&pem)));
+    (check.hint(hint), pinned.filter(|way| way.readiness().is_ok()))
+}
+
+fn certificate_error(error: &ureq::Error) -> Option<&CertificateError> {
+    let tls = if let ureq::Error::Io(error) = error {
+        let cause = error.get_ref().filter(|_| error.kind() == ErrorKind::InvalidData)?;
+        cause.downcast_ref::<rustls::Error>()?
+    } else if let ureq::Error::Rustls(tls) = error {
+        tls
+    } else {
+        return None;
+    };
+    if let rustls::Error::InvalidCertificate(refused) = tls { Some(refused) } else { None }
+}

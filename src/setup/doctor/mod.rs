@@ -1,0 +1,279 @@
+//! Proves that a link gives a profile that connects, by doing what a user does.
+//!
+//! [`diagnose`] examines a machine, and [`diagnose_profile`] one file. Both return a `check` for
+//! each step. `links` reaches the node, and `supply` gets profiles. `probe` makes a harmless client
+//! of one, which does a `handshake` through a `relay` on each of the `routes` to the servers.
+//! `connecting` judges these, and `ending` shows that an ended download is refused.
+
+mod check;
+mod connecting;
+mod ending;
+mod handshake;
+mod links;
+mod probe;
+mod relay;
+mod routes;
+mod supply;
+
+use std::fs::{File, TryLockError};
+use std::path::Path;
+use std::time::Duration;
+
+use zeroize::Zeroizing;
+
+pub(crate) use check::{CheckResult, DoctorCheck};
+use connecting::{Connecting, ProfileOwner};
+use links::LinkWay;
+use probe::Probe;
+use supply::{Specimen, Supply};
+
+use super::check::{Use, of_node, vpn as check_vpn};
+use crate::client::AdminClient;
+use crate::config::{Config, ProfilesConfig, source};
+use crate::failure::Failure;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::input;
+use crate::profile::{self, Clients, Rule, Subject};
+use crate::token::SigningKey;
+use crate::vpn::findings::{self, Survey};
+use crate::vpn::server::VpnServer;
+
+/// How long to wait for another run, whose revocation would end the downloads of this one.
+const OTHER_RUN: Duration = Duration::from_secs(20);
+
+/// Checks the configuration, downloads a profile, and tries it with each VPN server.
+///
+/// It disconnects no user, and leaves no link or download that works. `passphrase` opens the
+/// signing keys.
+pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<DoctorCheck> {
+    let lock = config.file.as_ref().and_then(|file| File::open(file).ok());
+    let is_held = |file: &File| matches!(file.try_lock(), Err(TryLockError::WouldBlock));
+    ending::wait(OTHER_RUN, || !lock.as_ref().is_some_and(is_held));
+
+    let mut checks = configuration(config);
+    let Some(profiles) = &config.profiles else {
+        let detail = format!("{} has no [profiles], so no node runs with it", config.name());
+        let hint = "run this on a node, or try a profile: jeton doctor FILE.ovpn";
+        checks.push(CheckResult::NotTested.of("handshake", detail).hint(hint));
+        return checks;
+    };
+    let readiness = links::node(config);
+    let is_ready = !readiness.is_fault();
+    checks.push(readiness);
+    let mut way = None;
+    if let Some(url) = config.public_url.as_ref().filter(|_| is_ready) {
+        let (check, public) = links::reach(config, url);
+        checks.push(check);
+        way = Some(public.unwrap_or_else(|| LinkWay::local(config)));
+    }
+    let down = || Failure::say("the node is not ready", "see the check of the node");
+    let node = if is_ready { AdminClient::open(config, None, passphrase) } else { Err(down()) };
+    let servers: Vec<_> = surveys(config).into_iter().map(|survey| survey.server).collect();
+    let mut run = DoctorRun { profiles, servers, node, checks };
+    let key = if matches!(profiles, ProfilesConfig::Issue { .. }) {
+        way.ok_or_else(down).and_then(|way| Ok((supply::profile_key(config, passphrase)?, way)))
+    } else {
+        let why = "only `source = \"issue\"` has a profile for the reserved name";
+        Err(Failure::say(why, "`jeton mint` checks the link of a real user"))
+    };
+    match key {
+        Ok((key, way)) => run.with_links(&key, &way),
+        Err(failure) => {
+            run.checks.push(CheckResult::NotTested.after("download", &failure));
+            run.with_rendered();
+        }
+    }
+    // What is never tested comes last.
+    run.checks.sort_by_key(|check| ["login", "firewall"].contains(&check.name));
+    run.checks
+}
+
+/// Says why the profile in `path` does not connect. `config` knows the servers of this machine.
+///
+/// # Errors
+///
+/// [`Failure`] if the file cannot be read.
+pub(crate) fn diagnose_profile(path: &Path, config: &Config) -> Result<Vec<DoctorCheck>, Failure> {
+    let unreadable = Failure::cannot("read", path, "name a profile, such as alice.ovpn");
+    let bytes = input::bytes(path, input::SETTINGS_MAX).map_err(unreadable)?;
+    let probe = match Probe::of(&bytes, path) {
+        Ok(probe) => probe,
+        Err(failure) => return Ok(vec![CheckResult::Fault.after("profile", &failure)]),
+    };
+    let text = Zeroizing::new(String::from_utf8_lossy(&bytes).replace("\r\n", "\n"));
+    let text = text.trim_start_matches('\u{feff}');
+    let mut checks = lint(text);
+    if probe.remotes.is_empty() {
+        let detail = format!("{} has no `remote`", path.display());
+        return Ok(vec![CheckResult::Fault.of("profile", detail).hint("name a client's profile")]);
+    }
+    let (surveys, dir) = (surveys(config), path.parent().unwrap_or(path));
+    let mut found = findings::of_profile(text, dir, &surveys, SystemClock.now());
+    found.retain(|it| !config.openvpn.ignore.iter().any(|name| name == it.name.as_str()));
+    checks.extend(found.iter().map(DoctorCheck::from));
+    checks.extend(unknown_servers(config));
+    if probe.lacks_trust() {
+        let detail = "the profile has no `ca`; `pkcs12` and `capath` are not opened";
+        checks.push(CheckResult::NotTested.of("handshake", detail));
+        return Ok(checks);
+    }
+    let servers: Vec<_> = surveys.into_iter().map(|survey| survey.server).collect();
+    checks.extend(Connecting::run(&probe, ProfileOwner::File, &servers).checks());
+    Ok(checks)
+}
+
+/// Returns the lines of a profile that clients refuse.
+fn lint(text: &str) -> Vec<DoctorCheck> {
+    let mut checks = Vec::new();
+    for finding in profile::lint(text, Subject::Template).0 {
+        // These rules keep a profile from being delivered, and not from connecting.
+        let is_refused = matches!(
+            finding.rule,
+            Rule::UnknownDirective
+                | Rule::Arguments
+                | Rule::Value
+                | Rule::Contradiction
+                | Rule::Removed
+                | Rule::ServerOnly
+                | Rule::NoClient
+                | Rule::Unsupported
+        );
+        if is_refused && finding.refused_by != Clients::NONE {
+            let is_fault = finding.refused_by.contain(Clients::V2);
+            let result = if is_fault { CheckResult::Fault } else { CheckResult::Warning };
+            checks.push(result.of("profile", finding.to_string()));
+        }
+    }
+    checks
+}
+
+/// Returns what `config check` finds.
+fn configuration(config: &Config) -> Vec<DoctorCheck> {
+    let wanted = if config.profiles.is_some() { Use::Serve } else { Use::Mint };
+    let (faults, warnings) = of_node(config, &[], wanted, &SystemClock);
+    let mut checks: Vec<_> =
+        faults.iter().map(|fault| CheckResult::Fault.of("configuration", fault)).collect();
+    checks.extend(warnings.iter().map(|it| CheckResult::Warning.of("configuration", it)));
+    if checks.is_empty() {
+        checks.push(CheckResult::Ok.of("configuration", format!("{}: no problems", config.name())));
+    }
+    let (found, surveys) = (check_vpn::findings(config, SystemClock.now()), surveys(config));
+    checks.extend(found.iter().map(DoctorCheck::from));
+    checks.extend(unknown_servers(config));
+    if found.is_empty() && !surveys.is_empty() {
+        let names: Vec<_> = surveys.iter().map(|survey| survey.server.name()).collect();
+        let detail = format!("profiles fit {}", names.join(" and "));
+        checks.push(CheckResult::Ok.of("findings", detail));
+    }
+    checks
+}
+
+fn unknown_servers(config: &Config) -> Option<DoctorCheck> {
+    let detail = "no server's configuration is known, so profiles are not compared with it";
+    let hint = "name it with --openvpn FILE, or in `config` of [openvpn]";
+    config
+        .openvpn
+        .config
+        .is_empty()
+        .then(|| CheckResult::NotTested.of("findings", detail).hint(hint))
+}
+
+/// Returns the servers that this user can read. The `remote` lines of a profile lead to the others.
+fn surveys(config: &Config) -> Vec<Survey> {
+    let servers = config.openvpn.config.iter().filter_map(|path| VpnServer::read(path).ok());
+    servers.map(Survey::of).collect()
+}
+
+/// The steps from a profile on, and the checks so far.
+struct DoctorRun<'a> {
+    profiles: &'a ProfilesConfig,
+    servers: Vec<VpnServer>,
+    /// The node, or why it cannot be asked.
+    node: Result<AdminClient, Failure>,
+    checks: Vec<DoctorCheck>,
+}
+
+impl DoctorRun<'_> {
+    /// Tries what a link for the reserved name gives.
+    fn with_links(&mut self, key: &SigningKey, way: &LinkWay) {
+        let supply = Supply::Links { key, way, node: self.node.as_ref().ok() };
+        match supply.next(SystemClock.now()) {
+            Ok(first) => {
+                let origin = &way.origin;
+                self.checks.push(if way.is_public {
+                    CheckResult::Ok.of("download", format!("a link at {origin} gives a profile"))
+                } else {
+                    let detail =
+                        format!("through `public_url`; at {origin}, a link gives a profile");
+                    CheckResult::NotTested.of("download", detail)
+                });
+                let connecting = Connecting::run(&first.probe, ProfileOwner::Doctor, &self.servers);
+                let checks = self.conclude(&connecting, &supply, &first);
+                self.checks.extend(checks);
+            }
+            Err(failed) => {
+                self.checks.push(failed);
+                self.with_rendered();
+            }
+        }
+        if let Ok(Err(failure)) = self.node.as_ref().map(ending::end) {
+            let detail =
+                format!("the downloads of this run stay until they expire: {}", failure.reason());
+            self.checks.push(CheckResult::Warning.of(ending::NAME, detail).hint(failure.hint()));
+        }
+    }
+
+    /// Tries a profile that is rendered here. If a server refuses it, tries another user's.
+    fn with_rendered(&mut self) {
+        let (source, now) = (source::open(self.profiles), SystemClock.now());
+        let all = source.map(|source| supply::rendered(source.as_ref(), now)).unwrap_or_default();
+        let mut refused = None;
+        for (at, (user, kind, profile)) in all.iter().take(2).enumerate() {
+            let (supply, name) = (Supply::Rendered(profile, *kind), user.to_string());
+            let first = match supply.next(now) {
+                Ok(first) => first,
+                Err(failed) => return self.checks.push(failed),
+            };
+            let owner =
+                if user.is_doctor() { ProfileOwner::Doctor } else { ProfileOwner::User(&name) };
+            let connecting = Connecting::run(&first.probe, owner, &self.servers);
+            if at == 0 && all.len() > 1 && connecting.is_refused() {
+                refused = Some(user);
+                continue;
+            }
+            if let Some(user) = refused.filter(|_| !connecting.passed().is_empty()) {
+                let detail = format!("the keys of {user} are refused, and those of {name} are not");
+                let hint = "the log of the VPN server has its reason";
+                self.checks.push(CheckResult::Warning.of("handshake", detail).hint(hint));
+            }
+            let checks = if profile.has_download_keys() {
+                self.conclude(&connecting, &supply, &first)
+            } else {
+                let detail = "downloads share their user's keys, so only the PKI can end them";
+                [connecting.checks(), vec![CheckResult::NotTested.of(ending::NAME, detail)]]
+                    .concat()
+            };
+            return self.checks.extend(checks);
+        }
+        self.checks.push(CheckResult::NotTested.of("handshake", "no user has a profile to try"));
+    }
+
+    /// Returns the checks of the handshakes, and those of ending the download.
+    fn conclude(
+        &self,
+        connecting: &Connecting<'_>,
+        supply: &Supply<'_>,
+        first: &Specimen,
+    ) -> Vec<DoctorCheck> {
+        let (mut checks, passed) = (connecting.checks(), connecting.passed());
+        match &self.node {
+            _ if passed.is_empty() => {
+                checks.push(CheckResult::NotTested.of(ending::NAME, "no handshake has passed"));
+            }
+            Ok(node) => checks.extend(ending::prove(node, supply, first, &passed)),
+            Err(failure) => checks.push(CheckResult::NotTested.after(ending::NAME, failure)),
+        }
+        checks
+    }
+}

@@ -1,0 +1,287 @@
+//! Makes the configuration of a harmless client from a profile.
+//!
+//! It takes only listed options. Overriding a whole profile does not work: `<connection>` beats
+//! `--remote`, `dev-type tun` creates a device, and `plugin` runs code.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use zeroize::Zeroizing;
+
+use crate::failure::Failure;
+use crate::os::input;
+use crate::profile::server::syntax::{ConfigOption, parse_options};
+use crate::vpn::server::{IpFamily, VpnProtocol, port_number};
+
+/// A client without a device, routes or scripts, which ends by itself.
+const HARMLESS: &str = "\
+client
+dev null
+dev-type null
+nobind
+ifconfig-noexec
+route-noexec
+script-security 0
+pull-filter ignore \"\"
+connect-retry-max 1
+hand-window 30
+tls-exit
+suppress-timestamps
+verb 3
+";
+
+/// A server that requires a password answers no client without one. No user can have this name.
+const LOGIN: &str = "<auth-user-pass>\njeton  doctor\nnone\n</auth-user-pass>\n";
+
+/// The options that bear on a handshake, and name no file or program.
+const WORDS: [&str; 22] = [
+    "auth",
+    "cipher",
+    "compat-mode",
+    "data-ciphers",
+    "data-ciphers-fallback",
+    "ecdh-curve",
+    "key-direction",
+    "max-packet-size",
+    "ncp-ciphers",
+    "ns-cert-type",
+    "peer-fingerprint",
+    "remote-cert-eku",
+    "remote-cert-ku",
+    "remote-cert-tls",
+    "tls-cert-profile",
+    "tls-cipher",
+    "tls-ciphersuites",
+    "tls-groups",
+    "tls-version-max",
+    "tls-version-min",
+    "verify-hash",
+    "verify-x509-name",
+];
+
+/// The options with keys and certificates. The client gets them inline, since it can open no
+/// private file.
+const MATERIALS: [&str; 8] =
+    ["ca", "cert", "crl-verify", "extra-certs", "key", "tls-auth", "tls-crypt", "tls-crypt-v2"];
+
+/// The most `remote` lines that are tried.
+const REMOTES_MAX: usize = 16;
+
+/// What a handshake needs of a profile.
+pub(super) struct Probe {
+    lines: Zeroizing<String>,
+    pub(super) remotes: Vec<ProbeRemote>,
+    /// Whether users have a certificate that the probe cannot show.
+    pub(super) lacks_certificate: bool,
+    pub(super) asks_password: bool,
+}
+
+/// A `remote` of a profile.
+#[derive(Clone)]
+pub(super) struct ProbeRemote {
+    pub(super) host: String,
+    pub(super) port: u16,
+    pub(super) protocol: VpnProtocol,
+    pub(super) family: Option<IpFamily>,
+    pub(super) has_proxy: bool,
+    /// What its `<connection>` adds, such as another TLS key.
+    pub(super) lines: Zeroizing<String>,
+}
+
+impl Probe {
+    /// Reads the profile `text`. `path` names it in errors, and its files are relative to it.
+    pub(super) fn of(text: &[u8], path: &Path) -> Result<Self, Failure> {
+        let mut options = parse(text, path)?;
+        let last = |name| options.iter().rfind(|option| option.name() == name);
+        let key = last("key").map(|key| material(key, path)).transpose()?;
+        let has_pair = last("cert").is_some() && key.is_some_and(|key| !key.contains("ENCRYPTED"));
+        let asks_password = last("auth-user-pass").is_some();
+        // Only a server-locked profile says that it needs no certificate.
+        let is_without = |option: &ConfigOption| option.args().eq(["CLIENT_CERT", "0"]);
+        let lacks_certificate = !has_pair && !options.iter().any(is_without);
+        if !has_pair {
+            options.retain(|option| !["cert", "key", "extra-certs"].contains(&option.name()));
+        }
+        let mut lines = allowed(&options, path)?;
+        // OpenVPN starts with nothing less than a certificate or a password.
+        if asks_password || !has_pair {
+            lines.push_str(LOGIN);
+        }
+        Ok(Self { lines, remotes: remotes(&options, path)?, lacks_certificate, asks_password })
+    }
+
+    /// Returns `true` if the profile has no certificate by which to recognize a server, but in a
+    /// file that is not opened here.
+    pub(super) fn lacks_trust(&self) -> bool {
+        let is_trust = |line: &str| line == "<ca>" || line.contains("peer-fingerprint");
+        !self.lines.lines().any(is_trust)
+    }
+
+    /// Returns the configuration of a client of the relay at `port`.
+    pub(super) fn configuration(&self, remote: &ProbeRemote, port: u16) -> Zeroizing<String> {
+        let relay = format!("remote 127.0.0.1 {port} {}\n", remote.protocol);
+        Zeroizing::new([HARMLESS, &self.lines, &remote.lines, &relay].concat())
+    }
+}
+
+fn parse(text: &[u8], path: &Path) -> Result<Vec<ConfigOption>, Failure> {
+    parse_options(text, path)
+        .map_err(|error| Failure::new(&error, "correct that line, or download the profile again"))
+}
+
+/// Returns the listed ones of `options`, as lines.
+fn allowed(options: &[ConfigOption], path: &Path) -> Result<Zeroizing<String>, Failure> {
+    let (mut lines, mut materials) = (Vec::new(), BTreeMap::new());
+    for option in options {
+        let name = option.name();
+        let is_built_in = |provider| matches!(provider, "default" | "legacy" | "fips");
+        if MATERIALS.contains(&name) {
+            materials.insert(name, option);
+            if let Some(direction @ ("0" | "1")) = option.arg(1).filter(|_| name == "tls-auth") {
+                lines.push(Zeroizing::new(format!("key-direction {direction}\n")));
+            }
+        } else if WORDS.contains(&name) || name == "providers" && option.args().all(is_built_in) {
+            lines.push(if option.is_inline { block(name, option.value()) } else { line(option) });
+        }
+    }
+    for (name, option) in materials {
+        lines.push(block(name, &material(option, path)?));
+    }
+    // With room for the login, because a reallocation would leave an unwiped copy of a key.
+    let len = lines.iter().map(|line| line.len()).sum::<usize>() + LOGIN.len();
+    let mut text = Zeroizing::new(String::with_capacity(len));
+    text.extend(lines.iter().map(|line| line.as_str()));
+    Ok(text)
+}
+
+/// Returns the block of an option, or the file that it names.
+fn material(option: &ConfigOption, profile: &Path) -> Result<Zeroizing<String>, Failure> {
+    if option.is_inline {
+        return Ok(Zeroizing::new(option.value().to_owned()));
+    }
+    let path = profile.parent().unwrap_or(profile).join(option.value());
+    let hint = format!("`{}` of the profile names it; put it beside the profile", option.name());
+    input::pem(&path, input::KEY_MAX).map_err(Failure::cannot("read", &path, &hint))
+}
+
+fn line(option: &ConfigOption) -> Zeroizing<String> {
+    let quoted = |word: &str| {
+        if word.is_empty() || word.contains([' ', '\t', '"', '\'', '\\', '#', ';']) {
+            return format!(" \"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""));
+        }
+        format!(" {word}")
+    };
+    let words: String = option.args().map(quoted).collect();
+    let optional = if option.is_optional { "setenv opt " } else { "" };
+    Zeroizing::new(format!("{optional}{}{}\n", option.name(), words.replace(char::is_control, "")))
+}
+
+/// Returns an inline block that nothing in `body` can end. PEM has no `<`.
+fn block(name: &str, body: &str) -> Zeroizing<String> {
+    let mut text = Zeroizing::new(String::with_capacity(body.len() + 2 * name.len() + 8));
+    text.extend(["<", name, ">\n"]);
+    text.extend(body.split('<'));
+    text.extend(["\n</", name, ">\n"]);
+    text
+}
+
+/// Returns where a client connects. It ignores other `remote` lines if there is a `<connection>`.
+fn remotes(options: &[ConfigOption], path: &Path) -> Result<Vec<ProbeRemote>, Failure> {
+    let (mut defaults, mut connections) = (ProbeRemote::default(), Vec::new());
+    for option in options {
+        defaults.take(option);
+        if option.name() == "connection" && connections.len() < REMOTES_MAX {
+            let inner = parse(option.value().as_bytes(), path)?;
+            let mut remote = ProbeRemote { lines: allowed(&inner, path)?, ..defaults.clone() };
+            for option in &inner {
+                remote.take(option);
+                remote.take_remote(option);
+            }
+            connections.push(remote);
+        }
+    }
+    if !connections.is_empty() {
+        return Ok(connections);
+    }
+    let lines = options.iter().filter(|option| option.name() == "remote").take(REMOTES_MAX);
+    let of_line = |option| {
+        let mut remote = defaults.clone();
+        remote.take_remote(option);
+        remote
+    };
+    Ok(lines.map(of_line).collect())
+}
+
+impl Default for ProbeRemote {
+    fn default() -> Self {
+        let (host, lines) = Default::default();
+        Self { host, port: 1194, protocol: VpnProtocol::Udp, family: None, has_proxy: false, lines }
+    }
+}
+
+impl ProbeRemote {
+    /// Applies an option that holds for all `remote` lines.
+    fn take(&mut self, option: &ConfigOption) {
+        match option.name() {
+            "port" | "rport" => self.take_port(option.value()),
+            "proto" => self.take_protocol(option.value()),
+            "http-proxy" | "socks-proxy" => self.has_proxy = true,
+            _ => {}
+        }
+    }
+
+    fn take_remote(&mut self, option: &ConfigOption) {
+        if option.name() != "remote" {
+            return;
+        }
+        option.value().clone_into(&mut self.host);
+        if let Some(port) = option.arg(1) {
+            self.take_port(port);
+        }
+        if let Some(protocol) = option.arg(2) {
+            self.take_protocol(protocol);
+        }
+    }
+
+    /// No server listens on port 0, which stands for a name that is not known.
+    fn take_port(&mut self, word: &str) {
+        self.port = port_number(word).unwrap_or(0);
+    }
+
+    fn take_protocol(&mut self, word: &str) {
+        (self.protocol, self.family) = VpnProtocol::parse(word).unwrap_or((self.protocol, None));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn probe(text: &str) -> Probe {
+        Probe::of(text.as_bytes(), Path::new("/nowhere/p.ovpn")).unwrap()
+    }
+
+    #[test]
+    fn takes_no_option_that_acts_on_the_machine() {
+        let probe = probe(
+            "dev-type tun\nup /x\nplugin /x\nlog /x\nproviders /x\nconfig /x\nverb 0\nmute 1\n\
+             verify-x509-name 'CN=a \"b\"'\n<ca>\nx </ca>\n</ca>\n\
+             <connection>\nremote h\nhttp-proxy p 1\n</connection>\n",
+        );
+        let text = probe.configuration(&probe.remotes[0], 7);
+        let own = "verify-x509-name \"CN=a \\\"b\\\"\"\n<ca>\nx /ca>\n\n</ca>\n";
+        assert_eq!(*text, [HARMLESS, own, LOGIN, "remote 127.0.0.1 7 udp\n"].concat());
+    }
+
+    #[test]
+    fn reads_remotes_as_openvpn_does() {
+        let remotes = |text| {
+            let shown = |to: &ProbeRemote| format!("{} {} {}", to.host, to.port, to.protocol);
+            probe(text).remotes.iter().map(shown).collect::<Vec<_>>()
+        };
+        let late = "remote a\nremote b 2\nremote c 3 udp6\nproto tcp-client\nrport 9";
+        assert_eq!(remotes(late), ["a 9 tcp", "b 2 tcp", "c 3 udp"]);
+        let blocks = "remote a\nport 5\n<connection>\nremote b\nproto tcp\n</connection>\nport 6";
+        assert_eq!(remotes(blocks), ["b 5 tcp"]);
+    }
+}

@@ -1,0 +1,132 @@
+//! Where the doctor gets the profiles that it tries.
+
+use std::path::Path;
+
+use super::check::{CheckResult, DoctorCheck};
+use super::links::LinkWay;
+use super::probe::Probe;
+use crate::client::AdminClient;
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::ledger::DownloadId;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::mint::signing::signing_key;
+use crate::os::random;
+use crate::profile::{Download, DownloadName, Profile, ProfileSource, UseNumber};
+use crate::token::{
+    self, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TokenId,
+    UnixSeconds, UseLimit, UserName,
+};
+
+/// How long a link of the doctor is valid, in seconds. No one else sees it.
+const LINK_LIFETIME: u32 = 60;
+
+/// The most users whose profiles are loaded to find one that can be tried.
+const USERS_MAX: usize = 100;
+
+/// A download of the reserved name.
+pub(super) struct Specimen {
+    pub(super) probe: Probe,
+    pub(super) id: DownloadId,
+}
+
+/// What makes such downloads.
+pub(super) enum Supply<'a> {
+    /// Links, which `key` signs. `node` knows why one is refused.
+    Links { key: &'a SigningKey, way: &'a LinkWay, node: Option<&'a AdminClient> },
+    /// A profile that is rendered here. Only its TLS key has the reserved name, if it has its own.
+    Rendered(&'a Profile, ProfileKind),
+}
+
+impl Supply<'_> {
+    /// Makes a download at `now`, or returns the check that failed.
+    pub(super) fn next(&self, now: UnixSeconds) -> Result<Specimen, DoctorCheck> {
+        let fault = |failure: Failure| CheckResult::Fault.after("download", &failure);
+        let nonce = Nonce(random::bytes().map_err(|error| fault(error.into()))?);
+        let user = UserName::doctor();
+        let (key_id, probe) = match *self {
+            Self::Links { key, way, node } => {
+                let claims = claims(nonce, user, now).map_err(fault)?;
+                (key.verifying_key().id(), download(&claims, key, way, node).map_err(fault)?)
+            }
+            Self::Rendered(profile, kind) => {
+                let name = DownloadName { token: nonce, number: UseNumber::Counted(1) };
+                let key_id = KeyId([0; 4]);
+                let download = Download { name, key_id, kind, user: &user, at: now };
+                let profile = profile.for_download(&download, None);
+                (key_id, Probe::of(profile.text().as_bytes(), Path::new("profile")).map_err(fault)?)
+            }
+        };
+        Ok(Specimen { probe, id: DownloadId { token: TokenId { key_id, nonce }, number: 1 } })
+    }
+}
+
+fn claims(nonce: Nonce, user: UserName, now: UnixSeconds) -> Result<Claims, Failure> {
+    Ok(Claims {
+        purpose: Purpose::Profile(ProfileKind::UserLocked),
+        nonce,
+        issued_at: now,
+        lifetime: Lifetime::from_seconds(LINK_LIFETIME).map_err(|error| Failure::bug(&error))?,
+        uses: UseLimit::ONCE,
+        user,
+        network: None,
+    })
+}
+
+fn download(
+    claims: &Claims,
+    key: &SigningKey,
+    way: &LinkWay,
+    node: Option<&AdminClient>,
+) -> Result<Probe, Failure> {
+    let token = token::sign(claims, key).map_err(|error| Failure::new(&error, "set the clock"))?;
+    let origin = &way.origin;
+    let proxy = "see the log of the node, and that of a proxy before it";
+    let (status, body) = way
+        .fetch(&token)
+        .map_err(|why| Failure::say(format!("{origin} does not answer a link: {why}"), proxy))?;
+    if status != 200 {
+        let reason = node.and_then(|node| node.inspect(token.as_str(), None).ok()?.reason);
+        let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+        return Err(Failure::say(format!("{origin} answers a link with {status}{reason}"), proxy));
+    }
+    // It is not read otherwise: what else answers there could name files of this machine.
+    let name = format!("# jeton download {}/1\n", claims.nonce);
+    if !body.starts_with(name.as_bytes()) {
+        return Err(Failure::say(format!("{origin} answers a link with no profile"), proxy));
+    }
+    Probe::of(&body, Path::new("download"))
+}
+
+/// Reads the key that signs links: the newest, or else the one with which the node mints.
+pub(super) fn profile_key(
+    config: &Config,
+    passphrase: &PassphraseArgs,
+) -> Result<SigningKey, Failure> {
+    let (passphrase, purpose) = (passphrase.read()?, KeyPurpose::Profile);
+    let newest = config.keys.dir_to_sign_with(purpose);
+    let newest = newest.and_then(|dir| signing_key::load(dir, purpose, None, &passphrase));
+    newest.or_else(|failure| match &config.admin.signing_key {
+        Some(path) => signing_key::load_file(path, purpose, &passphrase),
+        None => Err(failure),
+    })
+}
+
+/// Returns the profiles of existing users, first those whose keys need no passphrase. If the source
+/// has no users, returns the reserved name's, which lacks its certificate.
+pub(super) fn rendered(
+    source: &dyn ProfileSource,
+    now: UnixSeconds,
+) -> Vec<(UserName, ProfileKind, Profile)> {
+    let mut users = source.users().unwrap_or_default();
+    users.extend(source.serves_any_user().then(UserName::doctor));
+    let load = |user: UserName| {
+        let kinds = [ProfileKind::UserLocked, ProfileKind::Autologin, ProfileKind::ServerLocked];
+        let of_kind = |kind| Some((kind, source.load(&user, kind, now).ok()?));
+        let (kind, profile) = kinds.into_iter().find_map(of_kind)?;
+        Some((user, kind, profile))
+    };
+    let mut profiles: Vec<_> = users.into_iter().filter_map(load).take(USERS_MAX).collect();
+    profiles.sort_by_key(|(_, _, profile)| profile.text().contains("ENCRYPTED"));
+    profiles
+}
