@@ -50,7 +50,7 @@ nothing-used = Aucune utilisation n’a été décomptée.
 
 ## The page of a link.
 
-share-title = Profil VPN de { $user }
+share-title = Profil VPN pour { $user }
 share-lead = OpenVPN utilise ce fichier pour vous connecter à votre réseau.
 in-app = <b>Ouvrez d’abord cette page dans votre navigateur</b>, comme Chrome ou Safari : cherchez « Ouvrir dans le navigateur » dans le menu. Cette application risque de ne pas enregistrer le fichier, et le lien serait épuisé.
 sign-in = Connexion
@@ -173,7 +173,7 @@ unfinished-text = Le serveur n’a pas pu terminer à temps. Si vous réessayez 
 
 ## The sheet.
 
-sheet-title = VPN de { $user }
+sheet-title = VPN pour { $user }
 sheet-install = Installez <b>OpenVPN Connect</b> sur votre appareil.
 sheet-scan = Scannez le code avec la caméra de l’appareil.
 sheet-step-password = Connectez-vous avec votre mot de passe.

@@ -48,6 +48,7 @@ missing_packages() {
         lacking wget aria2c:aria2 axel lftp haproxy faketime ip:iproute2 prometheus xz:xz-utils
         lacking chromium zbarimg:zbar-tools node:nodejs npm
     fi
+    if wants e2e; then lacking nginx:nginx-core caddy; fi
     if wants system; then
         lacking iptables mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin
         lacking mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs ping:iputils-ping setfacl:acl
@@ -100,6 +101,24 @@ install_deny() {
 has_targets() { ../../xtask/portable.sh --ready; }
 install_targets() { ../../xtask/portable.sh --install; }
 
+has_traefik() { [ -x .tools/traefik/bin/traefik ]; }
+install_traefik() {
+    command -v micromamba >/dev/null || give_up micromamba 'install it, for traefik from conda-forge'
+    micromamba create -q -y -p "$PWD/.tools/traefik" -c conda-forge traefik=3.7.1
+}
+
+# Only unpacked: installing the plug-in would have NetworkManager manage this machine's network.
+has_importer() { [ -e .tools/importer/made ]; }
+install_importer() {
+    mkdir -p .tools/importer
+    (
+        cd .tools/importer
+        apt-get download -qq libnm0 network-manager-openvpn
+        for package in ./*.deb; do dpkg-deb -x "$package" .; done
+        touch made
+    )
+}
+
 has_systems() { [ -e .clients/made ] && [ -e .machine/made ]; }
 install_systems() {
     harness/clients.sh make
@@ -127,6 +146,10 @@ if wants e2e system; then provide playwright 'the packages of tests/e2e/browser/
 if wants lint; then
     provide deny cargo-deny
     provide targets 'the standard libraries for Windows and macOS'
+fi
+if wants e2e; then
+    provide traefik traefik
+    provide importer "NetworkManager's importer of profiles"
 fi
 if wants system && [ "$(id -u)" = 0 ]; then
     provide systems 'two Debian systems for the tests of clients and packages'

@@ -173,6 +173,11 @@ impl HttpServer {
         is_spared
     }
 
+    /// Returns `true` if `peer` is a proxy that keeps connections for many clients.
+    fn is_pooling(&self, peer: IpAddr) -> bool {
+        self.proxies.pool_connections() && self.proxies.is_trusted(peer)
+    }
+
     /// Returns after how long actix closes an idle connection. It has one limit for all.
     fn longest_keep_alive(&self) -> Duration {
         let of_proxies = self.proxies.pool_connections().then_some(PROXY_KEEP_ALIVE);
@@ -186,7 +191,7 @@ impl HttpServer {
         peer: IpAddr,
         progress: &Progress,
     ) -> Result<(), DispatchError> {
-        let is_pooled = self.proxies.pool_connections() && self.proxies.is_trusted(peer);
+        let is_pooled = self.is_pooling(peer);
         progress.is_pooled.set(is_pooled);
         let keep_alive = if is_pooled { self.longest_keep_alive() } else { self.keep_alive };
         let limit = keep_alive + self.head_time;
@@ -238,7 +243,7 @@ impl HttpServer {
                 response
             }
         });
-        let this = Arc::clone(&self);
+        let (this, opening) = (Arc::clone(&self), stopping.clone());
         let http = HttpService::build()
             .graceful_shutdown_signal(move || {
                 let stopping = stopping.clone();
@@ -255,13 +260,14 @@ impl HttpServer {
                 (this.on_connect)(connection.tls_version);
             })
             .finish(app.map_err(|error| error.error_response()));
-        fn_service(move |accepted| Arc::clone(&self).open(accepted)).and_then(http)
+        fn_service(move |accepted| Arc::clone(&self).open(accepted, opening.clone())).and_then(http)
     }
 
     /// Completes the TLS handshake, if there is one.
     async fn open(
         self: Arc<Self>,
         (mut stream, progress): Accepted,
+        stopping: GracefulShutdownSignal,
     ) -> Result<(Connection, Protocol, Option<SocketAddr>), DispatchError> {
         let mut address = stream.peer_addr().ok();
         if address.is_some_and(|peer| self.proxies.announces(peer.ip())) {
@@ -283,6 +289,13 @@ impl HttpServer {
         if self.tls.is_some() {
             let checked = timeout(self.handshake_time, expect_tls(&mut stream, &progress)).await;
             checked.map_err(io::Error::from)??;
+        } else if address.is_some_and(|peer| self.is_pooling(peer.ip())) {
+            // Proxies open connections ahead of need. The time for the head begins with it.
+            let mut first = [0];
+            tokio::select! {
+                _ = timeout(self.longest_keep_alive(), stream.peek(&mut first)) => {}
+                () = stopping.notified() => {}
+            }
         }
         let counted = Rc::clone(&progress);
         let stream = InspectReader::new(stream, move |input: &[u8]| {

@@ -32,7 +32,8 @@ export async function auditPages(browser, options, views) {
   assert.deepEqual(found, []);
 }
 
-async function faults(page) {
+/** Returns what is wrong with the open page. `impacts` are those of the violations that count. */
+export async function faults(page, impacts = ['serious', 'critical']) {
   const scroll = await page.evaluate(() => {
     const root = document.documentElement;
     return root.scrollWidth - root.clientWidth;
@@ -40,7 +41,7 @@ async function faults(page) {
   const wide = scroll > 0 ? [`${scroll} pixels wider than the window`] : [];
   await page.evaluate(AXE);
   const { violations } = await page.evaluate(() => axe.run());
-  const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
+  const serious = violations.filter(({ impact }) => impacts.includes(impact));
   const described = serious.map(({ id, help, nodes }) => `${id}: ${help}: ${nodes[0].html}`);
   return [...wide, ...described];
 }

@@ -13,7 +13,7 @@ import installers
 from cluster import Member, enable_cluster_listener, own_id, promote
 from fixtures import Case, World, vpn_directory
 from operators import ROLES, Operator, admin_token, record_tokens
-from processes import E2E, ENVIRONMENT, run, wait_until
+from processes import E2E, ENVIRONMENT, ROOT, run, wait_until
 
 SCREENSHOTS = E2E / "screenshots"
 SCENARIO_TIMEOUT_S = 600
@@ -75,6 +75,28 @@ class Browser(Case):
         dead = self.fill_pages()
         share = self.operator.mint("bob", uses=2, lifetime=40 * 86_400)
         self.run_scenario("pages", shareUrl=share.share_url, deadUrl=dead.share_url)
+
+    def test_the_pages_of_recipients_fit_a_phone_in_every_language(self):
+        world = self.enterContext(World())
+        logo = '<rect width="60" height="20" fill="#036"/><circle cx="10" cy="10" r="6" fill="#fc0"/>'
+        logo = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 60 20">{logo}</svg>'
+        (world.dir / "logo.svg").write_text(logo)
+        share = '[share]\nname = "Example Ltd."\ncontact = "+49 30 123456"\nlogo = "logo.svg"\n'
+        world.change("[limits]\n", f"{share}[limits]\n")
+        world.serve("--log-level", "info")
+        live, dead = world.mint(uses=22, expires="50h", network="127.0.0.0/8"), world.mint()
+        world.download(dead.token)
+        sheet = world.dir / "sheet.html"
+        world.must("mint", "--csv", "-", "--sheet", sheet, input="user,language\nalice,ar\nbob,de\n")
+        self.run_scenario(
+            "recipients",
+            world,
+            languages=[path.name for path in (ROOT / "locales").iterdir()],
+            shareUrl=live.share_url,
+            downloadUrl=live.download_url,
+            deadUrl=dead.download_url,
+            sheetUrl=sheet.as_uri(),
+        )
 
     def test_the_nodes_page_shows_members_and_alarms(self):
         first = self.enterContext(enable_cluster_listener(World()))
