@@ -11,6 +11,7 @@ import json
 import re
 import sys
 from pathlib import Path
+from typing import Any
 
 OUTPUT = Path(__file__).parent.parent / "src" / "public" / "bots.txt"
 
@@ -46,7 +47,7 @@ MORE = [
 ]
 
 
-def names_of(pattern):
+def names_of(pattern: str) -> set[str]:
     """Returns texts of which a header has one if the pattern matches."""
     if choice := re.search(r"(?<!\\)\(([^()]*\|[^()]*)\)", pattern):
         options = [re.sub(r"^\[\^.\]$|^[\^ ]$", "", one) for one in choice[1].split("|")]
@@ -61,7 +62,7 @@ def names_of(pattern):
     return {name for one in options for name in names_of(before + one + after)}
 
 
-def names_in(entry):
+def names_in(entry: dict[str, Any]) -> set[str]:
     """Returns the names of an entry, also with the start of the words that its examples
     have them in."""
     pattern = entry["pattern"]
@@ -78,7 +79,7 @@ def names_in(entry):
     return names.union(*words)
 
 
-def main():
+def main() -> None:
     package = Path(sys.argv[1])
     version = json.loads((package / "package.json").read_text())["version"]
     entries = json.loads((package / "crawler-user-agents.json").read_text())

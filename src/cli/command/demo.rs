@@ -90,6 +90,8 @@ A link for alice, good for one download within an hour:
   fetch it    {download}
   share it    {share}
 
+Send only the share link by mail or chat: a preview can spend the others.
+
 Fetch it:
 
   echo 'url = \"{download}\"' | curl -sS --cacert {dir}/tls/cert.pem -K -

@@ -206,7 +206,7 @@ fn a_client_over_its_rate_gets_429_with_retry_after() {
 }
 
 #[test]
-fn outside_rest_browsers_get_a_page_and_programs_a_line() {
+fn browsers_get_a_page_and_programs_a_line_or_xml() {
     let server = Fixture::new().open();
     let text = server.ask("GET", "/nothing", &["Accept: */*"]);
     assert_eq!((text.status, text.body.as_str()), (404, "there is no such page\n"));
@@ -214,6 +214,6 @@ fn outside_rest_browsers_get_a_page_and_programs_a_line() {
     let page = server.ask("GET", "/nothing", &["Accept: text/html,*/*;q=0.8"]);
     assert_eq!(page.header("content-type"), Some("text/html; charset=utf-8"));
     assert!(page.body.starts_with("<!doctype html>"));
-    let rest = server.ask("GET", "/rest/nothing", &["Accept: text/html"]);
+    let rest = server.ask("GET", "/rest/nothing", &["Accept: */*"]);
     assert_refused(&rest, 404, "Not Found", "there is no such page");
 }

@@ -1,6 +1,6 @@
 """Prints, for each profile, whether NetworkManager's own plug-in imports it.
 
-    importer.py PLUGIN FILE...
+importer.py PLUGIN FILE...
 """
 
 import ctypes

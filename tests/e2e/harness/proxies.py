@@ -98,7 +98,9 @@ class Proxy:
         homes = dict.fromkeys(["HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"], str(self.dir))
         with (self.dir / "output.log").open("w") as log:
             environment = ENVIRONMENT | homes
-            process = subprocess.Popen(command, cwd=self.dir, env=environment, stdout=log, stderr=log)
+            process = subprocess.Popen(
+                command, cwd=self.dir, env=environment, stdout=log, stderr=log
+            )
         try:
             wait_until(f"{self.heading} to answer", lambda: self.is_ready(process))
             yield self

@@ -118,7 +118,9 @@ class BehindAProxy(Front):
             ("PUT", [], 405, 'reason="method"'),
             ("PROXY TCP4 192.0.2.7 127.0.0.1 1 2\r\nGET", [], 400, "unexpected-proxy-header"),
         ]:
-            self.assertEqual(self.world.get(link, method, [CLIENT, *headers]).status, status, reason)
+            self.assertEqual(
+                self.world.get(link, method, [CLIENT, *headers]).status, status, reason
+            )
             self.assert_logged(self.world, reason)
         with self.assertRaises(OSError):
             ssl.create_default_context().wrap_socket(self.connect(self.world), server_hostname="x")

@@ -70,7 +70,9 @@ class WrongPlaces(Case):
         java = "Accept: text/html, image/gif, image/jpeg, */*; q=0.2"
         for link in (f"{REST}?token={token}", f"{REST}/{token}"):
             page = self.world.get(link, headers=[BROWSER])
-            self.assertEqual(page.comparable, self.world.get(f"/t/{token}", "GET", [BROWSER]).comparable)
+            self.assertEqual(
+                page.comparable, self.world.get(f"/t/{token}", "GET", [BROWSER]).comparable
+            )
             self.assertIn("localhost\n", text_of(page))
             self.assertIn("Ask your administrator", text_of(page))
             for headers in ([], ["Accept: */*"], [java], [BROWSER, "User-Agent: openvpn-gui/1.0"]):
@@ -81,7 +83,9 @@ class WrongPlaces(Case):
         for agent in IN_APP:
             for link in (f"/t/{token}", f"{REST}?token={token}"):
                 page = self.world.get(link, headers=[BROWSER, f"User-Agent: {agent}"])
-                self.assertRegex(text_of(page), "(?s)Open this page in your browser.*Download", agent)
+                self.assertRegex(
+                    text_of(page), "(?s)Open this page in your browser.*Download", agent
+                )
         safari = [BROWSER, f"User-Agent: {IPHONE} Version/18.5 Mobile/15E148 Safari/604.1"]
         self.assertNotIn("browser", text_of(self.world.get(f"/t/{token}", headers=safari)))
         self.assert_profile(self.world.get(f"{REST}?token={token}", headers=safari))
@@ -98,7 +102,9 @@ class WrongPlaces(Case):
         ]:
             form = urllib.parse.urlencode({"link": link}).encode()
             headers = ["Content-Type: application/x-www-form-urlencoded"]
-            head = request("/openvpn-api/profile", "POST", [*headers, f"Content-Length: {len(form)}"])
+            head = request(
+                "/openvpn-api/profile", "POST", [*headers, f"Content-Length: {len(form)}"]
+            )
             self.assertEqual(self.world.send(head + form).header("Location"), f"/t/{minted.token}")
 
     def test_every_page_is_in_the_language_of_the_browser(self):
