@@ -100,6 +100,9 @@ pub mod issuing;
 pub mod ledger;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
+pub mod mail;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod metrics;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]

@@ -49,6 +49,8 @@ pub(super) enum AdminError {
     Method,
     #[error("this node does not mint")]
     NoSigningKey,
+    #[error("this node mails no links")]
+    NoMail,
     #[error("this node does not trust its own signing key")]
     UntrustedSigningKey,
     #[error("the user is blocked")]
@@ -151,6 +153,7 @@ impl AdminError {
                 "no_signing_key",
                 "run `jeton mint` where the key is, or set `admin.signing_key` on this node",
             ),
+            Self::NoMail => ("no_mail", "set [mail] on this node; `jeton mail test` tries it"),
             Self::UntrustedSigningKey => (
                 "untrusted_signing_key",
                 "copy its public half into the directory `profile` of `keys.trusted`",
@@ -278,6 +281,7 @@ impl ResponseError for AdminError {
             Self::OwnKey
             | Self::SharedTlsKey
             | Self::NoSigningKey
+            | Self::NoMail
             | Self::UntrustedSigningKey
             | Self::Blocked
             | Self::Dead(_)

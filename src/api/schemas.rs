@@ -13,6 +13,8 @@ use utoipa::{PartialSchema, ToSchema};
 use crate::activity::EventName;
 use crate::ledger::{Cursor, DownloadCursor, MemberRole, NodeId, Note, StateFilter, TokenState};
 use crate::profile::DownloadName;
+use crate::share::Language;
+use crate::text::mail_address::MailAddress;
 use crate::text::plain_text::{INVISIBLE, STEERING};
 use crate::token::{
     AdminRole, Batch, IpNetwork, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, ProfileKind,
@@ -107,6 +109,12 @@ schemas! {
         .max_length(Some(Note::LEN_MAX))
         .pattern(Some(format!("^[^{}]*$", class_of(&STEERING))))
         .examples(["for her phone"]);
+    MailAddress, "MailAddress": text("One mail address, without a name, quotes or comments.")
+        .max_length(Some(MailAddress::LEN_MAX))
+        .pattern(Some(format!("^{}@{}$", dotted(r#"",()/:;<>@\[\\\]|"#), dotted(r"!-,/:-@\[-`{-~"))))
+        .examples(["alice@example.com"]);
+    Language, "Language": text("A language in which jeton writes to users.")
+        .enum_values(Some(Language::all().map(Language::tag)));
     IpNetwork, "Network": text("An IPv4 or IPv6 network, with all bits after its prefix zero.")
         .format(custom("ip-network"))
         .examples(["192.0.2.0/24"]);
@@ -169,6 +177,12 @@ fn words_without(characters: &str) -> String {
     format!(r"^(?!\.{{1,2}}$){word}(?: {word})*$")
 }
 
+/// Returns the pattern of visible words between single dots, without this punctuation.
+fn dotted(punctuation: &str) -> String {
+    let word = format!("[^ .{punctuation}{}{}]+", class_of(&STEERING), class_of(&INVISIBLE));
+    format!(r"{word}(?:\.{word})*")
+}
+
 /// Returns `ranges` as they stand in a character class of a regular expression (ECMA-262), without
 /// those beyond the basic multilingual plane: programs write these in different ways.
 fn class_of(ranges: &[RangeInclusive<char>]) -> String {
@@ -219,7 +233,7 @@ mod tests {
             let (start, end) = (u32::from(*range.start()), u32::from(*range.end()));
             [start.wrapping_sub(1), start, end, end + 1].into_iter().filter_map(char::from_u32)
         });
-        let others = "./\\+-_=0aAfFgGzZ \u{e9}\u{1f600}".chars();
+        let others = (' '..='~').chain(['\u{e9}', '\u{1f600}']);
         let mut texts: Vec<String> = ["", ".", "..", "...", good].map(str::to_owned).into();
         texts.extend([1, 127, 128, 129, 200, 201].map(|length| "x".repeat(length)));
         for c in around.chain(others) {
@@ -250,6 +264,7 @@ mod tests {
         compare::<DownloadCursor>("7.3f2a9c01.CQkJCQEBAQEBAQEBAQEBAQ.12");
         compare::<DownloadName>("CQkJCQEBAQEBAQEBAQEBAQ/12");
         compare::<Note>("for her phone");
+        compare::<MailAddress>("a.b@c.d");
     }
 
     #[test]

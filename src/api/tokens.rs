@@ -6,6 +6,8 @@ use utoipa::ToSchema;
 use super::plain::plain_note;
 use super::schemas;
 use crate::ledger::{Cursor, Note, TokenState};
+use crate::share::Language;
+use crate::text::mail_address::MailAddress;
 use crate::token::{
     Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, UnixSeconds, UseLimit,
     UserName,
@@ -135,6 +137,10 @@ pub(crate) struct NewToken {
     pub(crate) network: Option<IpNetwork>,
     /// What lists show beside it.
     pub(crate) note: Option<Note>,
+    /// The address to mail its share link to, if the node has `[mail]`.
+    pub(crate) email: Option<MailAddress>,
+    /// The language of that mail; the default is the first of `share.languages`.
+    pub(crate) language: Option<Language>,
 }
 
 /// A token to mint, in the words of Access Server.
@@ -165,4 +171,21 @@ pub(crate) struct MintedToken {
     pub(crate) scan_url: String,
     /// The QR code, a complete SVG document.
     pub(crate) qr_svg: String,
+    /// What became of the mail, if the request has `email`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) mail: Option<MailReport>,
+}
+
+/// What became of the mail with a link. The token works either way.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct MailReport {
+    pub(crate) to: MailAddress,
+    /// Whether the mail server has accepted the mail.
+    pub(crate) sent: bool,
+    /// Why it has not; `null` if it has.
+    #[schema(required = true)]
+    pub(crate) problem: Option<String>,
+    /// What to do about that.
+    #[schema(required = true)]
+    pub(crate) hint: Option<String>,
 }

@@ -1,28 +1,21 @@
 //! Where the admin API of a node is: at a socket of this machine, or at a URL.
 
-use std::path::{Path, PathBuf};
+use std::fmt;
+use std::path::PathBuf;
 use std::str::FromStr;
-use std::sync::Arc;
 use std::time::Duration;
-use std::{env, fmt, fs};
 
-use rustls::crypto::aws_lc_rs;
 use thiserror::Error;
 use ureq::Agent;
-use ureq::tls::{PemItem, RootCerts, TlsConfig, parse_pem};
 use ureq::unversioned::resolver::DefaultResolver;
 
 use super::socket_transport::SocketConnector;
+use crate::net::trusted_roots;
 use crate::token::url::PublicUrl;
 
 /// The timeouts for a connection and for a whole response.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Where distributions keep the certificates of the authorities that they trust: Debian, Fedora,
-/// Alpine.
-const ROOTS: [&str; 3] =
-    ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
 
 /// Where the admin API of a node is.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -76,7 +69,7 @@ impl Endpoint {
                 Agent::with_parts(config.build(), connector, DefaultResolver::default())
             }
             Self::Url(NodeUrl(url)) if url.starts_with("https:") => {
-                config.tls_config(tls()).build().new_agent()
+                config.tls_config(trusted_roots::with(&[])).build().new_agent()
             }
             Self::Url(_) => config.build().new_agent(),
         }
@@ -105,28 +98,6 @@ impl FromStr for NodeUrl {
             || url.host().parse().is_ok_and(|host: std::net::IpAddr| host.is_loopback());
         is_loopback.then(|| Self(url.to_string().replacen("https", "http", 1))).ok_or(NodeUrlError)
     }
-}
-
-/// Returns a configuration that trusts the authorities that this machine trusts, or those in the
-/// file that `SSL_CERT_FILE` names.
-pub(crate) fn tls() -> TlsConfig {
-    let roots = match env::var_os("SSL_CERT_FILE") {
-        Some(file) => fs::read(file).ok(),
-        None => ROOTS.iter().map(Path::new).find_map(|file| fs::read(file).ok()),
-    };
-    tls_trusting(&roots.unwrap_or_default())
-}
-
-/// Returns a configuration that trusts the certificates in `roots`, which is PEM.
-pub(crate) fn tls_trusting(roots: &[u8]) -> TlsConfig {
-    let certificates = parse_pem(roots).filter_map(|item| match item {
-        Ok(PemItem::Certificate(certificate)) => Some(certificate),
-        Ok(_) | Err(_) => None,
-    });
-    TlsConfig::builder()
-        .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
-        .root_certs(RootCerts::Specific(Arc::new(certificates.collect())))
-        .build()
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use super::error::{ConfigFault, Origin};
 use super::setting::{FromSetting, Raw};
 
 /// The variables that are not settings.
-const OTHER_VARIABLES: [&str; 2] = ["JETON_CONFIG", "JETON_PASSPHRASE"];
+const OTHER_VARIABLES: [&str; 3] = ["JETON_CONFIG", "JETON_MAIL_PASSWORD", "JETON_PASSPHRASE"];
 
 /// An unknown variable that is at most this many edits from a real one is taken for a typing error.
 const TYPO_EDITS_MAX: usize = 2;

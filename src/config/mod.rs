@@ -14,6 +14,7 @@ mod error;
 pub mod fuzzing;
 mod limits;
 mod log;
+mod mail;
 mod openvpn;
 mod profiles;
 mod setting;
@@ -29,6 +30,7 @@ use std::path::{Path, PathBuf};
 use rustix::process::geteuid;
 
 use crate::failure::Failure;
+use crate::mail::{MailConfig, Mailer};
 use crate::os::file_access;
 use crate::share::ShareConfig;
 use crate::token::IpNetwork;
@@ -94,6 +96,8 @@ pub struct Config {
     pub gate_status: Option<PathBuf>,
     /// How to log.
     pub log: LogConfig,
+    /// How links are mailed, if they are.
+    pub mail: Option<MailConfig>,
     /// A line for each unknown `JETON_*` variable that is ignored.
     pub warnings: Vec<String>,
 }
@@ -159,6 +163,12 @@ impl Config {
             format!("`{key}` is not set in {}", self.name()),
             format!("set {place}{variable}; `jeton config example` shows how"),
         )
+    }
+
+    /// Opens what mails the links to `public_url`.
+    pub(crate) fn mailer(&self, public_url: &PublicUrl) -> Result<Mailer, Failure> {
+        let mail = self.mail.as_ref().ok_or_else(|| self.missing("mail.host"))?;
+        Mailer::open(mail, self.share.open()?, public_url.host())
     }
 
     /// Returns the users who, like root, may change what the node trusts: the one that runs this
@@ -252,6 +262,7 @@ impl Config {
             gate_crl: settings.take_path("gate.crl"),
             gate_status: settings.take_path("gate.status"),
             log: LogConfig::read(settings),
+            mail: mail::read(settings),
             // Last, because the keys are known only when they are taken.
             warnings: settings.warnings(),
         }

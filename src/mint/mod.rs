@@ -93,6 +93,11 @@ impl Minter {
         self.key.verifying_key().id()
     }
 
+    /// Returns the start of its links.
+    pub(crate) const fn public_url(&self) -> &PublicUrl {
+        &self.public_url
+    }
+
     /// Signs `claims`, as [`sign`] does.
     ///
     /// # Errors

@@ -4,6 +4,7 @@ pub(crate) mod connection_limit;
 pub(crate) mod http_server;
 pub(crate) mod rate_limit;
 pub mod tls;
+pub(crate) mod trusted_roots;
 pub(crate) mod web_security;
 
 #[doc(hidden)]

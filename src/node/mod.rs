@@ -12,6 +12,7 @@ pub(crate) mod audit_target;
 pub(crate) mod cluster_link;
 pub(crate) mod core_dump;
 pub(crate) mod logging;
+mod mailer;
 mod minter;
 mod open_files;
 pub(crate) mod opening;
@@ -145,6 +146,7 @@ impl Node {
             certificate.clone().map(|served| served as _),
         ));
         admin_door.mint_with(minter);
+        admin_door.mail_with(mailer::open(&config, &public_url));
         let services = Services {
             vpn_watch: VpnWatch::new(&config),
             config,

@@ -174,6 +174,7 @@ impl Services {
     /// or the file is gone, as after `jeton key retire`. An old key that is no longer trusted stays
     /// as well, but its tokens are rejected before they leave the node.
     fn reload_minter(&self, config: &Config) {
+        self.admin_door.mail_with(super::mailer::open(config, &self.public_url));
         match minter::open(config, &self.redeemer.keys(), &self.public_url) {
             Ok(Some(minter)) => {
                 tracing::info!(key_id = %minter.key_id(), "signing key reloaded");

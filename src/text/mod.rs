@@ -5,6 +5,8 @@ pub(crate) mod cell;
 pub mod encoding;
 pub mod format_version;
 #[cfg(feature = "server")]
+pub(crate) mod mail_address;
+#[cfg(feature = "server")]
 pub(crate) mod percent;
 pub mod plain_text;
 #[cfg(feature = "server")]

@@ -329,7 +329,7 @@ async function create() {
     field.focus();
     return;
   }
-  const { hours, uses, unlimited, note } = createForm;
+  const { hours, uses, unlimited, note, email, language } = createForm;
   const body = {
     user: createForm.dataset.user,
     profile_type: $(":checked[name=profile_type]", createForm).value,
@@ -337,6 +337,7 @@ async function create() {
     uses: unlimited.checked ? "unlimited" : uses.valueAsNumber,
   };
   if (note.value.trim()) body.note = note.value.trim();
+  if (email?.value.trim()) Object.assign(body, { email: email.value.trim(), language: language.value });
   try {
     showLinks(await api("POST", "tokens", body));
   } catch (error) {
@@ -371,14 +372,29 @@ function showLinks(token) {
   image.setAttribute("role", "img");
   image.setAttribute("aria-label", "QR code that imports this profile into OpenVPN Connect");
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
-  isCopied = false;
+  showMail(token.mail);
+  // A link that was mailed is not lost when the dialog closes.
+  isCopied = token.mail?.sent === true;
   createDialog.close();
   const opener = document.activeElement;
   open(linksDialog, opener);
   $("h2", linksDialog).focus();
 }
 
+/** Says what became of the mail of a new token, if there was one. */
+function showMail(mail) {
+  const [mailed, problem] = [$("[data-mailed]", linksDialog), $("[data-not-mailed]", linksDialog)];
+  mailed.hidden = !mail?.sent;
+  mailed.textContent = mail?.sent ? `The mail server has accepted the mail to ${mail.to}.` : "";
+  problem.hidden = true;
+  if (mail && !mail.sent) {
+    showError(problem, { message: `The link works, but was not mailed: ${mail.problem}`, hint: mail.hint });
+  }
+}
+
 if (createForm) {
+  const names = new Intl.DisplayNames("en", { type: "language" });
+  for (const option of $$("#language option")) option.textContent = names.of(option.value);
   createForm.addEventListener("submit", (event) => {
     event.preventDefault();
     busy($("[type=submit]", createForm), create);

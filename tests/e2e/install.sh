@@ -98,6 +98,12 @@ install_deny() {
     fi
 }
 
+has_mailpit() { [ -x .tools/mailpit/bin/mailpit ]; }
+install_mailpit() {
+    command -v micromamba >/dev/null || give_up micromamba 'install it, for mailpit from conda-forge'
+    micromamba create -q -y -p "$PWD/.tools/mailpit" -c conda-forge mailpit=1.30.1
+}
+
 has_targets() { ../../xtask/portable.sh --ready; }
 install_targets() { ../../xtask/portable.sh --install; }
 
@@ -143,6 +149,7 @@ provide() {
 provide packages "$(missing_packages | paste -sd ' ')"
 if wants python lint e2e system bench; then provide venv 'the packages of tests/e2e/requirements.txt'; fi
 if wants e2e system; then provide playwright 'the packages of tests/e2e/browser/package-lock.json'; fi
+if wants e2e; then provide mailpit mailpit; fi
 if wants lint; then
     provide deny cargo-deny
     provide targets 'the standard libraries for Windows and macOS'

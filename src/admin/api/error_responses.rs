@@ -58,7 +58,7 @@ errors! {
     MintErrors = BODY,
         ("403", "The role of the admin token may not do this, or the user may not have autologin"),
         ("404", "There is no profile to deliver"),
-        ("409", "This node does not mint, or the token would give no profile"),
+        ("409", "This node does not mint or does not mail, or the token would give no profile"),
         ("500", "The profiles cannot be read, or the clock of the node is wrong"),
         ("503", "The ledger cannot answer now, or the node has no randomness");
 }

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::body::RequestBody;
 use super::error_responses::MintErrors;
 use super::fields::{Fields, integer};
+use super::mailing::MailRequest;
 use crate::admin::door::{AdminDoor, Changeable, Operator};
 use crate::admin::error::AdminError;
 use crate::admin::request_fault::RequestFault;
@@ -20,6 +21,7 @@ use crate::ledger::{LedgerError, Note};
 use crate::mint::{Minted, Minter, Order};
 use crate::os::random;
 use crate::redeem::{Attempt, Intent, Refusal};
+use crate::share::Language;
 use crate::text::qr::QrDrawing;
 use crate::token::{AdminRole, Lifetime, ProfileKind, UseLimit};
 
@@ -29,7 +31,8 @@ const A_SECOND: Duration = Duration::from_secs(1);
 /// Mint a token
 ///
 /// The token is in the ledger before the response is sent. A token that would give no profile is
-/// not minted. Role: operator.
+/// not minted. With `email`, its share link is mailed; `mail.sent` says whether that worked. Role:
+/// operator.
 #[utoipa::path(
     post,
     path = "/api/v1/tokens",
@@ -44,8 +47,9 @@ pub(super) async fn mint(
 ) -> Result<HttpResponse, AdminError> {
     let operator = door.enter(&request, AdminRole::Operator)?;
     let new = Fields::of_body(&request, &body)?.read(NewToken::read)?;
+    let mail = new.email.clone().map(|to| MailRequest::new(&door, to, new.language)).transpose()?;
     let (order, note) = new.order();
-    mint_and_record(&door, operator, order, note).await
+    mint_and_record(&door, operator, order, note, mail).await
 }
 
 /// Mint a token in the words of Access Server
@@ -66,7 +70,7 @@ pub(super) async fn token_url(
 ) -> Result<HttpResponse, AdminError> {
     let operator = door.enter(&request, AdminRole::Operator)?;
     let new = Fields::of_body(&request, &body)?.read(NewTokenUrl::read)?;
-    mint_and_record(&door, operator, new.order(), Note::default()).await
+    mint_and_record(&door, operator, new.order(), Note::default(), None).await
 }
 
 async fn mint_and_record(
@@ -74,17 +78,23 @@ async fn mint_and_record(
     operator: Operator,
     order: Order,
     note: Note,
+    mail: Option<MailRequest>,
 ) -> Result<HttpResponse, AdminError> {
     let minter = door.minter.load_full().ok_or(AdminError::NoSigningKey)?;
     let minted = mint_usable(door, &minter, order).await?;
     let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
     let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
     let (kind, user) = (minted.kind, &minted.claims.user);
-    let what = format!("minted {kind} token {} for {user}", minted.claims.nonce);
+    let to = mail.as_ref().map(|mail| format!(", to be mailed to {}", mail.to)).unwrap_or_default();
+    let what = format!("minted {kind} token {} for {user}{to}", minted.claims.nonce);
     let (record, kept_note) = (minted.record(), note.clone());
     let record = |node: Changeable| async move { node.ledger.record(record, kept_note).await };
     door.change(operator, what, record).await?;
-    let response = MintedToken::of(minted, note, qr_svg);
+    let mail = match mail {
+        Some(mail) => Some(mail.send(&minted).await?),
+        None => None,
+    };
+    let response = MintedToken { mail, ..MintedToken::of(minted, note, qr_svg) };
     Ok(HttpResponse::build(StatusCode::CREATED).json(response))
 }
 
@@ -153,11 +163,17 @@ impl NewToken {
             uses: uses(fields)?,
             network: fields.optional("network")?,
             note: fields.optional("note")?,
+            email: fields.optional("email")?,
+            language: fields.one_of(
+                "language",
+                &Language::all().collect::<Vec<_>>(),
+                Language::tag,
+            )?,
         })
     }
 
     fn order(self) -> (Order, Note) {
-        let Self { user, profile_type, lifetime, uses, network, note } = self;
+        let Self { user, profile_type, lifetime, uses, network, note, .. } = self;
         let kind = profile_type.unwrap_or_default();
         (Order { user, kind, lifetime, uses, network }, note.unwrap_or_default())
     }
@@ -210,6 +226,7 @@ impl MintedToken {
             share_url: links.share,
             scan_url: links.scan,
             qr_svg,
+            mail: None,
         }
     }
 }

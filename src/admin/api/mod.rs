@@ -16,6 +16,7 @@ mod health;
 mod inspect;
 mod invites;
 mod loss;
+mod mailing;
 mod members;
 mod metrics;
 mod mint;

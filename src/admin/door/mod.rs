@@ -15,6 +15,7 @@ use crate::activity::Activity;
 use crate::admin::error::NoInvitation;
 use crate::admin::session::Sessions;
 use crate::ledger::{Ledger, Membership};
+use crate::mail::Mailer;
 use crate::metrics::Metrics;
 use crate::mint::Minter;
 use crate::redeem::Redeemer;
@@ -41,6 +42,8 @@ pub struct AdminDoor {
     pub(super) certificate: Option<Arc<dyn ServedCertificate>>,
     /// `None` if this node has no signing key.
     pub(super) minter: ArcSwapOption<Minter>,
+    /// `None` if this node mails no links.
+    pub(super) mailer: ArcSwapOption<Mailer>,
     /// The sessions of the pages.
     pub(super) sessions: Sessions,
     /// How the profiles and the VPN servers of this machine disagree.
@@ -94,6 +97,7 @@ impl AdminDoor {
             metrics,
             certificate,
             minter,
+            mailer: ArcSwapOption::empty(),
             sessions,
             findings: ArcSwap::default(),
             gate_faults: GateFaults::default(),
@@ -103,6 +107,11 @@ impl AdminDoor {
     /// Mints with `minter` from now on, or no longer.
     pub fn mint_with(&self, minter: Option<Minter>) {
         self.minter.store(minter.map(Arc::new));
+    }
+
+    /// Mails with `mailer` from now on, or no longer.
+    pub(crate) fn mail_with(&self, mailer: Option<Mailer>) {
+        self.mailer.store(mailer.map(Arc::new));
     }
 
     /// Returns the key that this node mints with, if it has one.

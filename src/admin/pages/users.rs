@@ -15,6 +15,7 @@ use crate::admin::AdminDoor;
 use crate::api::users::{ProfileReadiness, UserInfo};
 use crate::humanize::{KindWords, Moment, counted};
 use crate::profile::Passwords;
+use crate::share::Language;
 use crate::token::{Lifetime, NewUserName, ProfileKind, TrustedKeys as _, UnixSeconds, UserName};
 
 /// The number of users on a page.
@@ -45,6 +46,8 @@ struct UsersPage<'a> {
     any_user: bool,
     kinds: Vec<(ProfileKind, KindWords)>,
     hours_max: u32,
+    /// The usual language of mails; `None` if this node sends none.
+    mail_language: Option<Language>,
 }
 
 /// Whether this node can mint, and if not, why.
@@ -119,6 +122,7 @@ pub(super) async fn show(
         any_user,
         kinds: kinds(door.redeemer.passwords()),
         hours_max: Lifetime::MAX.seconds() / 3_600,
+        mail_language: door.mailer.load().as_ref().map(|mailer| mailer.language()),
     };
     Ok(html(StatusCode::OK, &page)?)
 }

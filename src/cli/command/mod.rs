@@ -18,6 +18,7 @@ mod inspect;
 mod key;
 mod ledger;
 mod list;
+mod mail;
 mod man;
 mod mint;
 mod revoke;
@@ -36,6 +37,7 @@ pub(crate) enum CliCommand {
     Demo(demo::DemoArgs),
     Serve(serve::ServeArgs),
     Mint(mint::MintArgs),
+    Mail(mail::MailArgs),
     Inspect(inspect::InspectArgs),
     List(list::ListArgs),
     Revoke(revoke::RevokeArgs),
@@ -70,6 +72,7 @@ impl CliCommand {
             Self::Demo(args) => demo::run(args, global),
             Self::Serve(args) => serve::run(&args, global),
             Self::Mint(args) => mint::run(&args, global),
+            Self::Mail(args) => mail::run(&args, global),
             Self::Inspect(args) => inspect::run(args, global),
             Self::List(args) => list::run(args, global),
             Self::Revoke(args) => revoke::run(args, global),

@@ -98,7 +98,7 @@ pub(crate) fn unknown_languages(recipients: &[Recipient], instead: Language) -> 
     let names: BTreeSet<_> = unknown.map(|(_, text, _)| format!("{text:.20}")).collect();
     let names: Vec<_> = names.iter().take(10).map(|name| format!("{name:?}")).collect();
     Some(format!(
-        "warning: jeton lacks the language {}, first in line {line}; such cards are in {instead}\n\
+        "warning: jeton lacks the language {}, first in line {line}; such people get {instead}\n\
          hint: {expected}",
         names.join(", ")
     ))

@@ -1,6 +1,7 @@
 //! Checks a configuration: required settings, and the files that settings name. It changes nothing.
 
 mod exposure;
+mod mail;
 mod tls;
 pub(crate) mod vpn;
 
@@ -89,6 +90,9 @@ pub(crate) fn of_node(
     if let Some(signing) = &config.keys.signing {
         faults.extend(private(signing, &config.users()));
     }
+    let (of_mail, about_mail) = mail::check(config);
+    faults.extend(of_mail);
+    warnings.extend(about_mail);
     (faults, warnings)
 }
 

@@ -10,9 +10,9 @@ use zeroize::Zeroizing;
 
 use super::check::{CheckResult, DoctorCheck};
 use super::routes;
-use crate::client::endpoint;
 use crate::client::health::{self, ProxyHeader};
 use crate::config::Config;
+use crate::net::trusted_roots;
 use crate::os::input;
 use crate::token::Token;
 use crate::token::url::{PublicUrl, REST_PATH};
@@ -91,7 +91,7 @@ pub(super) fn node(config: &Config) -> DoctorCheck {
 pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<LinkWay>) {
     let say = |result: CheckResult, what: &str| result.of("links", format!("{url} {what}"));
     let proxy = "check that `public_url`, DNS and a proxy, if there is one, lead to this node";
-    let way = LinkWay::public(url, endpoint::tls());
+    let way = LinkWay::public(url, trusted_roots::with(&[]));
     let error = match way.readiness() {
         Ok(200) => return (say(CheckResult::Ok, "answers, with a trusted certificate"), Some(way)),
         // A proxy need not pass this path on.
@@ -127,7 +127,7 @@ pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<Li
     };
     let own = config.public.tls_cert.as_ref();
     let own = own.and_then(|path| input::bytes(path, input::KEY_MAX).ok());
-    let pinned = own.map(|pem| LinkWay::public(url, endpoint::tls_trusting(&pem)));
+    let pinned = own.map(|pem| LinkWay::public(url, trusted_roots::only(&pem, &[])));
     (check.hint(hint), pinned.filter(|way| way.readiness().is_ok()))
 }
 

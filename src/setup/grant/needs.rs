@@ -32,9 +32,12 @@ impl Needs {
             &config.public.tls_key,
             &config.admin.signing_key,
             &config.gate_status,
+            &config.share.logo,
         ];
         let mut needs =
             Self { own: single.into_iter().flatten().cloned().collect(), ..Self::default() };
+        let mail = config.mail.iter().filter(|_| config.admin.signing_key.is_some());
+        needs.own.extend(mail.flat_map(|mail| mail.files()).map(PathBuf::from));
         let trusted = &config.keys.trusted;
         needs.own.insert(trusted.clone());
         needs.own.extend(KeyPurpose::ALL.map(|purpose| trusted.join(purpose.as_str())));

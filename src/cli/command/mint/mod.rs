@@ -1,6 +1,7 @@
 //! `jeton mint`: mints tokens offline, for users or for each line of a file.
 
 mod dry_run;
+mod mailing;
 mod refused;
 mod show;
 
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
 
+use self::mailing::{Mailed, Mailing, MailingArgs};
 use crate::cli::global::{Global, LazyConfig};
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::format::MintFormat;
@@ -21,13 +23,13 @@ use crate::config::{Config, source};
 use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::ledger::Note;
-use crate::mint::Order;
 use crate::mint::bulk::orders_csv::Orders;
 use crate::mint::bulk::sheet::SheetDesign;
 use crate::mint::bulk::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv, sheet};
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
+use crate::mint::{Minter, Order};
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::{processors, random};
 use crate::profile::{Passwords, ProfileError};
@@ -45,7 +47,8 @@ Examples:
   jeton mint --user alice --uses unlimited --expires 2026-12-01T12:00Z
   jeton mint --user alice --qr                         with a QR code for the phone
   jeton mint --user alice --record --note 'new phone'  in `jeton list` at once
-  jeton mint --user alice --format share | mail -s VPN alice@example.com
+  jeton mint --user alice --mail alice@example.com     mail the share link
+  jeton mint --csv people.csv --mail --expires 7d      to each address in the column email
   jeton mint --csv people.csv > links.csv              a link for each line, in one batch
   jeton mint --csv export.xlsx --dry-run               who would get what
   jeton mint --csv entra.csv --user-column mail        name the column of the users
@@ -113,7 +116,7 @@ pub(crate) struct MintArgs {
     #[arg(long, value_name = "CIDR")]
     network: Option<IpNetwork>,
 
-    /// Output format [default: text; csv with --csv; none with --sheet]
+    /// Output format [default: text; csv with --csv; none with --sheet or --mail]
     #[arg(long, value_enum)]
     format: Option<MintFormat>,
 
@@ -133,6 +136,9 @@ pub(crate) struct MintArgs {
     /// Mint also for users without a profile, and do not ask the node whether the links work
     #[arg(long)]
     unchecked: bool,
+
+    #[command(flatten)]
+    mailing: MailingArgs,
 
     #[command(flatten)]
     minter: MinterArgs,
@@ -160,12 +166,14 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     if !args.unchecked {
         refused::warn(&args.users, args.profile_type, global, now);
     }
+    let mailing = args.mailing.open(args.csv.as_deref(), &orders, args.language, global)?;
     if args.dry_run {
         return dry_run::show(&orders, args.format, now);
     }
     let Orders { count, ref other_columns, ref remarks, .. } = orders;
     let minter = args.minter.open(global)?;
-    let batch = Batch(random::bytes()?);
+    let resumed = mailing.as_ref().and_then(|mailing| mailing.batch(now));
+    let batch = resumed.unwrap_or(Batch(random::bytes()?));
     let mut parts = mint_in_parts(&minter, orders.rows(), batch, now).peekable();
     if let Some(recorder) = recorder.as_ref().filter(|_| !args.unchecked)
         && let Some(Ok(part)) = parts.peek()
@@ -174,6 +182,9 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
         recorder.check(first, is_given)?;
     }
     let mut parts: MintedParts<'_> = Box::new(parts);
+    if let Some(mailing) = mailing {
+        return args.mail(mailing, &minter, parts, &orders, recorder.as_ref());
+    }
     // Write the sheet first: if this fails, no link was shown.
     if let Some(path) = &args.sheet {
         let minted = write_sheet(path, parts, count, &args.design(global, passwords)?)?;
@@ -315,6 +326,22 @@ impl MintArgs {
         Ok((tokens, notes))
     }
 
+    /// Mails the links. Shows and records those that were mailed, even if others were not.
+    fn mail(
+        &self,
+        mailing: Mailing,
+        minter: &Minter,
+        parts: MintedParts<'_>,
+        orders: &Orders<'_>,
+        recorder: Option<&Recorder>,
+    ) -> Result<(), Failure> {
+        orders.remarks.iter().for_each(|remark| output::remark(remark));
+        let Mailed { part, result } = mailing.send(minter, parts, self.format.is_some())?;
+        let (count, parts) = (part.links.len(), Box::new(iter::once(Ok(part))));
+        let (tokens, notes) = self.show(parts, count, &orders.other_columns, true)?;
+        result.and(recorder.map_or(Ok(()), |recorder| record(recorder, &tokens, &notes)))
+    }
+
     /// Returns how the sheet looks. A machine that only mints may have no configuration.
     fn design(&self, global: &Global, passwords: Passwords) -> Result<SheetDesign, Failure> {
         let sender = match Config::load(global.config.as_deref()) {
@@ -330,11 +357,12 @@ impl MintArgs {
         Ok(SheetDesign { sender, language, passwords })
     }
 
-    /// Returns the output format; `None` if the sheet is the only output.
+    /// Returns the output format; `None` if the links go only to the sheet or by mail.
     fn format(&self) -> Option<MintFormat> {
         match (self.format, &self.csv, &self.sheet) {
             (Some(format), ..) => Some(format),
             (None, _, Some(_)) => None,
+            (None, ..) if self.mailing.is_wanted() => None,
             (None, Some(_), None) => Some(MintFormat::Csv),
             (None, None, None) => Some(MintFormat::Text),
         }

@@ -1,0 +1,49 @@
+//! Mails the share link of a token that this node has just minted.
+
+use std::sync::Arc;
+
+use actix_web::web;
+
+use crate::admin::door::AdminDoor;
+use crate::admin::error::AdminError;
+use crate::api::tokens::MailReport;
+use crate::mail::{Destination, Mailer};
+use crate::mint::Minted;
+use crate::share::Language;
+use crate::text::mail_address::MailAddress;
+
+/// An address to mail a link to, at a node that can.
+pub(super) struct MailRequest {
+    mailer: Arc<Mailer>,
+    pub(super) to: MailAddress,
+    language: Option<Language>,
+}
+
+impl MailRequest {
+    pub(super) fn new(
+        door: &AdminDoor,
+        to: MailAddress,
+        language: Option<Language>,
+    ) -> Result<Self, AdminError> {
+        Ok(Self { mailer: door.mailer.load_full().ok_or(AdminError::NoMail)?, to, language })
+    }
+
+    /// Tries once, because an operator is waiting. A failure is no failure of the request: the token
+    /// is recorded by now, and the operator can pass its link on in another way.
+    pub(super) async fn send(self, minted: &Minted) -> Result<MailReport, AdminError> {
+        let Self { mailer, to, language } = self;
+        let letter = mailer.write(minted, &Destination::new(to.clone(), None, language));
+        let id = minted.claims.nonce;
+        // The result is logged even if the client has gone.
+        let send = move || {
+            let error = letter.and_then(|letter| mailer.send(&letter)).err();
+            match &error {
+                None => tracing::info!(%id, "link mailed"),
+                Some(error) => tracing::warn!(%id, error = error.what.as_str(), "link not mailed"),
+            }
+            error
+        };
+        let (problem, hint) = web::block(send).await?.map(|error| (error.what, error.hint)).unzip();
+        Ok(MailReport { to, sent: problem.is_none(), problem, hint })
+    }
+}

@@ -1,0 +1,90 @@
+//! `jeton mail test`: tries `[mail]`, and names what is wrong with it.
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use crate::cli::global::Global;
+use crate::cli::terminal::facts::Facts;
+use crate::cli::terminal::format::CheckFormat;
+use crate::cli::terminal::{output, table};
+use crate::failure::Failure;
+use crate::mail::settings::{Carrier, Security};
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::random;
+use crate::text::mail_address::MailAddress;
+use crate::token::Nonce;
+
+const EXAMPLES: &str = "\
+Examples:
+  jeton mail test you@example.com    send a mail without a link
+  jeton mail test                    connect, log in and name the sender, but send nothing
+
+Links are mailed by `jeton mint --mail`. `jeton config example` shows [mail].";
+
+/// Test the settings for mail
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct MailArgs {
+    #[command(subcommand)]
+    command: MailCommand,
+}
+
+#[derive(Subcommand)]
+enum MailCommand {
+    Test(MailTestArgs),
+}
+
+/// Send a test mail, and name what is wrong
+///
+/// Exits with 0 if the server has taken the mail. Only the recipient can tell whether it arrives.
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+struct MailTestArgs {
+    /// Recipient; one outside your own domain also tests whether the server relays
+    #[arg(value_name = "ADDRESS")]
+    to: Option<MailAddress>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = CheckFormat::Text)]
+    format: CheckFormat,
+}
+
+pub(crate) fn run(args: &MailArgs, global: &Global) -> Result<(), Failure> {
+    let MailCommand::Test(MailTestArgs { to, format }) = &args.command;
+    let config = global.load()?;
+    let public_url = config.public_url.as_ref().ok_or_else(|| config.missing("public_url"))?;
+    let mailer = config.mailer(public_url)?;
+    let mail = mailer.config();
+    let warnings = mail.warnings(&config.users());
+    warnings.iter().for_each(|warning| output::remark(&format!("warning: {warning}")));
+    let login = mailer.test(to.as_ref(), Nonce(random::bytes()?), SystemClock.now())?;
+    let security = match &mail.carrier {
+        Carrier::Smtp(server) => Some(match server.security {
+            Security::StartTls => "starttls",
+            Security::Tls => "tls",
+            Security::None => "none",
+        }),
+        Carrier::Sendmail(_) => None,
+    };
+    let (via, from) = (mail.carrier.to_string(), &mail.from);
+    if matches!(format, CheckFormat::Json) {
+        let result =
+            json!({"via": via, "security": security, "login": login, "from": from, "to": to});
+        return output::show(&table::to_json(&result)?);
+    }
+    let mut facts = Facts::default();
+    facts.add("via", via);
+    if let Some(security) = security {
+        facts.add("security", security);
+        facts.add("login", login.as_deref().unwrap_or("none"));
+    }
+    facts.add("from", from.as_str());
+    facts.add("to", to.as_ref().map_or("not tested", MailAddress::as_str));
+    output::show(&facts.to_text())?;
+    output::remark(if to.is_some() {
+        "The mail was accepted. Check that it arrives, and not as spam."
+    } else {
+        "Nothing was sent. Servers may refuse a sender only with a mail: jeton mail test ADDRESS"
+    });
+    Ok(())
+}

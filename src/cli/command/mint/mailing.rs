@@ -1,0 +1,308 @@
+//! `jeton mint --mail`: its options, its progress and its report.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use clap::{Args, ValueHint};
+use indicatif::ProgressBar;
+
+use crate::cli::global::Global;
+use crate::cli::terminal::facts::Facts;
+use crate::cli::terminal::table::Table;
+use crate::cli::terminal::{output, progress};
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::humanize::{counted, local_time};
+use crate::mail::journal::Journal;
+use crate::mail::recipients::{self, MAILS_MAX, Posting, PostingState};
+use crate::mail::run::{MailRun, RunEvent};
+use crate::mail::{Destination, Mailer};
+use crate::mint::Minter;
+use crate::mint::bulk::orders_csv::Orders;
+use crate::mint::bulk::{MintedPart, MintedParts, Recipient, sheet};
+use crate::os::clock::SystemClock;
+use crate::share::Language;
+use crate::text::mail_address::MailAddress;
+use crate::text::plain_text::without_steering;
+use crate::text::shell;
+use crate::token::{Batch, UnixSeconds};
+
+/// The journal of a table that is no file, such as stdin.
+const JOURNAL_OF_STREAM: &str = "jeton.mail-journal";
+
+/// Without a terminal, progress is a line after this many mails, or after this time.
+const LINE_AFTER: (u64, Duration) = (100, Duration::from_secs(10));
+
+#[derive(Args)]
+pub(super) struct MailingArgs {
+    /// Mail the share link to this address, or with --csv to each address in the column `email`, as
+    /// [mail] says. No link is shown without --format
+    #[arg(long, value_name = "ADDRESS", num_args = 0..=1, conflicts_with_all = ["sheet", "qr"])]
+    mail: Option<Option<MailAddress>>,
+
+    /// File that lists who was mailed, so that the same command goes on after a failure; it holds no
+    /// link [default: that of --csv, with .mail-journal added]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    #[arg(requires = "mail", conflicts_with = "users")]
+    journal: Option<PathBuf>,
+}
+
+/// The addresses of a run, which have passed their check.
+pub(super) struct Mailing {
+    config: Config,
+    destinations: Vec<Destination>,
+    /// `None` for one address on the command line.
+    journal: Option<Journal>,
+}
+
+/// What a run has sent, and how it ended.
+pub(super) struct Mailed {
+    /// The links that were sent, in this run or an earlier one.
+    pub(super) part: MintedPart,
+    pub(super) result: Result<(), Failure>,
+}
+
+impl MailingArgs {
+    pub(super) const fn is_wanted(&self) -> bool {
+        self.mail.is_some()
+    }
+
+    /// Checks all addresses, and reads the journal. Returns `None` without `--mail`.
+    pub(super) fn open(
+        &self,
+        csv: Option<&Path>,
+        orders: &Orders<'_>,
+        language: Option<Language>,
+        global: &Global,
+    ) -> Result<Option<Mailing>, Failure> {
+        let Some(address) = &self.mail else { return Ok(None) };
+        let config = global.load()?;
+        config.mail.as_ref().ok_or_else(|| config.missing("mail.host"))?;
+        let for_many = "for several users, give --csv FILE --mail, with the columns user and email";
+        let (destinations, journal) = match (address, csv) {
+            (Some(address), None) if orders.count == 1 => {
+                (vec![Destination::new(address.clone(), None, language)], None)
+            }
+            (Some(_), _) => {
+                return Err(Failure::say("--mail ADDRESS mails the link of one --user", for_many));
+            }
+            (None, None) => {
+                return Err(Failure::say(
+                    "--mail has no address",
+                    format!("give --mail ADDRESS; {for_many}"),
+                ));
+            }
+            (None, Some(csv)) => {
+                let recipients = recipients_of(orders)?;
+                let destinations = recipients::destinations(&recipients, language)?;
+                let usual = language.unwrap_or_else(|| config.share.languages.first());
+                sheet::unknown_languages(&recipients, usual)
+                    .iter()
+                    .for_each(|it| output::remark(it));
+                let path = self.journal.clone().unwrap_or_else(|| journal_of(csv));
+                (destinations, Some(Journal::open(&path)?))
+            }
+        };
+        Ok(Some(Mailing { config, destinations, journal }))
+    }
+}
+
+fn recipients_of(orders: &Orders<'_>) -> Result<Vec<Recipient>, Failure> {
+    if !orders.has_email {
+        return Err(Failure::say("the table has no column `email`", "add it; nothing was mailed"));
+    }
+    if orders.count > MAILS_MAX {
+        let what = format!("a run sends at most {}", counted(MAILS_MAX, "mail"));
+        return Err(Failure::say(what, "split the table; nothing was mailed"));
+    }
+    orders.rows().map(|row| row.map(|row| row.recipient)).collect()
+}
+
+fn journal_of(csv: &Path) -> PathBuf {
+    if csv == Path::new("-")
+        || csv.starts_with("/dev/fd")
+        || csv == Path::new("/dev/stdin")
+        || !csv.is_file()
+    {
+        return JOURNAL_OF_STREAM.into();
+    }
+    csv.with_added_extension("mail-journal")
+}
+
+impl Mailing {
+    /// Returns the batch of the run that this one continues.
+    pub(super) fn batch(&self, now: UnixSeconds) -> Option<Batch> {
+        self.journal.as_ref()?.batch(now)
+    }
+
+    /// Mails the links of `parts`. Shows what became of each, unless the links `are_shown` instead.
+    pub(super) fn send(
+        self,
+        minter: &Minter,
+        parts: MintedParts<'_>,
+        are_shown: bool,
+    ) -> Result<Mailed, Failure> {
+        let mailer = self.config.mailer(minter.public_url())?;
+        let mut all = MintedPart::default();
+        for part in parts {
+            all.append(part?);
+        }
+        let mut postings = recipients::postings(all.links, self.destinations);
+        let (is_table, mut journal) = (self.journal.is_some(), self.journal.unwrap_or_default());
+        let result = send(&mailer, minter, &mut journal, &mut postings)?;
+        let result =
+            if is_table { conclude(&postings, &journal, result) } else { one(&postings, result) };
+        if !are_shown {
+            output::show(&if is_table { table(&postings).to_csv()? } else { facts(&postings) })?;
+        }
+        let mut part = MintedPart::default();
+        for ((posting, cells), recipient) in
+            postings.into_iter().zip(all.other_cells).zip(all.recipients)
+        {
+            if posting.has_sent_link() {
+                part.links.push(posting.minted);
+                part.other_cells.push(cells);
+                part.recipients.push(recipient);
+            }
+        }
+        Ok(Mailed { part, result })
+    }
+}
+
+/// Runs with progress on stderr. The outer error is that of a run that has not begun.
+fn send(
+    mailer: &Mailer,
+    minter: &Minter,
+    journal: &mut Journal,
+    postings: &mut [Posting],
+) -> Result<Result<(), Failure>, Failure> {
+    let (mut bar, mut said_at, mut causes) =
+        (ProgressBar::hidden(), Instant::now(), BTreeSet::new());
+    let mut report = |event: RunEvent<'_>| match event {
+        RunEvent::Begun(count) if count > 1 => {
+            let (mails, config) = (counted(count, "mail"), mailer.config());
+            output::remark(&format!(
+                "Sending {mails} through {}, at most {} a minute. If this is interrupted, the same \
+                 command goes on.",
+                config.carrier, config.per_minute
+            ));
+            bar = progress::bar(count, "mailing");
+        }
+        RunEvent::Begun(_) => {}
+        RunEvent::Retrying(error) => {
+            // Replies differ by their ids, so only the first with each remedy is shown.
+            if causes.insert(error.hint.clone()) {
+                bar.suspend(|| output::remark(&format!("warning: {}; trying again", error.what)));
+            }
+        }
+        RunEvent::Settled => {
+            bar.inc(1);
+            let is_due =
+                bar.position().is_multiple_of(LINE_AFTER.0) || said_at.elapsed() >= LINE_AFTER.1;
+            if let Some(count) = bar.length().filter(|_| is_due && bar.is_hidden()) {
+                output::remark(&format!("mailing: {} of {count}", bar.position()));
+                said_at = Instant::now();
+            }
+        }
+    };
+    let run = MailRun::new(mailer, journal, &SystemClock, &mut report);
+    run.resume(postings, minter)?;
+    let result = run.send(postings);
+    bar.finish_and_clear();
+    Ok(result)
+}
+
+/// Returns the result of the mail to one address.
+fn one(postings: &[Posting], result: Result<(), Failure>) -> Result<(), Failure> {
+    let failed = postings.iter().find_map(|posting| posting.error().map(|error| (posting, error)));
+    let Some((posting, error)) = failed else { return result };
+    let revoke = posting
+        .mailed()
+        .map(|(id, _)| format!(". To revoke its link: jeton revoke --batch {}", id.batch()));
+    Err(Failure::say(&error.what, error.hint.clone() + &revoke.unwrap_or_default()))
+}
+
+/// Lists what failed and sums up the run. Returns its result.
+fn conclude(
+    postings: &[Posting],
+    journal: &Journal,
+    result: Result<(), Failure>,
+) -> Result<(), Failure> {
+    for posting in postings {
+        if let Some(error) = posting.error() {
+            let line = format!(
+                "not mailed: {} <{}>: {}",
+                posting.minted.claims.user, posting.to.address, error.what
+            );
+            output::remark(&without_steering(&line));
+        }
+    }
+    let sent = postings.iter().filter(|posting| posting.is_sent()).count();
+    let now = postings.iter().filter(|posting| matches!(posting.state, PostingState::Sent)).count();
+    let before = if sent > now {
+        format!(", {} of them in an earlier run", sent - now)
+    } else {
+        String::new()
+    };
+    output::remark(&format!("Mailed {sent} of {}{before}.", counted(postings.len(), "link")));
+    let batches: BTreeSet<_> =
+        postings.iter().filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
+    for batch in batches {
+        output::remark(&format!("To revoke those of batch {batch}: jeton revoke --batch {batch}"));
+    }
+    if let Some(path) = journal.path().filter(|_| sent > 0) {
+        let path = shell::path(path);
+        output::remark(&format!(
+            "These people are not mailed again. To send them new links, first: rm {path}"
+        ));
+    }
+    let (left, again) =
+        (counted(postings.len() - sent, "link"), "The same command then mails only the rest");
+    let failed = postings.iter().find_map(Posting::error).cloned().map(Failure::from);
+    match (result, failed) {
+        (Err(stop), _) => Err(Failure::say(
+            format!("{left} not mailed: {}", stop.reason()),
+            format!("{}. {again}", stop.hint()),
+        )),
+        (Ok(()), Some(first)) => {
+            Err(Failure::say(format!("{left} not mailed"), format!("{}. {again}", first.hint())))
+        }
+        (Ok(()), None) => Ok(()),
+    }
+}
+
+fn facts(postings: &[Posting]) -> String {
+    let mut facts = Facts::default();
+    for Posting { minted, to, .. } in postings.iter().filter(|posting| posting.is_sent()) {
+        facts.add("user", minted.claims.user.as_str());
+        facts.add("mailed", to.address.as_str());
+        facts.add("id", minted.claims.nonce.to_string());
+        facts.add("batch", minted.claims.nonce.batch().to_string());
+        facts.add("expires", local_time::both(minted.claims.expires_at()));
+    }
+    facts.to_text()
+}
+
+fn table(postings: &[Posting]) -> Table {
+    Table::of(
+        postings,
+        &[
+            ("user", |posting| posting.minted.claims.user.as_str().into()),
+            ("email", |posting| posting.to.address.as_str().into()),
+            ("state", |posting| state(posting).into()),
+            ("id", |posting| posting.mailed().map(|(id, _)| id.to_string()).into()),
+            ("expires_at", |posting| posting.mailed().map(|(_, at)| at.to_string()).into()),
+            ("problem", |posting| posting.error().map(|error| error.what.clone()).into()),
+        ],
+    )
+}
+
+const fn state(posting: &Posting) -> &'static str {
+    match posting.state {
+        PostingState::Unsent => "unsent",
+        PostingState::Sent => "sent",
+        PostingState::SentBefore { .. } => "sent_before",
+        PostingState::Failed(_) => "failed",
+    }
+}

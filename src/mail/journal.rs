@@ -1,0 +1,278 @@
+//! The journal of a run: who has been given which link, and whether its mail was taken.
+//!
+//! It has the claims of each token, but no signature, so it holds no link. Ed25519 is deterministic:
+//! the same key signs the same claims to the same token again.
+//!
+//! The first line is `jeton mail journal 1`. Each further line is one `JournalLine` in JSON. A `link`
+//! is on the disk before its mail is first tried. Any other line may be lost with the power, which at
+//! worst repeats a mail. A last line without its end was torn, and is dropped.
+
+use std::collections::HashMap;
+use std::fs::{File, TryLockError};
+use std::io::{self, ErrorKind, Write as _};
+use std::num::NonZeroU32;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use rustix::fs::OFlags;
+use rustix::process::geteuid;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::failure::Failure;
+use crate::mint::Minted;
+use crate::os::{durable, input};
+use crate::text::format_version::NewerFormat;
+use crate::text::mail_address::MailAddress;
+use crate::token::{
+    Batch, Claims, IpNetwork, KeyId, Lifetime, Nonce, ProfileKind, Purpose, UnixSeconds, UseLimit,
+    UserName,
+};
+
+const HEAD: &str = "jeton mail journal 1\n";
+
+/// The most bytes of a journal. A mail takes some 300.
+const LEN_MAX: usize = 256 << 20;
+
+/// The place of a mail in a table. It stays the same if lines are added, mended or sorted.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub(super) struct Addressee {
+    user: UserName,
+    /// In lower case.
+    email: String,
+    /// How many earlier lines have the same user and address.
+    pub(super) repeat: u32,
+}
+
+/// A token without its signature.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct UnsignedLink {
+    pub(super) key_id: KeyId,
+    pub(super) id: Nonce,
+    pub(super) profile_type: ProfileKind,
+    issued_at: UnixSeconds,
+    lifetime: Lifetime,
+    /// `None` if they are not limited.
+    uses: Option<NonZeroU32>,
+    network: Option<IpNetwork>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum JournalLine {
+    /// This link is about to be mailed. It replaces an earlier one.
+    Link(Addressee, UnsignedLink),
+    /// The server has taken the mail.
+    Sent(Addressee),
+    /// The link has certainly not been mailed, and is given up.
+    Dropped(Addressee),
+    /// Every mail of the table has been sent.
+    Done,
+}
+
+/// The journal, locked against other runs. Its file is created with its first line.
+#[derive(Default)]
+pub(crate) struct Journal {
+    /// `None` if nothing is to be kept.
+    path: Option<PathBuf>,
+    file: Option<File>,
+    /// Each link, and whether it was sent.
+    links: HashMap<Addressee, (UnsignedLink, bool)>,
+    /// The batch of a run that is not done, and when its last link expires.
+    open_batch: Option<(Batch, UnixSeconds)>,
+}
+
+#[derive(Debug, Error)]
+enum JournalError {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("another run is using it")]
+    Locked,
+    #[error("it is not a plain file that only this user can change")]
+    Foreign,
+    #[error("it is not a journal of mails")]
+    OtherFile,
+    #[error("line {0} is damaged")]
+    Damaged(usize),
+    #[error("cannot read it")]
+    Newer(#[from] NewerFormat),
+}
+
+impl Addressee {
+    pub(super) fn new(user: &UserName, address: &MailAddress) -> Self {
+        Self { user: user.clone(), email: address.as_str().to_lowercase(), repeat: 0 }
+    }
+}
+
+impl UnsignedLink {
+    fn of(minted: &Minted) -> Self {
+        let Claims { nonce, issued_at, lifetime, uses, network, .. } = minted.claims;
+        let (key_id, uses) = (minted.token.id().key_id, uses.count().and_then(NonZeroU32::new));
+        Self { key_id, id: nonce, profile_type: minted.kind, issued_at, lifetime, uses, network }
+    }
+
+    pub(super) fn expires_at(&self) -> UnixSeconds {
+        self.issued_at.plus(self.lifetime.seconds().into())
+    }
+
+    pub(super) fn claims(&self, user: UserName) -> Claims {
+        Claims {
+            purpose: Purpose::Profile(self.profile_type),
+            nonce: self.id,
+            issued_at: self.issued_at,
+            lifetime: self.lifetime,
+            uses: self.uses.map_or(UseLimit::Unlimited, UseLimit::Limited),
+            user,
+            network: self.network,
+        }
+    }
+}
+
+impl Journal {
+    /// Reads and locks the journal at `path`, if there is one.
+    pub(crate) fn open(path: &Path) -> Result<Self, Failure> {
+        let mut journal = Self { path: Some(path.to_owned()), ..Self::default() };
+        match journal.load(path) {
+            Err(JournalError::Io(error)) if error.kind() == ErrorKind::NotFound => Ok(journal),
+            Err(error) => Err(error.at(path)),
+            Ok(()) => Ok(journal),
+        }
+    }
+
+    fn load(&mut self, path: &Path) -> Result<(), JournalError> {
+        let mut file = locked(path, false)?;
+        // Its writer decides which claims are signed.
+        let data = file.metadata()?;
+        if !data.is_file() || data.uid() != geteuid().as_raw() || data.mode() & 0o022 != 0 {
+            return Err(JournalError::Foreign);
+        }
+        let bytes = input::opened(&file, LEN_MAX)?;
+        NewerFormat::check(HEAD, bytes.as_slice())?;
+        if !bytes.starts_with(HEAD.as_bytes()) && !HEAD.as_bytes().starts_with(&bytes) {
+            return Err(JournalError::OtherFile);
+        }
+        let whole = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        let (bytes, _torn) = bytes.split_at(whole);
+        for (line, number) in bytes.split_inclusive(|byte| *byte == b'\n').zip(1..).skip(1) {
+            self.apply(serde_json::from_slice(line).map_err(|_| JournalError::Damaged(number))?);
+        }
+        file.set_len(u64::try_from(whole).map_err(io::Error::other)?)?;
+        if bytes.is_empty() {
+            file.write_all(HEAD.as_bytes())?;
+        }
+        self.file = Some(file);
+        Ok(())
+    }
+
+    fn apply(&mut self, line: JournalLine) {
+        match line {
+            JournalLine::Link(addressee, link) => {
+                self.open_batch = Some((link.id.batch(), link.expires_at()));
+                self.links.insert(addressee, (link, false));
+            }
+            JournalLine::Sent(addressee) => {
+                self.links.entry(addressee).and_modify(|(_, is_sent)| *is_sent = true);
+            }
+            JournalLine::Dropped(addressee) => _ = self.links.remove(&addressee),
+            JournalLine::Done => self.open_batch = None,
+        }
+    }
+
+    /// Returns the batch of the run that this one continues, so that one revocation covers both.
+    pub(crate) fn batch(&self, now: UnixSeconds) -> Option<Batch> {
+        self.open_batch.filter(|(_, expires_at)| now < *expires_at).map(|(batch, _)| batch)
+    }
+
+    /// Returns the path, if the file exists.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        self.path.as_deref().filter(|_| self.file.is_some())
+    }
+
+    /// Returns the link of `addressee`, and whether it was sent.
+    pub(super) fn find(&self, addressee: &Addressee) -> Option<&(UnsignedLink, bool)> {
+        self.links.get(addressee)
+    }
+
+    /// Returns once it is on the disk that `minted` is the link of `addressee`.
+    pub(super) fn link(&mut self, addressee: &Addressee, minted: &Minted) -> Result<(), Failure> {
+        self.append(JournalLine::Link(addressee.clone(), UnsignedLink::of(minted)), true)
+    }
+
+    pub(super) fn sent(&mut self, addressee: &Addressee) -> Result<(), Failure> {
+        self.append(JournalLine::Sent(addressee.clone()), false)
+    }
+
+    pub(super) fn dropped(&mut self, addressee: &Addressee) -> Result<(), Failure> {
+        self.append(JournalLine::Dropped(addressee.clone()), false)
+    }
+
+    /// Ends the batch: lines that are added to the table later get another one.
+    pub(super) fn done(&mut self) -> Result<(), Failure> {
+        if self.open_batch.is_some() { self.append(JournalLine::Done, true) } else { Ok(()) }
+    }
+
+    fn append(&mut self, line: JournalLine, is_synced: bool) -> Result<(), Failure> {
+        if let Some(path) = &self.path {
+            write(&mut self.file, path, &line, is_synced).map_err(|error| error.at(path))?;
+        }
+        self.apply(line);
+        Ok(())
+    }
+}
+
+fn write(
+    file: &mut Option<File>,
+    path: &Path,
+    line: &JournalLine,
+    is_synced: bool,
+) -> Result<(), JournalError> {
+    let file = match file {
+        Some(file) => file,
+        None => {
+            let mut new = locked(path, true)?;
+            new.write_all(HEAD.as_bytes())?;
+            durable::sync_name(path)?;
+            file.insert(new)
+        }
+    };
+    file.write_all((serde_json::to_string(line).map_err(io::Error::from)? + "\n").as_bytes())?;
+    if is_synced {
+        file.sync_data()?;
+    }
+    Ok(())
+}
+
+fn locked(path: &Path, is_new: bool) -> Result<File, JournalError> {
+    let mut options = File::options();
+    options.read(true).append(true).create_new(is_new).mode(0o600);
+    let file = match options.custom_flags(OFlags::NOFOLLOW.bits().cast_signed()).open(path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(JournalError::Locked),
+        opened => opened?,
+    };
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::WouldBlock) => Err(JournalError::Locked),
+        Err(TryLockError::Error(error)) => Err(error.into()),
+    }
+}
+
+impl JournalError {
+    fn at(&self, path: &Path) -> Failure {
+        let hint = match self {
+            Self::Locked => "wait until that run has ended",
+            Self::Io(_) | Self::OtherFile | Self::Newer(_) => {
+                "name another file with --journal FILE"
+            }
+            Self::Foreign => "run this as its owner, or check its content and `chmod 600` it",
+            Self::Damaged(_) => {
+                "remove that line, which may give one person a second link. Without the file, everybody \
+                 gets a new one"
+            }
+        };
+        let failure = Failure::new(self, hint);
+        Failure::say(
+            format!("the journal {}: {}", path.display(), failure.reason()),
+            failure.hint(),
+        )
+    }
+}

@@ -1,0 +1,24 @@
+//! Mails share links, by SMTP or `sendmail`. No other link and no profile is ever in a mail.
+//!
+//! A `Mailer` writes a `message` and hands it over. `run` sends many at a rate, and repeats what fails
+//! for now. Its `journal` lets a run go on after a crash. SMTP cannot deliver exactly once, so a mail
+//! whose fate is unknown is sent again with the same link.
+
+mod diagnosis;
+mod error;
+pub(crate) mod journal;
+mod mailer;
+mod message;
+mod program;
+pub(crate) mod recipients;
+pub(crate) mod run;
+mod secret;
+pub(crate) mod settings;
+mod smtp;
+
+pub(crate) use mailer::Mailer;
+pub(crate) use message::Destination;
+pub use settings::MailConfig;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,113 @@
+//! Who gets which link, and what has become of each mail.
+
+use std::collections::HashMap;
+
+use super::error::MailError;
+use super::journal::Addressee;
+use super::message::Destination;
+use crate::failure::Failure;
+use crate::mint::Minted;
+use crate::mint::bulk::Recipient;
+use crate::share::Language;
+use crate::text::mail_address::MailAddress;
+use crate::token::{Nonce, UnixSeconds};
+
+/// The most mails of one run. All their links are in memory.
+pub(crate) const MAILS_MAX: usize = 100_000;
+
+/// The number of bad cells that are reported. Further ones are only counted.
+const REPORTED_MAX: usize = 5;
+
+/// One link, on its way to one address.
+pub(crate) struct Posting {
+    pub(crate) minted: Minted,
+    pub(crate) to: Destination,
+    pub(crate) state: PostingState,
+    pub(super) addressee: Addressee,
+    /// Whether the journal has this link.
+    pub(super) is_journaled: bool,
+    /// Whether an attempt, of this run or an earlier one, may have delivered this link.
+    pub(super) may_have_arrived: bool,
+}
+
+pub(crate) enum PostingState {
+    Unsent,
+    Sent,
+    /// An earlier run has mailed this link. It is the posting's own, unless it has expired or is of
+    /// another key.
+    SentBefore {
+        id: Nonce,
+        expires_at: UnixSeconds,
+    },
+    Failed(MailError),
+}
+
+/// Returns where the mail of each recipient goes, in their language or else in `usual`.
+///
+/// # Errors
+///
+/// The lines whose cell is not one address.
+pub(crate) fn destinations(
+    recipients: &[Recipient],
+    usual: Option<Language>,
+) -> Result<Vec<Destination>, Failure> {
+    let (mut destinations, mut bad) = (Vec::new(), Vec::new());
+    for Recipient { line, email, name, language, .. } in recipients {
+        let language = language.as_deref().and_then(|language| language.parse().ok()).or(usual);
+        match MailAddress::with_name(email.as_deref().unwrap_or_default()) {
+            Ok((own, address)) => {
+                destinations.push(Destination::new(address, name.as_deref().or(own), language))
+            }
+            Err(error) => bad.push(format!("line {line}, column `email`: {error}")),
+        }
+    }
+    if bad.len() > REPORTED_MAX {
+        let more = bad.split_off(REPORTED_MAX).len();
+        bad.push(format!("and {more} more"));
+    }
+    if !bad.is_empty() {
+        return Err(Failure::say(bad.join("; "), "mend or remove these lines; nothing was mailed"));
+    }
+    Ok(destinations)
+}
+
+/// Pairs each link with its address.
+pub(crate) fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posting> {
+    let mut repeats = HashMap::new();
+    let posting = |(minted, to): (Minted, Destination)| {
+        let mut addressee = Addressee::new(&minted.claims.user, &to.address);
+        addressee.repeat = *repeats.entry(addressee.clone()).and_modify(|n| *n += 1).or_insert(0);
+        let state = PostingState::Unsent;
+        Posting { minted, to, state, addressee, is_journaled: false, may_have_arrived: false }
+    };
+    links.into_iter().zip(destinations).map(posting).collect()
+}
+
+impl Posting {
+    pub(crate) const fn is_unsent(&self) -> bool {
+        matches!(self.state, PostingState::Unsent)
+    }
+
+    pub(crate) const fn is_sent(&self) -> bool {
+        matches!(self.state, PostingState::Sent | PostingState::SentBefore { .. })
+    }
+
+    /// Returns the id of the link that was mailed, or may have been, and when it expires.
+    pub(crate) fn mailed(&self) -> Option<(Nonce, UnixSeconds)> {
+        let own = (self.minted.claims.nonce, self.minted.claims.expires_at());
+        match self.state {
+            PostingState::Sent => Some(own),
+            PostingState::SentBefore { id, expires_at } => Some((id, expires_at)),
+            PostingState::Unsent | PostingState::Failed(_) => self.may_have_arrived.then_some(own),
+        }
+    }
+
+    /// Returns `true` if the posting's own link is the one that was mailed.
+    pub(crate) const fn has_sent_link(&self) -> bool {
+        self.is_sent() && self.is_journaled
+    }
+
+    pub(crate) const fn error(&self) -> Option<&MailError> {
+        if let PostingState::Failed(error) = &self.state { Some(error) } else { None }
+    }
+}

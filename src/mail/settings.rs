@@ -1,0 +1,115 @@
+//! What `[mail]` says.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::num::NonZeroU32;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use lettre::transport::smtp::authentication::Mechanism;
+
+use crate::text::mail_address::MailAddress;
+
+/// The variable with the password, if `mail.password_file` is not set.
+pub(crate) const PASSWORD_VARIABLE: &str = "JETON_MAIL_PASSWORD";
+
+/// `[mail]`: how links are mailed.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct MailConfig {
+    pub(crate) from: MailAddress,
+    /// The name in `mail.from`, if it has one.
+    pub(crate) from_name: Option<String>,
+    pub(crate) carrier: Carrier,
+    pub(crate) per_minute: NonZeroU32,
+    /// How long a server or a program may take for one step.
+    pub(crate) timeout: Duration,
+    /// How long the waits between the attempts of one mail may be in all.
+    pub(crate) retry_time: Duration,
+}
+
+/// What takes the mails.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum Carrier {
+    Smtp(Box<SmtpServer>),
+    Sendmail(Program),
+}
+
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct SmtpServer {
+    /// A name, or an IP address without brackets.
+    pub(crate) host: String,
+    pub(crate) port: u16,
+    pub(crate) security: Security,
+    /// Authorities to trust besides those of the system.
+    pub(crate) ca_file: Option<PathBuf>,
+    /// `None` for a relay that needs no login.
+    pub(crate) login: Option<SmtpLogin>,
+}
+
+/// How the connection is encrypted. There is no "if offered": an attacker could remove the offer.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Security {
+    StartTls,
+    Tls,
+    None,
+}
+
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct SmtpLogin {
+    pub(crate) user: String,
+    /// The first of these that the server offers is used.
+    pub(crate) mechanisms: Vec<Mechanism>,
+    pub(crate) secret: SecretSource,
+}
+
+/// Where the password or the access token comes from.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum SecretSource {
+    /// This file, or else [`PASSWORD_VARIABLE`].
+    Stored(Option<PathBuf>),
+    /// The output of a program.
+    Command(Program),
+    /// The client credentials grant of OAuth 2.0.
+    Client(OauthClient),
+}
+
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct OauthClient {
+    pub(crate) token_url: String,
+    pub(crate) id: String,
+    pub(crate) scope: Option<String>,
+    /// The file with the client's secret; without one, it is in [`PASSWORD_VARIABLE`].
+    pub(crate) secret_file: Option<PathBuf>,
+}
+
+/// A program and its first arguments. No shell reads them.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Program {
+    pub(crate) path: PathBuf,
+    pub(crate) arguments: Vec<String>,
+}
+
+impl SmtpServer {
+    /// Returns `true` if the connection stays on this machine.
+    pub(crate) fn is_local(&self) -> bool {
+        self.host == "localhost" || self.host.parse().is_ok_and(|host: IpAddr| host.is_loopback())
+    }
+}
+
+/// Writes `HOST:PORT`.
+impl fmt::Display for SmtpServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { host, port, .. } = self;
+        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+    }
+}
+
+/// Writes the server or the program.
+impl fmt::Display for Carrier {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Smtp(server) => server.fmt(f),
+            Self::Sendmail(program) => program.path.display().fmt(f),
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! The journal across versions, keys and time. `tests/e2e/local/test_mail.py` has the servers.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use tempfile::TempDir;
+
+use super::journal::Journal;
+use super::recipients::{Posting, postings};
+use super::run::{MailRun, RunEvent};
+use super::{Destination, Mailer};
+use crate::config::{Config, Environment};
+use crate::failure::Failure;
+use crate::mint::tests::{mint, minter, order};
+use crate::mint::{Minted, Minter, Order};
+use crate::os::clock::ManualClock;
+use crate::os::durable;
+use crate::token::{Batch, SigningKey, UnixSeconds, UseLimit};
+
+const THEN: u64 = 1_795_435_200;
+
+/// A run that was begun `THEN`: alice was mailed, bob refused, and carol's mail got no answer.
+const FIXTURE: &str = include_str!("journal-1.txt");
+
+fn links(now: u64) -> Vec<Minted> {
+    let network = Some("192.0.2.0/24".parse().unwrap());
+    let carol = Order { uses: UseLimit::Unlimited, network, ..order("carol") };
+    mint(&[order("alice"), order("bob"), carol], now)
+}
+
+fn mailer(sendmail: &str) -> Mailer {
+    let text = format!("[mail]\nfrom = 'a@b'\nper_minute = 60000\nsendmail = '''{sendmail}'''");
+    let (config, _) = Config::parse(&text, &Environment::default(), Path::new("jeton.toml"));
+    config.mailer(minter().public_url()).unwrap()
+}
+
+/// Mails new links at `now`, with the journal at `path`.
+fn run(path: &Path, sendmail: &str, minter: &Minter, now: u64) -> Result<Vec<Posting>, Failure> {
+    let addresses = ["Alice", "bob", "carol"].map(|user| format!("{user}@b").parse().unwrap());
+    let addresses = addresses.map(|address| Destination::new(address, None, None));
+    let mut postings = postings(links(now), addresses.into());
+    let (mailer, mut journal) = (mailer(sendmail), Journal::open(path)?);
+    let (clock, mut report) = (ManualClock::at(UnixSeconds::new(now)), |_: RunEvent<'_>| {});
+    let run = MailRun::new(&mailer, &mut journal, &clock, &mut report);
+    run.resume(&mut postings, minter)?;
+    run.send(&mut postings)?;
+    Ok(postings)
+}
+
+fn stored() -> (TempDir, PathBuf) {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("journal");
+    durable::write_new(&path, 0o600, FIXTURE.as_bytes()).unwrap();
+    (dir, path)
+}
+
+/// Returns for each posting whether its link is the one that was minted `THEN`.
+fn are_old(postings: &[Posting]) -> Vec<bool> {
+    let pairs = postings.iter().zip(links(THEN));
+    pairs.map(|(posting, old)| posting.minted.links.share == old.links.share).collect()
+}
+
+#[test]
+fn a_journal_of_version_1_gives_the_same_links_again() {
+    let (_dir, path) = stored();
+    let batch = |now| Journal::open(&path).unwrap().batch(UnixSeconds::new(now));
+    assert_eq!((batch(THEN + 3_599), batch(THEN + 3_600)), (Some(Batch([1; 4])), None));
+    let postings = run(&path, "true", &minter(), THEN + 3_599).unwrap();
+    assert_eq!(are_old(&postings), [true, false, true]);
+    let text = fs::read_to_string(&path).unwrap();
+    assert!(text.starts_with(FIXTURE) && text.ends_with("\n\"done\"\n"), "{text}");
+}
+
+#[test]
+fn an_expired_link_is_replaced_unless_it_was_sent() {
+    let (_dir, path) = stored();
+    let postings = run(&path, "true", &minter(), THEN + 3_600).unwrap();
+    assert_eq!(are_old(&postings), [false; 3]);
+    assert_eq!(
+        postings.iter().map(Posting::has_sent_link).collect::<Vec<_>>(),
+        [false, true, true]
+    );
+    assert!(postings.iter().all(Posting::is_sent));
+}
+
+#[test]
+fn a_link_that_may_have_arrived_needs_its_key() {
+    let (_dir, path) = stored();
+    let other = Minter::new(&SigningKey::from_seed(&[8; 32]), minter().public_url().clone());
+    let failure = run(&path, "true", &other, THEN + 1).err().unwrap();
+    assert!(failure.hint().contains(&format!("--key {}", minter().key_id())), "{failure}");
+    assert_eq!(fs::read_to_string(&path).unwrap(), FIXTURE);
+}
+
+#[test]
+fn a_link_that_may_have_arrived_is_kept_after_a_refusal() {
+    let (_dir, path) = stored();
+    run(&path, "sh -c 'exit 67' sh", &minter(), THEN + 1).unwrap();
+    assert_eq!(are_old(&run(&path, "true", &minter(), THEN + 2).unwrap()), [true, false, true]);
+}

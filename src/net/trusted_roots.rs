@@ -1,0 +1,40 @@
+//! The authorities that jeton trusts when it asks another server over HTTPS.
+
+use std::env;
+use std::path::Path;
+use std::sync::Arc;
+
+use rustls::crypto::aws_lc_rs;
+use rustls::pki_types::CertificateDer;
+use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
+
+use crate::os::input;
+
+/// Where distributions keep the certificates of the authorities that they trust: Debian, Fedora,
+/// Alpine.
+const ROOTS: [&str; 3] =
+    ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
+
+/// Returns a configuration that trusts `more`, and the authorities that this machine trusts or those
+/// in the file that `SSL_CERT_FILE` names.
+pub(crate) fn with(more: &[CertificateDer<'_>]) -> TlsConfig {
+    let read = |file: &Path| input::bytes(file, input::LIST_MAX).ok();
+    let roots = match env::var_os("SSL_CERT_FILE") {
+        Some(file) => read(Path::new(&file)),
+        None => ROOTS.iter().map(Path::new).find_map(read),
+    };
+    only(&roots.unwrap_or_default(), more)
+}
+
+/// Returns a configuration that trusts the certificates in `pem` and `more`, and no others.
+pub(crate) fn only(pem: &[u8], more: &[CertificateDer<'_>]) -> TlsConfig {
+    let certificates = parse_pem(pem).filter_map(|item| match item {
+        Ok(PemItem::Certificate(certificate)) => Some(certificate),
+        Ok(_) | Err(_) => None,
+    });
+    let more = more.iter().map(|root| Certificate::from_der(root).to_owned());
+    TlsConfig::builder()
+        .unversioned_rustls_crypto_provider(Arc::new(aws_lc_rs::default_provider()))
+        .root_certs(RootCerts::Specific(Arc::new(certificates.chain(more).collect())))
+        .build()
+}

@@ -1,0 +1,18 @@
+//! The mailer of a node that mints.
+
+use crate::config::Config;
+use crate::mail::Mailer;
+use crate::token::url::PublicUrl;
+
+/// Opens `[mail]`, if this node has it and a signing key. A node whose mail is broken still serves.
+pub(super) fn open(config: &Config, public_url: &PublicUrl) -> Option<Mailer> {
+    config.mail.as_ref().and(config.admin.signing_key.as_ref())?;
+    let mailer = config.mailer(public_url).inspect_err(|failure| {
+        tracing::error!(
+            error = failure.reason(),
+            hint = failure.hint(),
+            "this node mails no links"
+        );
+    });
+    mailer.ok()
+}
