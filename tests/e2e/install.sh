@@ -42,7 +42,7 @@ missing_packages() {
         python3 -c 'import ensurepip, venv' 2>/dev/null || echo python3-venv
     fi
     if wants e2e system bench; then
-        lacking curl openssl openvpn strace /usr/bin/time:time /usr/share/easy-rsa/easyrsa:easy-rsa
+        lacking curl openssl openvpn setfacl:acl strace /usr/bin/time:time /usr/share/easy-rsa/easyrsa:easy-rsa
     fi
     if wants e2e system; then
         lacking wget aria2c:aria2 axel lftp haproxy faketime ip:iproute2 prometheus xz:xz-utils

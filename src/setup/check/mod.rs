@@ -259,6 +259,10 @@ fn authority(config: &Config, now: UnixSeconds) -> Option<String> {
 /// Returns the faults of the source of profiles, and the problems of single users.
 fn profiles(config: &Config, now: UnixSeconds) -> (Vec<String>, Vec<String>) {
     let problems = config.profiles.iter().flat_map(|profiles| source::check(profiles, now));
+    // The list that a named server reads is a finding, and the PKI's own copy does not matter.
+    let problems = problems.filter(|problem| {
+        config.openvpn.config.is_empty() || !matches!(problem, ProfileError::CrlExpired { .. })
+    });
     let (of_one, of_all): (Vec<_>, Vec<_>) = problems.partition(ProfileError::is_warning);
     let text = |error: &ProfileError| format!("`profiles`: {}", error_chain(error));
     (of_all.iter().map(text).collect(), of_one.iter().map(text).collect())

@@ -131,9 +131,13 @@ fn grant_to(
              that line a password file, or a Unix socket"
         )
     }));
-    let dirs = needs.of_users.iter().filter_map(|path| path.parent().map(Path::to_owned));
+    // These are replaced, or written all the time, so their directories tell more.
+    let changing = needs.of_users.iter().chain(&config.gate_status);
+    let dirs = changing.filter_map(|path| path.parent().map(Path::to_owned));
     let named = [&secrets.files, &secrets.sockets, &secrets.configs].into_iter().flatten();
-    Ok((remarks, needs.own.iter().chain(&needs.shared).chain(named).cloned().chain(dirs).collect()))
+    let files = needs.own.iter().chain(&needs.shared).chain(named);
+    let files = files.filter(|path| config.gate_status.as_ref() != Some(*path));
+    Ok((remarks, files.cloned().chain(dirs).collect()))
 }
 
 fn allow(account: &Account, held: &Held, bits: u16) -> io::Result<()> {

@@ -57,6 +57,8 @@ fn with_server(
         .chain(login::findings(&pair))
         .chain(ending::of_verify_command(&pair));
     let placed = |finding: VpnFinding| {
+        let is_doubtful = side.survey.has_other_options && !is_read_again(finding.name);
+        let finding = if is_doubtful { finding.into_warning() } else { finding };
         let stops = finding.stops && (!side.survey.is_older || is_read_again(finding.name));
         VpnFinding { stops, ..finding.at(&side.server.file) }
     };

@@ -68,7 +68,7 @@ fn crl_verify(server: &VpnServer) -> Option<VpnFinding> {
 }
 
 /// Returns the command that lets the server's user read a file, or enter a directory.
-fn open_up(server: &VpnServer, place: &Path) -> String {
+pub(super) fn open_up(server: &VpnServer, place: &Path) -> String {
     if place.is_dir() {
         let user = server.user.as_ref().map_or("", |user| &user.value);
         format!("run `setfacl -m {} {}`", shell::word(&format!("u:{user}:x")), shell::path(place))

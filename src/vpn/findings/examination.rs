@@ -1,6 +1,7 @@
 //! The profiles of a source beside all servers: the findings, and which downloads they stop.
 
 use std::collections::BTreeSet;
+use std::io::ErrorKind::PermissionDenied;
 use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
@@ -129,7 +130,7 @@ impl Examiner<'_> {
                 surveys.iter().flat_map(|one| one.revoked_users.iter().cloned()).collect();
             let is_heard =
                 !self.ignore.iter().any(|name| name == FindingName::UserNotAdmitted.as_str());
-            if is_heard && surveys.iter().all(|survey| !survey.is_older) {
+            if is_heard && surveys.iter().all(|one| !one.is_older && !one.has_other_options) {
                 let admission = |survey| login::admission(survey, issued.has_plain_name);
                 result.stops.admissions = surveys.iter().map(admission).collect();
             }
@@ -410,7 +411,8 @@ fn unreadable_profiles(error: &ProfileError) -> VpnFinding {
     if matches!(error, ProfileError::AuthorityExpired { .. }) {
         return VpnFinding::fault(FindingName::CertificateExpired, cause, "renew that authority");
     }
-    let is_denied = matches!(error, ProfileError::Io { source, .. } if source.kind() == std::io::ErrorKind::PermissionDenied);
+    let is_denied =
+        matches!(error, ProfileError::Io { source, .. } if source.kind() == PermissionDenied);
     let remedy = if is_denied { GRANT } else { "`jeton config check` lists every problem" };
     VpnFinding::fault(FindingName::ProfilesUnreadable, cause, remedy)
 }

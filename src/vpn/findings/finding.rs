@@ -80,6 +80,8 @@ names! {
     CertificateRequired "certificate-required",
     NameRulesBypassed "name-rules-bypassed",
     UserNotAdmitted "user-not-admitted",
+    ClientConfigUnreadable "client-config-unreadable",
+    ScriptCannotRun "script-cannot-run",
     CrlVerifyMissing "crl-verify-missing",
     CrlFileDiffers "crl-file-differs",
     CrlUnreadable "crl-unreadable",

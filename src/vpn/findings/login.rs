@@ -1,7 +1,8 @@
-//! What the server asks of a login, and the rules that it keys on the common name. Pure.
+//! What the server asks of a login, and the rules that it keys on the common name.
 
 use std::collections::BTreeSet;
 
+use super::ending::open_up;
 use super::finding::{FindingName, VpnFinding};
 use super::pair::{Pair, some_of};
 use super::survey::Survey;
@@ -21,7 +22,16 @@ const SCRIPTS: [&str; 7] = [
 ];
 
 pub(super) fn findings(pair: &Pair<'_>) -> impl Iterator<Item = VpnFinding> {
-    [password(pair), certificate(pair), per_download(pair), own_file(pair)].into_iter().flatten()
+    [
+        password(pair),
+        certificate(pair),
+        script(pair),
+        closed_file(pair),
+        per_download(pair),
+        own_file(pair),
+    ]
+    .into_iter()
+    .flatten()
 }
 
 fn password(pair: &Pair<'_>) -> Option<VpnFinding> {
@@ -54,6 +64,38 @@ fn certificate(pair: &Pair<'_>) -> Option<VpnFinding> {
             )
         },
     )
+}
+
+/// Returns the finding of a script that has to admit each client, and that the server may not run.
+fn script(pair: &Pair<'_>) -> Option<VpnFinding> {
+    const DECIDING: [&str; 3] = ["auth-user-pass-verify", "client-connect", "tls-verify"];
+    let server = pair.server;
+    if server.gate.script_security.as_ref().is_some_and(|level| level.value >= 2) {
+        return None;
+    }
+    let rule = server.name_rules.iter().find(|rule| DECIDING.contains(&rule.option.as_str()))?;
+    let finding = VpnFinding::stop(
+        FindingName::ScriptCannotRun,
+        format!("the server may not run `{}` ({}), so it refuses clients", rule.option, rule.place),
+        format!("add `script-security 2` to {}, and restart the server", server.file.display()),
+    );
+    // The unit that will start it may allow scripts.
+    let is_certain =
+        pair.side.survey.started_at.is_some() && server.login.password_optional.is_none();
+    Some(if is_certain { finding } else { finding.into_warning() })
+}
+
+/// Returns the finding of files in `client-config-dir` that the server takes for missing.
+fn closed_file(pair: &Pair<'_>) -> Option<VpnFinding> {
+    let place = pair.side.survey.closed_client_file.as_ref()?;
+    let is_exclusive = pair.server.ccd_exclusive.is_some();
+    let effect = if is_exclusive { "refuses those users" } else { "ignores those rules" };
+    let finding = VpnFinding::stop(
+        FindingName::ClientConfigUnreadable,
+        format!("the server's user cannot open {}, so the server {effect}", place.display()),
+        open_up(pair.server, place),
+    );
+    Some(if is_exclusive && place.is_dir() { finding } else { finding.into_warning() })
 }
 
 /// Returns `true` if the server looks its rules up by the name in the certificate.
@@ -120,7 +162,7 @@ fn own_file(pair: &Pair<'_>) -> Option<VpnFinding> {
         return Some(VpnFinding::stop(
             FindingName::UserNotAdmitted,
             cause,
-            "create that file; it may be empty",
+            "create that file, so that the server can read it; it may be empty",
         ));
     }
     // The profile is good, and connects as soon as the line is gone.

@@ -32,6 +32,16 @@ impl ServerProcess {
         started.max_by_key(|process| process.started_ms)
     }
 
+    /// Returns each option of its command line, with its first argument.
+    pub(super) fn options(&self) -> Vec<(String, String)> {
+        let line = read(&self.entry, "cmdline").unwrap_or_default();
+        let words: Vec<_> = line.split('\0').collect();
+        let option = |pair: &[&str]| {
+            Some((pair.first()?.strip_prefix("--")?.to_owned(), (*pair.get(1)?).to_owned()))
+        };
+        words.windows(2).filter_map(option).collect()
+    }
+
     /// Returns `true` if `file` was written after it started.
     pub(super) fn is_older_than(&self, file: &Path) -> bool {
         let written = |data: fs::Metadata| data.mtime() * 1_000 + data.mtime_nsec() / 1_000_000;

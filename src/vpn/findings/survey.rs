@@ -15,7 +15,7 @@ use crate::os::acl::READ;
 use crate::os::input;
 use crate::profile::revoked_users;
 use crate::token::UnixSeconds;
-use crate::vpn::server::{CrlVerify, PemSource, VpnServer, key_digest};
+use crate::vpn::server::{ConfigLine, CrlVerify, Located, PemSource, VpnServer, key_digest};
 
 /// Where installers put the PKI, from the server's directory or the one above it.
 const PKI_PLACES: [&str; 4] = ["easy-rsa/pki", "pki", "easy-rsa/keys", "keys"];
@@ -71,6 +71,9 @@ pub(crate) struct Survey {
     /// The entry of such a process in `/proc`.
     #[serde(skip)]
     pub(super) older_process: Option<PathBuf>,
+    /// Whether its command line has options that may bear on clients, and that are not in the
+    /// value.
+    pub(super) has_other_options: bool,
     pub(super) authorities: Option<Vec<String>>,
     /// Its own certificate, and those that it sends with it.
     pub(super) certificates: Option<Vec<String>>,
@@ -84,6 +87,9 @@ pub(crate) struct Survey {
     pub(super) key_digests: Vec<Option<String>>,
     /// The names in `client-config-dir`, each with whether its file says `disable`.
     pub(super) client_files: Option<BTreeMap<String, bool>>,
+    /// The first file or directory there that the server's user cannot open. Such files count as
+    /// missing.
+    pub(super) closed_client_file: Option<PathBuf>,
     /// The PKI of its authority, if that is in a usual place.
     pub(crate) pki: Option<PathBuf>,
     /// The names all of whose certificates are revoked there.
@@ -96,7 +102,7 @@ pub(crate) struct Survey {
 
 impl Survey {
     /// Reads the files that `server` names, as far as this user may.
-    pub(crate) fn of(server: VpnServer) -> Self {
+    pub(crate) fn of(mut server: VpnServer) -> Self {
         let stamps = server.files.iter().map(|file| FileStamp::of(file)).collect();
         let mut survey = Self { stamps, ..Self::default() };
         survey.read_certificates(&server);
@@ -111,6 +117,7 @@ impl Survey {
         // So far, these are the files that the server reads only when it starts.
         let process = ServerProcess::of(&server);
         if let Some(process) = &process {
+            survey.has_other_options = !take_options(&mut server, process);
             survey.started_at = (process.started_ms / 1_000).try_into().ok().map(UnixSeconds::new);
             survey.is_older = survey.stamps.iter().any(|file| process.is_older_than(&file.path));
             survey.older_process = survey.is_older.then(|| process.entry.clone());
@@ -224,9 +231,18 @@ impl Survey {
             return;
         }
         let Some(names) = self.names(dir) else { return };
-        let mut files = BTreeMap::new();
-        for name in names {
-            let text = (files.len() < CLIENT_FILES_MAX).then(|| dir.join(&name)).and_then(|path| {
+        let (mut files, account) = (BTreeMap::new(), Self::account(server));
+        let is_below = server.chroot.is_none() && dir.starts_with(&server.directory);
+        let start = if is_below { &server.directory } else { Self::root(server) };
+        for (at, name) in names.into_iter().enumerate() {
+            let user = account.as_ref().filter(|_| at < CLIENT_FILES_MAX);
+            if let Some(closed) = user.and_then(|user| user.obstacle(&dir.join(&name), start, READ))
+            {
+                self.stamps.push(FileStamp::of(&closed));
+                self.closed_client_file.get_or_insert(closed);
+                continue;
+            }
+            let text = (at < CLIENT_FILES_MAX).then(|| dir.join(&name)).and_then(|path| {
                 self.stamps.push(FileStamp::of(&path));
                 input::text(&path, input::SETTINGS_MAX).ok()
             });
@@ -263,4 +279,41 @@ impl Survey {
             self.revoked_users = revoked_users(&text);
         }
     }
+}
+
+/// Adds to `server` what the units of distributions put on the command line. Returns `false` if
+/// that has other options which may bear on clients.
+fn take_options(server: &mut VpnServer, process: &ServerProcess) -> bool {
+    const HARMLESS: [&str; 15] = [
+        "cd",
+        "cipher",
+        "config",
+        "daemon",
+        "disable-dco",
+        "log",
+        "log-append",
+        "management",
+        "mute",
+        "status",
+        "status-version",
+        "suppress-timestamps",
+        "syslog",
+        "verb",
+        "writepid",
+    ];
+    let mut is_complete = true;
+    for (name, value) in process.options() {
+        let place = ConfigLine { file: server.file.clone(), line: 0 };
+        match (name.as_str(), value.parse()) {
+            ("script-security", Ok(value)) => {
+                server.gate.script_security.get_or_insert(Located { value, place });
+            }
+            ("data-ciphers" | "ncp-ciphers", _) => {
+                let value = value.split(':').map(str::to_owned).collect();
+                server.negotiation.data_ciphers.get_or_insert(Located { value, place });
+            }
+            (name, _) => is_complete &= HARMLESS.contains(&name),
+        }
+    }
+    is_complete
 }

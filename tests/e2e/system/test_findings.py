@@ -141,6 +141,11 @@ def rules_by_name(site: Site) -> None:
     site.add("client-config-dir ccd", "ccd-exclusive")
 
 
+def closed_rules(site: Site) -> None:
+    rules_by_name(site)
+    (site.vpn / "ccd").chmod(0o700)
+
+
 def tls_auth_story(name: str, change: Callable[[Site], object]) -> Callable[[Site], None]:
     def run(site: Site) -> None:
         site.edit("tls-crypt ", "tls-auth tc.key 0")
@@ -186,6 +191,19 @@ def one_good_instance_is_enough(site: Site) -> None:
     site.add("remote 127.0.0.1 21194 tcp", to=template(site))
     site.add("data-ciphers AES-256-CBC", to="tcp.conf")
     noticed(site, "cipher-differs", "warning")
+    assert site.connects(site.download("mira"))
+
+
+def the_unit_has_options(site: Site) -> None:
+    site.init()
+    site.add("data-ciphers AES-256-CBC", to=template(site))
+    assert "cipher-differs" in str(checked(site)["faults"])
+    # Fedora's unit has such a list.
+    ciphers = ["--data-ciphers", "AES-256-GCM:AES-256-CBC"]
+    server = site.start("server", "openvpn", *ciphers, "--cd", site.vpn, "--config", "server.conf")
+    assert server.logs(sites.UP)
+    site.serve()
+    assert checked(site)["faults"] == []
     assert site.connects(site.download("mira"))
 
 
@@ -391,6 +409,8 @@ class Findings(unittest.TestCase):
             "key-direction-differs": tls_auth_story(
                 "key-direction-differs", lambda site: site.edit("tls-auth ", "tls-auth tc.key")
             ),
+            "script-cannot-run": story("script-cannot-run", adding("client-connect /bin/true")),
+            "client-config-unreadable": story("client-config-unreadable", closed_rules),
             "crl-expired": story("crl-expired", expired_list, "--issue"),
             "crl-invalid": story("crl-invalid", lambda site: site.write("crl.pem", "text\n")),
             "name-rules-bypassed": story("name-rules-bypassed", rules_by_name, "--issue"),
@@ -401,6 +421,7 @@ class Findings(unittest.TestCase):
         plain = [
             every_place_says_it,
             one_good_instance_is_enough,
+            the_unit_has_options,
             another_port_stops_nothing,
             ends_are_known_ahead,
             the_gate_is_missing,

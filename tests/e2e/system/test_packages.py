@@ -67,7 +67,7 @@ class Package(Case):
 
     def test_the_units_are_hardened_and_every_page_is_there(self):
         self.must("systemd-analyze security --offline=true --threshold=15 jeton.service")
-        units = "jeton.service jeton.socket jeton-crl@etc-crl.pem.service"
+        units = "jeton.service jeton-grant.service jeton.socket jeton-crl@etc-crl.pem.service"
         self.assertEqual(self.machine.run(f"systemd-analyze verify {units}").stderr, "")
         self.must("man jeton.toml | grep -q public_url; man sacli | grep -q AddProfileToken")
 
@@ -114,7 +114,9 @@ class BesideAServer(Guide):
         self.must(
             "cd /etc/openvpn/server/easy-rsa; export EASYRSA_PKI=$PWD/pki EASYRSA_BATCH=1\n"
             "/usr/share/easy-rsa/easyrsa build-client-full bob nopass; systemctl start jeton\n"
-            "/usr/share/easy-rsa/easyrsa build-client-full carol nopass; systemctl reload jeton"
+            "/usr/share/easy-rsa/easyrsa build-client-full carol nopass\n"
+            "until runuser -u jeton -- test -r pki/private/carol.key -a -r pki/issued/carol.crt \\\n"
+            "    -a -r pki/index.txt; do sleep 0.1; done"
         )
         for user in "bob", "carol":
             self.assertIn("BEGIN PRIVATE KEY", self.profile_of(user))
@@ -126,6 +128,24 @@ class BesideAServer(Guide):
             "/etc/jeton/keys/signing/profile-*.pem",
         ):
             self.must(f"test -s {secret}; ! runuser -u jeton -- head -c 1 {secret}")
+
+    def test_it_knows_the_server_without_its_key_or_its_management_socket(self):
+        self.must(
+            "cd /etc/openvpn/server; key=$(awk '$1 == \"key\" { print $2 }' server.conf)\n"
+            "sed -i '/^key /d; /^management /d' server.conf; echo sesame > password\n"
+            "{ echo '<key>'; cat $key; echo '</key>'; } >> server.conf\n"
+            "echo 'management /run/openvpn-server/m.sock unix password' >> server.conf\n"
+            "chmod 644 server.conf password; systemctl restart jeton\n"
+            "systemctl restart openvpn-server@server; test -S /run/openvpn-server/m.sock"
+        )
+        for secret in "server/server.conf", "server/password":
+            self.must(f"runuser -u jeton -- test ! -r /etc/openvpn/{secret}")
+        self.must("runuser -u jeton -- test ! -w /run/openvpn-server/m.sock")
+        self.must("! grep -e PRIVATE -e sesame /etc/jeton/jeton.openvpn.json")
+        self.must(
+            "sed -i 's/^proto .*/proto tcp/' /etc/openvpn/server/server.conf\n"
+            "until jeton cluster status 2>&1 | grep protocol-differs; do sleep 0.1; done"
+        )
 
 
 # Its own tests are in test_guides.py.
