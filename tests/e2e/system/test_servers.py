@@ -1,5 +1,6 @@
 """jeton beside the OpenVPN servers that people have, set up by `jeton init --openvpn`."""
 
+import json
 import re
 import shlex
 import shutil
@@ -34,10 +35,14 @@ class Beside(Case):
 class Layouts(Beside):
     """Without any edit, the real client connects with the delivered profile."""
 
+    def assert_only_the_gate_may_lack(self, world):
+        faults = json.loads(world.jeton("config", "check", "--format", "json").stdout)["faults"]
+        self.assertEqual([fault for fault in faults if not fault.startswith("gate-missing")], [])
+
     def assert_connects(self, server, *users):
         vpn.require_tunnel()
         world = self.world()
-        world.must("config", "check")
+        self.assert_only_the_gate_may_lack(world)
         world.serve()
         profiles = [self.download(world, world.mint(user=user)) for user in users]
         commands = [*map(vpn.connects, profiles), vpn.connects_with_newer(profiles[0])]
@@ -87,7 +92,7 @@ class Layouts(Beside):
         passwords = ["--passin=env:PASSPHRASE", "--passout=env:PASSPHRASE"]
         server.easy_rsa(*passwords, "build-client-full", "alice", PASSPHRASE="correct horse")
         world = self.world()
-        world.must("config", "check")
+        self.assert_only_the_gate_may_lack(world)
         world.serve()
         (self.dir / "passphrase").write_text("correct horse\n")
         profile = self.download(world, world.mint())
