@@ -67,14 +67,15 @@ pub(super) fn missing_authorities(server: &VpnServer, pki: &[Certificate]) -> Op
     (!pki.is_empty() && !pki.contains(chain.last()?)).then(|| to_pem(chain))
 }
 
-/// Returns the common name of the server, if `remote-cert-tls server` refuses its certificate.
+/// Returns the common name of the server, if only `remote-cert-tls server` refuses its certificate.
 pub(super) fn name_without_server_usage(server: &VpnServer) -> Option<String> {
     let own = certificates_of(server.cert.as_ref()).into_iter().next()?;
     let content = own.tbs_certificate();
     let extended = content.get_extension::<ExtendedKeyUsage>().ok().flatten();
-    let is_for_servers = extended.is_some_and(|(_, usage)| usage.0.contains(&ID_KP_SERVER_AUTH))
-        && matches!(content.get_extension::<KeyUsage>(), Ok(Some(_)));
+    // Clients refuse a certificate that is for clients only, whatever their lines.
+    let is_for_servers = extended.map(|(_, usage)| usage.0.contains(&ID_KP_SERVER_AUTH));
+    let has_usage = matches!(content.get_extension::<KeyUsage>(), Ok(Some(_)));
     let name = content.subject().iter().filter(|part| part.oid == COMMON_NAME).last()?;
     let name: String = DirectoryString::try_from(&name.value).ok()?.value().into();
-    (!is_for_servers).then_some(name)
+    is_for_servers.is_none_or(|is_for_servers| is_for_servers && !has_usage).then_some(name)
 }

@@ -16,11 +16,13 @@ const USUAL_GROUPS: [&str; 6] =
 /// The ciphers that a client offers by default.
 const USUAL_CIPHERS: &str = "AES-256-GCM:AES-128-GCM:CHACHA20-POLY1305";
 
+/// The default of `tun-mtu`.
+const USUAL_MTU: u32 = 1500;
+
 const OF_SERVER: &str = "the server needs that";
 
-/// Returns a template for `server`, to which [`fit`] adds the rest. `name` is the common name of a
-/// server whose certificate does not say that it is a server's.
-pub(super) fn new_template(server: &VpnServer, host: &str, name: Option<&str>) -> String {
+/// Returns a template for `server`, to which [`fit`] adds the rest.
+pub(super) fn new_template(server: &VpnServer, host: &str) -> String {
     let options = &server.negotiation;
     let mut lines = vec!["client".to_owned()];
     if let Some(listener) = server.listeners.first() {
@@ -34,20 +36,8 @@ pub(super) fn new_template(server: &VpnServer, host: &str, name: Option<&str>) -
     lines.extend(ciphers.map(|ciphers| format!("data-ciphers {ciphers}")));
     lines.extend(compression(server));
     lines.extend(options.tun_mtu.as_ref().map(|mtu| format!("tun-mtu {}", mtu.value)));
-    let is_usual = |group: &String| USUAL_GROUPS.contains(&group.to_ascii_lowercase().as_str());
-    let groups = options.groups.as_ref().filter(|groups| !groups.value.iter().any(is_usual));
-    lines.extend(groups.map(|groups| format!("tls-groups {}", groups.value.join(":"))));
-    let old = options.tls_max.as_ref().filter(|max| max.value < 2);
-    lines.extend(old.map(|max| format!("tls-version-min 1.{}", max.value)));
-    let weak = options.cert_profile.as_ref().filter(|profile| profile.value == "insecure");
-    lines.extend(weak.map(|profile| format!("tls-cert-profile {}", profile.value)));
     lines.push("nobind\npersist-tun\nresolv-retry infinite".to_owned());
-    let is_plain = |name: &&str| !name.contains(|c: char| c.is_control() || "\"\\".contains(c));
-    lines.push(name.filter(is_plain).map_or_else(
-        || "remote-cert-tls server".to_owned(),
-        |name| format!("verify-x509-name \"{name}\" name"),
-    ));
-    lines.push("verb 3\n".to_owned());
+    lines.push("remote-cert-tls server\nverb 3\n".to_owned());
     lines.join("\n")
 }
 
@@ -123,15 +113,68 @@ pub(super) fn fit(template: &mut ClientTemplate, server: &VpnServer) {
         let line = options.fragment.as_ref().map(|size| format!("fragment {}", size.value));
         template.set(&["fragment"], line, "both sides must have it, or neither");
     }
-    let (names, line) = (["comp-lzo", "compress"], compression(server));
-    let is_free = options.pushes_compression
-        || options.compression.as_ref().is_some_and(|own| own.value == Compression::Migrate);
-    let needed = line.as_deref().and_then(|line| {
-        line.split_once(' ')
-            .map_or_else(|| framing(line, None), |(name, word)| framing(name, Some(word)))
-    });
-    if !is_free && template.last(&names).and_then(|own| framing(own.name(), own.arg(0))) != needed {
-        template.set(&names, line, "both sides must frame packets alike");
+    if let Some(mtu) = &options.tun_mtu
+        && template.last(&["tun-mtu", "link-mtu"]).is_none()
+        && mtu.value != USUAL_MTU
+    {
+        template.add(format!("tun-mtu {}", mtu.value).into(), "the server has that");
+    }
+    fit_compression(template, server);
+    fit_handshake(template, server);
+}
+
+fn fit_compression(template: &mut ClientTemplate, server: &VpnServer) {
+    let (options, names) = (&server.negotiation, ["comp-lzo", "compress"]);
+    let needed = match options.compression.as_ref().map(|line| &line.value) {
+        Some(Compression::Migrate) => return,
+        Some(Compression::CompLzo(argument)) => Some(("comp-lzo", argument.as_deref())),
+        Some(Compression::Compress(argument)) => Some(("compress", argument.as_deref())),
+        None => None,
+    };
+    let own = template.last(&names).map(|own| (own.name(), own.arg(0)));
+    let fits = if options.pushes_compression {
+        // A client takes a pushed algorithm only if its own lines allow compression.
+        let compresses = |line: (&str, Option<&str>)| {
+            !matches!(line, ("compress", None) | (_, Some("no" | "stub" | "stub-v2")))
+        };
+        !needed.is_some_and(compresses)
+            || own.is_some_and(compresses)
+            || template.last(&["allow-compression"]).is_some()
+    } else {
+        let [own, needed] = [own, needed].map(|line| framing(line?.0, line?.1));
+        own == needed
+    };
+    if !fits {
+        template.set(&names, compression(server), "both sides must frame packets alike");
+    }
+}
+
+/// Adds what a client does not offer or accept by default.
+fn fit_handshake(template: &mut ClientTemplate, server: &VpnServer) {
+    let options = &server.negotiation;
+    let is_usual = |group: &String| USUAL_GROUPS.contains(&group.to_ascii_lowercase().as_str());
+    let groups = options.groups.as_ref().filter(|groups| !groups.value.iter().any(is_usual));
+    let old = options.tls_max.as_ref().filter(|max| max.value < 2);
+    let weak = options.cert_profile.as_ref().filter(|profile| profile.value == "insecure");
+    for (name, value) in [
+        ("tls-groups", groups.map(|groups| groups.value.join(":"))),
+        ("tls-version-min", old.map(|max| format!("1.{}", max.value))),
+        ("tls-cert-profile", weak.map(|profile| profile.value.clone())),
+    ] {
+        if let Some(value) = value.filter(|_| template.last(&[name]).is_none()) {
+            template.add(format!("{name} {value}").into(), OF_SERVER);
+        }
+    }
+}
+
+/// Makes clients recognize the server by its common `name`, because its certificate does not say
+/// that it is a server's.
+pub(super) fn check_by_name(template: &mut ClientTemplate, name: &str) {
+    let is_plain = !name.contains(|c: char| c.is_control() || "\"\\".contains(c));
+    if is_plain && template.last(&["remote-cert-tls"]).is_some() {
+        let has_name = template.last(&["verify-x509-name"]).is_some();
+        let line = (!has_name).then(|| format!("verify-x509-name \"{name}\" name"));
+        template.set(&["remote-cert-tls"], line, "the server's certificate names no purpose");
     }
 }
 

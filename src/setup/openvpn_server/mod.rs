@@ -3,11 +3,12 @@
 //!
 //! `instances` finds the servers, and `pki` the PKI of their clients. `template_choice` finds or
 //! writes a `template`, which `remotes` and `fitting` fit to them. `tls_key` and `names` decide on
-//! the control channel key and the common name.
+//! the control channel key and the common name, and `issued` whether `--issue` can work.
 
 mod certificates;
 mod fitting;
 mod instances;
+mod issued;
 mod names;
 mod pki;
 mod remotes;
@@ -137,9 +138,8 @@ impl FoundServer {
 pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundServer, Failure> {
     let (mut remarks, mut files) = (Vec::new(), Vec::new());
     let mut instances = Instances::find(search.paths, &mut remarks)?;
-    if search.issues && pki::is_without_authority(&instances.first) {
-        let what = "this OpenVPN server has no authority: it lists the fingerprints of its clients";
-        return Err(Failure::say(what, "leave out --issue"));
+    if search.issues {
+        issued::check_taken_by(&instances.first)?;
     }
     let pki = pki::find(&instances.first, search.pki, search.issues)?;
     let found = template_choice::locate(&mut instances, search.template, &pki)?;

@@ -1,12 +1,12 @@
 //! Where the profiles of a template connect, and how to lead them to a server.
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::path::Path;
 
 use super::template::ClientTemplate;
 use crate::profile::server::syntax::{ConfigOption, parse_options};
-use crate::vpn::server::{VpnListener, VpnProtocol, VpnServer, port_number};
+use crate::vpn::server::{IpFamily, VpnListener, VpnProtocol, VpnServer, port_number};
 
 /// One `remote` of a template, with the defaults that apply to it.
 #[derive(Clone)]
@@ -68,14 +68,20 @@ pub(super) fn reach(remotes: &[TemplateRemote], server: &VpnServer) -> bool {
 pub(super) fn host(listener: &VpnListener, of_links: &str) -> String {
     let local = listener.local.as_ref().and_then(|local| local.parse::<IpAddr>().ok());
     let address = of_links.parse::<IpAddr>().ok();
-    let is_trial = of_links == "localhost" || address.is_some_and(|address| address.is_loopback());
+    let is_trial = is_loopback(of_links);
     let is_public = |local: &IpAddr| match local {
         IpAddr::V4(local) => !(local.is_private() || local.is_loopback()),
         IpAddr::V6(local) => !(local.is_unique_local() || local.is_loopback()),
     };
     let local = local.filter(|local| !local.is_unspecified());
     let local = local.filter(|local| is_trial || address.is_some() && is_public(local));
+    let is_ipv6_only = listener.is_ipv6_only && listener.family == Some(IpFamily::V6);
+    let local = local.or_else(|| (is_trial && is_ipv6_only).then_some(Ipv6Addr::LOCALHOST.into()));
     local.map_or_else(|| of_links.to_owned(), |local| local.to_string())
+}
+
+fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 /// Returns `true` for what samples have in place of a host.
@@ -101,15 +107,20 @@ pub(super) fn fit(
         && remotes.iter().any(|remote| listeners.iter().any(|one| one.protocol == remote.protocol));
     for remote in &mut remotes {
         let Some(line) = remote.line else { continue };
-        let is_sample = is_placeholder(&remote.host);
-        let is_astray = !is_reached && (is_sample || !may_be_forwarded);
-        if is_sample {
-            remote.host = host(first, of_links);
-        }
-        if is_astray {
+        let (before, is_sample) = (remote.to_string(), is_placeholder(&remote.host));
+        // Only a container has a port on this machine's loopback address forwarded to it.
+        let is_direct =
+            is_loopback(&remote.host) && servers.iter().all(|server| server.mounted_at.is_none());
+        if !is_reached && (is_sample || is_direct || !may_be_forwarded) {
             (remote.port, remote.protocol) = (first.port, first.protocol);
         }
-        if is_sample || is_astray {
+        let reached = listeners.iter().find(|listener| remote.reaches(listener));
+        if is_sample {
+            remote.host = host(reached.unwrap_or(first), of_links);
+        } else if let Some(listener) = reached.filter(|_| is_direct && remote.host != "localhost") {
+            remote.host = host(listener, &remote.host);
+        }
+        if remote.to_string() != before {
             let why = if is_sample { "it named no host" } else { "the server listens there" };
             template.replace(line, remote.to_string(), why);
         }

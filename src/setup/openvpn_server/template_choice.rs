@@ -116,8 +116,7 @@ impl TemplateNeeds<'_> {
             None => {
                 let listener = server.listeners.first();
                 let host = listener.map(|one| remotes::host(one, self.host)).unwrap_or_default();
-                let name = name_without_server_usage(server);
-                let text = fitting::new_template(server, &host, name.as_deref());
+                let text = fitting::new_template(server, &host);
                 (None, parse(text.into()).map_err(|line| Failure::new(&line, NAME_ONE))?)
             }
         };
@@ -167,6 +166,9 @@ impl TemplateNeeds<'_> {
         remotes::fit(template, (&alike, &self.instances.left_out), self.host, remarks);
         fitting::fit(template, server);
         fitting::remove_identity(template);
+        if let Some(name) = name_without_server_usage(server) {
+            fitting::check_by_name(template, &name);
+        }
         let (digest, inline) = match self.key {
             None => (None, None),
             Some(KeySupply::File(file)) => {

@@ -82,8 +82,8 @@ fn writes_a_template_with_what_must_be_equal() {
     let lines = "proto tcp6-server\ndev office1\ndev-type tap\nlport 5\ncomp-lzo no\ntun-mtu 1400\n\
                  auth SHA512\nncp-ciphers AES-256-CBC\ntls-groups brainpoolP256r1";
     let expected = "client\nremote h.example 5\nproto tcp-client\ndev tap\nauth SHA512\n\
-        data-ciphers AES-256-CBC\ncomp-lzo no\ntun-mtu 1400\ntls-groups brainpoolP256r1\nnobind\n\
-        persist-tun\nresolv-retry infinite\nremote-cert-tls server\nverb 3\n";
+        data-ciphers AES-256-CBC\ncomp-lzo no\ntun-mtu 1400\nnobind\n\
+        persist-tun\nresolv-retry infinite\nremote-cert-tls server\nverb 3\ntls-groups brainpoolP256r1\n";
     assert_eq!(file(&Machine::with(lines).found(false), TEMPLATE), Some(expected));
     let found = Machine::with("compress migrate\nfragment 1300").found(false);
     let template = file(&found, TEMPLATE).unwrap();
@@ -104,6 +104,13 @@ fn fits_a_copy_of_the_template_and_says_each_change() {
         ("tls-crypt k", "# a\ntls-auth k 1\n", "# a\n", "line 5, `tls-auth`, is left out"),
         ("", "<key>\nx\n</key>\nverb 3\n", "verb 3\n", "line 4, `key`, is left out"),
         ("tls-auth k 0\nauth SHA256", "", "auth SHA256\n", "`auth SHA256` is added"),
+        (
+            "compress lz4-v2\npush \"compress lz4-v2\"",
+            "",
+            "compress lz4-v2\n",
+            "`compress lz4-v2` is",
+        ),
+        ("tun-mtu 1400", "", "tun-mtu 1400\n", "`tun-mtu 1400` is added"),
         ("", "comp-lzo\n", "", "line 4, `comp-lzo`, is left out"),
     ] {
         let machine = Machine::with(server);
@@ -142,6 +149,36 @@ fn keeps_a_port_that_may_be_forwarded_but_not_that_of_another_instance() {
     let found = machine.search("server/server.conf", false, false).unwrap();
     assert_has(file(&found, TEMPLATE).unwrap(), "\nremote vpn.example.com 1196 udp\n");
     assert_has(&found.summary(""), "other.conf is left out");
+}
+
+#[test]
+fn leads_a_remote_on_the_loopback_address_to_the_server() {
+    for (lines, expected) in [
+        ("port 1196", "127.0.0.1 1196 udp"),
+        ("local 127.0.0.7", "127.0.0.7 1195 udp"),
+        ("proto udp6\nbind ipv6only", "::1 1195 udp"),
+    ] {
+        let machine = Machine::with(lines);
+        machine.write("server/base.conf", &CLIENT.replace("vpn.example.com", "127.0.0.1"));
+        assert_has(file(&machine.found(false), TEMPLATE).unwrap(), expected);
+    }
+}
+
+#[test]
+fn issues_only_certificates_that_the_server_can_take() {
+    for line in [
+        "verify-hash 00:11",
+        "peer-fingerprint 00:11",
+        "x509-username-field emailAddress",
+        "remote-cert-ku 88",
+        "remote-cert-eku 1.3.6.1.5.5.7.3.17",
+    ] {
+        let machine = Machine::with(line);
+        let option = line.split(' ').next().unwrap();
+        assert_has(&machine.failure("server", true), &format!("server.conf:5: with `{option}`"));
+        machine.found(false);
+    }
+    Machine::with("remote-cert-tls client\nremote-cert-ku 88 80").found(true);
 }
 
 #[test]

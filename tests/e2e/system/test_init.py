@@ -100,8 +100,13 @@ def a_server_certificate_of_another_authority_and_without_a_purpose(site: Site) 
     files = ["-keyout", "gateway.key", "-out", "gateway.crt"]
     must([*new, *issuer, "-subj", "/CN=the gateway", *files], cwd=site.vpn)
     site.add((site.vpn / "other.crt").read_text(), to="ca.crt")
-    (site.vpn / "client-common.txt").unlink()
-    site.init("--issue")
+    assert "verify-x509-name" in site.init("--issue")
+    assert_connects(site)
+
+
+def compression_is_pushed_and_options_are_compared(site: Site) -> None:
+    site.add("compress lz4-v2", 'push "compress lz4-v2"', "tun-mtu 1400", "opt-verify")
+    site.init()
     assert_connects(site)
 
 
@@ -137,7 +142,6 @@ def the_users_name_keeps_its_rules(site: Site) -> None:
     site.edit(r"\[gate\]", f'[gate]\nstatus = "{site.vpn}/status.log"', of=site.config)
     site.start_vpn()
     site.serve()
-    assert not site.dial(site.download("noor")).is_up
     assert site.dial(site.download("mira")).address == "10.77.0.50"
 
     wait_until("the status", lambda: "\nmira," in (site.vpn / "status.log").read_text())
@@ -150,6 +154,7 @@ def the_users_name_keeps_its_rules(site: Site) -> None:
         return [download["user"] for download in downloads if download["last_seen"]]
 
     assert wait_until("a download that was seen", seen) == ["mira"]
+    assert not site.dial(site.download("noor")).is_up
 
     def remark(uses: str) -> bool:
         return "`duplicate-cn`" in said(site.jeton("mint", "--user", "mira", "--uses", uses), 0)
@@ -185,6 +190,7 @@ class Init(unittest.TestCase):
             one_profile_for_two_instances,
             all_keys_inline_with_crlf,
             a_server_certificate_of_another_authority_and_without_a_purpose,
+            compression_is_pushed_and_options_are_compared,
             the_port_of_the_links_is_shared,
             fingerprints_in_an_included_file,
             the_users_name_keeps_its_rules,
