@@ -249,6 +249,9 @@ bench: bench-deps build ## write docs/performance.md (root). Some parts: PARTS="
 	cp target/release/jeton target/release/jeton-measured
 	JETON=$$PWD/target/release/jeton-measured $(PYTHON) benches/bench.py $(PARTS) $(BESIDE:%=--beside %)
 
+bench-revocation: build ## the time until a revocation is confirmed, beside easy-rsa (root)
+	JETON=$$PWD/target/release/jeton $(PYTHON) benches/revocation.py
+
 bench-deps: ## install nginx, Redis, PostgreSQL and etcd, which the benchmarks compare jeton with
 	tests/e2e/install.sh bench
 

@@ -29,6 +29,7 @@ sed -n 's/^# \{0,1\}//p' "$here/../src/public/bots.txt" |
 cp -r "$here/../docs" "$share/doc/jeton/"
 
 install -D -m 644 -t "$root/usr/lib/systemd/system" "$here"/system/jeton*.{service,socket}
+install -D -m 644 "$here/system/apparmor" "$share/jeton/apparmor/openvpn"
 install -D -m 644 "$here/system/sysusers.conf" "$root/usr/lib/sysusers.d/jeton.conf"
 install -D -m 644 "$here/system/tmpfiles.conf" "$root/usr/lib/tmpfiles.d/jeton.conf"
 install -D -m 644 "$here/system/logrotate" "$root/etc/logrotate.d/jeton"

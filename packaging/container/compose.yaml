@@ -21,6 +21,7 @@ services:
       - openvpn:/etc/openvpn/server
       - gate:/var/cache/jeton
       - jeton:/var/lib/jeton
+      - management:/run/openvpn-server
   jeton:
     build: {context: ../.., dockerfile: packaging/container/Dockerfile}
     restart: unless-stopped
@@ -34,7 +35,26 @@ services:
       - openvpn:/etc/openvpn/server:ro
       - gate:/var/cache/jeton
       - jeton:/var/lib/jeton
+  # Cuts the tunnels of ended downloads, and confirms. The node gets no management socket.
+  enforce:
+    build: {context: ../.., dockerfile: packaging/container/Dockerfile}
+    command: [enforce, --openvpn, /etc/openvpn/server/server.conf]
+    restart: unless-stopped
+    depends_on: {openvpn: {condition: service_healthy}}
+    healthcheck: {disable: true}
+    user: "0:0"
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    cap_add: [DAC_OVERRIDE]
+    security_opt: ["no-new-privileges:true"]
+    volumes:
+      - openvpn:/etc/openvpn/server:ro
+      - gate:/var/cache/jeton
+      - jeton:/var/lib/jeton:ro
+      - management:/run/openvpn-server
 volumes:
+  management:
   openvpn:
   gate:
   jeton:

@@ -43,6 +43,7 @@ remote-cert-tls client
 crl-verify /var/cache/jeton/crl.pem
 script-security 2
 tls-crypt-v2-verify "/usr/bin/jeton gate"
+management /run/openvpn-server/server.sock unix
 user nobody
 group nogroup
 persist-key
@@ -55,6 +56,8 @@ CONF
 }
 
 [ -e created ] || create
+# OpenVPN lets every user open its socket.
+install -d -m 700 /run/openvpn-server
 iptables -t nat -C POSTROUTING -s 10.8.0.0/24 -j MASQUERADE 2>/dev/null ||
     iptables -t nat -A POSTROUTING -s 10.8.0.0/24 -j MASQUERADE
 exec openvpn --config server.conf

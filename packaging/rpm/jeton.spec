@@ -28,6 +28,7 @@ replicated log counts their uses.
 /usr/share/bash-completion/completions/*
 /usr/share/doc/jeton
 /usr/share/fish/vendor_completions.d/*
+/usr/share/jeton
 /usr/share/man/man?/*
 /usr/share/zsh/site-functions/*
 %dir /etc/jeton
@@ -41,7 +42,7 @@ systemd-tmpfiles --create jeton.conf
 %preun
 # $1 is how many versions remain.
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now jeton.socket jeton.service
+    systemctl disable --now jeton.socket jeton.service jeton-enforce.service
     systemctl stop 'jeton-crl@*.service'
     systemctl disable jeton-crl@.service
 fi
@@ -49,5 +50,5 @@ fi
 %postun
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload
-    [ "$1" = 0 ] || systemctl try-restart jeton.service 'jeton-crl@*.service'
+    [ "$1" = 0 ] || systemctl try-restart jeton.service jeton-enforce.service 'jeton-crl@*.service'
 fi

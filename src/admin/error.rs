@@ -5,6 +5,7 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, ResponseError};
 use thiserror::Error;
 
+use super::enforcement_state::EnforcementError;
 use super::request_fault::RequestFault;
 use crate::api::error::{ErrorBody, ErrorInfo};
 use crate::ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
@@ -81,6 +82,8 @@ pub(super) enum AdminError {
     Ledger(#[from] LedgerError),
     #[error(transparent)]
     Profiles(#[from] ProfileError),
+    #[error(transparent)]
+    Enforcement(#[from] EnforcementError),
 }
 
 /// Why no invitation was created.
@@ -185,6 +188,7 @@ impl AdminError {
             Self::Invite(_) => {
                 ("no_invitation", "use an open invitation, or wait 15 minutes until it expires")
             }
+            Self::Enforcement(error) => error.parts().1,
             Self::Cluster(error) => membership_code_and_hint(error),
             Self::Ledger(error) => ledger_code_and_hint(error),
             Self::Profiles(_) => ("profiles", "run `jeton config check` on the node"),
@@ -257,6 +261,7 @@ const fn membership_code_and_hint(error: &MembershipError) -> (&'static str, &'s
 impl ResponseError for AdminError {
     fn status_code(&self) -> StatusCode {
         match self {
+            Self::Enforcement(error) => error.parts().0,
             Self::Request(_) => StatusCode::BAD_REQUEST,
             Self::NoToken | Self::NotAdmitted | Self::Time(_) => StatusCode::UNAUTHORIZED,
             Self::AdminRole { .. }

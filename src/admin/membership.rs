@@ -31,7 +31,7 @@ impl AdminDoor {
         alarms.extend(self.cluster.peer_errors());
         let findings = self.findings.load_full();
         alarms.extend(findings.iter().filter(|one| one.is_fault()).map(ToString::to_string));
-        alarms.extend(self.gate_faults.alarms());
+        alarms.extend(self.enforcement_alarms());
         let fault = self.certificate.as_ref().and_then(|certificate| certificate.fault());
         alarms.extend(fault.map(|fault| format!("the certificate of the public listener {fault}")));
         alarms.extend(audit_alarm(self.activity.audit_loss(), self.now()));
@@ -43,6 +43,7 @@ impl AdminDoor {
             is_stale: staleness.is_stale(),
             last_heard: self.last_heard(&staleness),
             alarms,
+            servers: self.confirmation(None).servers,
         }
     }
 

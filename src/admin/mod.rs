@@ -5,11 +5,13 @@
 //! `session` (signed-in browsers), `same_origin` (which site a request comes from) and `host`
 //! (which names this door has). `error` and `request_fault` say why a request failed. `roster` (the
 //! users), `lists` (of tokens and downloads), `node_facts` (this node), `membership` (all nodes) and
-//! `gate_faults` (files for the VPN server) collect what both `api`, for programs, and `pages`, for
+//! `enforcement` (the VPN servers) collect what both `api`, for programs, and `pages`, for
 //! people, show.
 
 mod api;
 mod door;
+mod enforcement;
+mod enforcement_state;
 mod error;
 mod host;
 mod lists;
@@ -89,12 +91,16 @@ pub async fn run(
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let is_exposed = matches!(listener, AdminListener::Address(_, _, Some(_)));
+    let is_socket = matches!(listener, AdminListener::Socket(_));
     let monitored = Arc::clone(&door);
     let routes = move |app: &mut ServiceConfig| {
         let routes = scope("").wrap(from_fn(check_host)).configure(|app| configure(app, &door));
         app.app_data(Data::new(OwnHosts(names.clone()))).app_data(proxies.clone());
         if is_exposed {
             app.app_data(Exposed);
+        }
+        if is_socket {
+            app.app_data(enforcement::AtSocket);
         }
         app.service(routes);
     };
@@ -152,5 +158,6 @@ fn configure(app: &mut ServiceConfig, door: &Arc<AdminDoor>) {
     app.app_data(Data::from(Arc::clone(door)));
     // The pages answer all paths that are left, so they come last.
     api::configure(app);
+    enforcement::configure(app);
     pages::configure(app);
 }

@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 use zeroize::Zeroizing;
 
 use super::plain::plain;
+use super::servers::ServerInfo;
 use crate::ledger::{MemberRole, NodeId};
 use crate::token::UnixSeconds;
 
@@ -26,6 +27,9 @@ pub(crate) struct Members {
     /// What needs an operator's attention, in words, the worst first.
     #[serde(deserialize_with = "plain")]
     pub(crate) alarms: Vec<String>,
+    /// The VPN servers that have to confirm what is ended.
+    #[serde(default)]
+    pub(crate) servers: Vec<ServerInfo>,
 }
 
 /// A node that shares the ledger.

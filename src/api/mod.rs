@@ -6,11 +6,13 @@
 
 pub(crate) mod cluster;
 pub(crate) mod downloads;
+pub(crate) mod enforcement;
 pub(crate) mod error;
 pub(crate) mod inspection;
 pub(crate) mod node;
 mod plain;
 pub(crate) mod revocations;
 pub(crate) mod schemas;
+pub(crate) mod servers;
 pub(crate) mod tokens;
 pub(crate) mod users;

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::plain::plain;
 use crate::profile::DownloadName;
 use crate::token::{Batch, KeyId, Nonce, UnixSeconds, UserName};
 
@@ -74,7 +75,7 @@ pub(crate) struct RevokeDownload {
 }
 
 /// What is refused from now on.
-#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 #[schema(as = Revoked)]
 pub(crate) struct RevocationInfo {
     /// What it is, in words.
@@ -87,6 +88,19 @@ pub(crate) struct RevocationInfo {
     /// Which downloads could not be ended, because a restore has lost them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unendable: Option<String>,
+    /// If downloads were ended, what the VPN servers have to confirm. `GET /api/v1/servers` says where
+    /// that is in effect.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) position: Option<u64>,
+    /// Whether it covers a link, a download or a key that the node knows. If not, it may be mistyped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) matched: Option<bool>,
+    /// If it covers nothing, a known name or id that is much like the given one.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub(crate) did_you_mean: Option<String>,
+    /// If downloads with certificates were ended, how many valid ones it covers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) downloads: Option<usize>,
 }
 
 /// Which downloads the VPN server has to refuse.

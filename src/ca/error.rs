@@ -84,9 +84,9 @@ pub enum CaError {
     /// A list of revoked certificates is not that of the authority with this name.
     #[error("{0} did not sign this list of revoked certificates")]
     ForeignCrl(String),
-    /// A list of revoked certificates would undo a revocation that is in the file with this path.
-    #[error("this list is not newer than the one in {}, and lacks a revocation", .0.display())]
-    OutdatedCrl(PathBuf),
+    /// A list of revoked certificates expired at this time. A VPN server would refuse every client.
+    #[error("this list of revoked certificates expired at {0}")]
+    ExpiredCrl(UnixSeconds),
     /// A list of revoked certificates has this date, which is in the future.
     #[error("this list is dated {0}, which is in the future on this machine")]
     FutureCrl(UnixSeconds),

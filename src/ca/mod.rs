@@ -6,6 +6,7 @@
 //! chain        the certificates of an authority up to the root, and what is in them
 //! creation     creates and renews an authority, alone or under another one
 //! builder      the content of certificates, as easy-rsa has it
+//! crl_choice   which list of this authority that file gets, so that no revocation goes back
 //! crl_file     the file of revoked certificates that a VPN server reads
 //! revocation_list   the date, serial numbers and expiries in a list of this authority
 //! signer       private keys of authorities, RSA, ECDSA or Ed25519
@@ -20,6 +21,7 @@ mod builder;
 mod chain;
 mod client_key;
 mod creation;
+pub(crate) mod crl_choice;
 mod crl_file;
 mod error;
 pub(crate) mod params;
@@ -35,8 +37,6 @@ pub(crate) use creation::NAME_LEN_MAX;
 pub use creation::{
     AuthorityName, NewAuthority, certificate_request, renew, request_renewal, sign_request,
 };
-#[cfg(test)]
-pub(crate) use crl_file::put_crl_after;
-pub use crl_file::{count_revoked, put_crl, signed_crl};
+pub(crate) use crl_file::{CrlPlan, KEPT_LISTS, plan_crl};
 pub use error::CaError;
 pub use revocation_list::RevocationList;

@@ -5,6 +5,7 @@
 //! It fails with a [`Failure`](crate::failure::Failure).
 
 mod command;
+mod confirmation;
 mod error;
 mod follow;
 mod global;

@@ -6,9 +6,12 @@
 //!
 //! [`query`] selects tokens and downloads, and [`members`] nodes. [`recording`] records minted
 //! tokens, and [`typos`] finds revocations that may be mistyped. [`public`], [`fetch`] and
-//! [`health`] ask the public listener. Tests use a `fake_node`.
+//! [`health`] ask the public listener. [`confirmation`] waits for the VPN servers, and
+//! [`enforcement`] speaks for one. Tests use a `fake_node`.
 
+pub(crate) mod confirmation;
 pub(crate) mod endpoint;
+pub(crate) mod enforcement;
 mod error;
 #[cfg(test)]
 pub(crate) mod fake_node;
@@ -196,9 +199,13 @@ impl AdminClient {
         &self,
         revocation: &NewRevocation,
     ) -> Result<Option<UnixSeconds>, ClientError> {
+        self.revoke_fully(revocation).map(|info| info.issued_until)
+    }
+
+    /// Does the same, and returns all that the node says of it.
+    pub(crate) fn revoke_fully(&self, new: &NewRevocation) -> Result<RevocationInfo, ClientError> {
         // An operator may revoke only what the node lists, and only so often.
-        let revoked: RevocationInfo = self.post(AdminRole::Admin, "revocations", revocation)?;
-        Ok(revoked.issued_until)
+        self.post(AdminRole::Admin, "revocations", new)
     }
 
     /// Returns which downloads are ended, as `jeton gate` reads it.

@@ -178,6 +178,12 @@ impl Config {
         owner.into_iter().chain([geteuid().as_raw()]).collect()
     }
 
+    /// Returns the file with the certificate of the authority, if downloads have certificates.
+    pub(crate) fn ca_cert(&self) -> Option<&Path> {
+        let Some(ProfilesConfig::Issue { ca_cert, .. }) = &self.profiles else { return None };
+        Some(ca_cert)
+    }
+
     /// Loads the file that `explicit` names, else `JETON_CONFIG`, else `./jeton.toml`, else
     /// `/etc/jeton/jeton.toml`. A `JETON_*` variable overrides the setting in the file:
     /// `JETON_PUBLIC_LISTEN` for `public.listen`. If there is no file, but `JETON_PUBLIC_URL` is

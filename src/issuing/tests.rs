@@ -14,15 +14,11 @@ use rustls::pki_types::pem::PemObject as _;
 use tokio::sync::Mutex;
 use x509_cert::Certificate;
 use x509_cert::crl::CertificateList;
-use x509_cert::der::pem::LineEnding;
-use x509_cert::der::{Decode as _, DecodePem as _, EncodePem as _};
+use x509_cert::der::{Decode as _, DecodePem as _};
 use zeroize::Zeroizing;
 
 use super::*;
-use crate::ca::{
-    CertificateChain, NewAuthority, certificate_request, count_revoked, put_crl, put_crl_after,
-    signed_crl,
-};
+use crate::ca::{CertificateChain, NewAuthority, certificate_request};
 use crate::cache::CacheSizes;
 use crate::keyring::{Keyring, encode_any_private};
 use crate::ledger::volatile::VolatileLedger;
@@ -303,30 +299,6 @@ async fn the_list_of_revoked_certificates_has_what_is_ended() {
     world.ledger.end_downloads(rule).await.unwrap();
     let after = world.nodes[1].issuing().crl().await.unwrap();
     assert!(after.len() > before.len());
-    let file = world.dir.path().join("crl.pem");
-    assert!(put_crl(&file, &before, NOW).unwrap());
-    assert!(put_crl(&file, &after, NOW).unwrap());
-    assert!(!put_crl(&file, &after, NOW).unwrap());
-    assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
-    assert!(put_crl(&file, "<html>", NOW).is_err());
-    // What cannot be read may have the lists of others.
-    assert!(matches!(put_crl(&file.join("x"), &after, NOW), Err(CaError::Io { .. })));
-}
-
-#[actix_web::test]
-async fn loses_no_list_of_another_authority() {
-    let world = world();
-    let own = world.nodes[0].issuing().crl().await.unwrap();
-    let [file, link] = ["crl.pem", "link"].map(|name| world.dir.path().join(name));
-    let other = include_str!("../../tests/data/crl-version-1.pem");
-    let cut = &other[..other.len() - 30];
-    fs::write(&file, cut).unwrap();
-    assert!(matches!(put_crl(&file, &own, NOW), Err(CaError::DamagedCrl(_))));
-    fs::write(&file, other).unwrap();
-    std::os::unix::fs::symlink(&file, &link).unwrap();
-    assert!(matches!(put_crl(&link, &own, NOW), Err(CaError::LinkedCrl(_))));
-    assert!(put_crl(&file, &own, NOW).unwrap());
-    assert_eq!(fs::read_to_string(&link).unwrap(), format!("{other}{own}"));
 }
 
 #[actix_web::test]
@@ -338,7 +310,13 @@ async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     issuer.issuing().crl().await.unwrap();
     let refusal = redeem(issuer, &token(1, 2), request(1)).await.unwrap_err();
     assert!(matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed)), "{refusal}");
-    assert_eq!(count_revoked(&second.issuing().crl().await.unwrap()), 1);
+    assert_eq!(
+        crate::ca::RevocationList::of_pem(&second.issuing().crl().await.unwrap())
+            .unwrap()
+            .serials
+            .len(),
+        1
+    );
 }
 
 #[actix_web::test]
@@ -405,57 +383,6 @@ async fn a_new_list_has_a_later_date_although_the_time_stands_still() {
 }
 
 #[actix_web::test]
-async fn an_older_list_undoes_no_revocation() {
-    let world = world();
-    let [before, after] = lists_around_a_revocation(&world).await;
-    let file = world.dir.path().join("crl.pem");
-    assert!(put_crl(&file, &after, NOW).unwrap());
-    assert!(matches!(put_crl(&file, &before, NOW), Err(CaError::OutdatedCrl(_))));
-    assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
-    let now = NOW.minus(dating::BACKDATED);
-    assert!(put_crl(&file, &before, now).unwrap(), "a list from the future gives way");
-}
-
-#[actix_web::test]
-async fn takes_a_list_from_the_future_only_for_a_new_revocation() {
-    let world = world();
-    let [before, after] = lists_around_a_revocation(&world).await;
-    let (file, behind) = (world.dir.path().join("crl.pem"), NOW.minus(DAY));
-    assert!(matches!(put_crl(&file, &before, behind), Err(CaError::FutureCrl(_))));
-    assert!(put_crl(&file, &after, behind).unwrap());
-    assert!(matches!(put_crl(&file, &before, behind), Err(CaError::FutureCrl(_))));
-}
-
-/// From an earlier date, a list without a revocation could be the later one.
-#[actix_web::test]
-async fn an_older_list_with_the_same_certificates_does_not_set_the_date_back() {
-    // No certificate was issued for the token, so the two lists are empty.
-    let world = world();
-    let before = world.nodes[0].issuing().crl().await.unwrap();
-    world.ledger.end_downloads(DownloadRule::Token(Nonce([1; 16]))).await.unwrap();
-    let after = world.nodes[0].issuing().crl().await.unwrap();
-    let file = world.dir.path().join("crl.pem");
-    assert!(put_crl(&file, &after, NOW).unwrap());
-    assert!(!put_crl(&file, &before, NOW).unwrap());
-    assert_eq!(fs::read_to_string(&file).unwrap(), &*after);
-}
-
-#[actix_web::test]
-async fn keeps_the_list_that_an_installer_copies_into_the_file_meanwhile() {
-    let world = world();
-    let own = world.nodes[0].issuing().crl().await.unwrap();
-    let mut other: CertificateList = CertificateList::from_pem(&*own).unwrap();
-    other.tbs_cert_list.issuer = "CN=the PKI".parse().unwrap();
-    let other = other.to_pem(LineEnding::LF).unwrap();
-    let file = world.dir.path().join("crl.pem");
-    // `cp` creates the file, and then writes it.
-    let mut steps = ["", &other].into_iter();
-    let copy = || steps.next().into_iter().for_each(|text| fs::write(&file, text).unwrap());
-    assert!(put_crl_after(&file, &own, NOW, copy).unwrap());
-    assert_eq!(fs::read_to_string(&file).unwrap(), format!("{other}{own}"));
-}
-
-#[actix_web::test]
 async fn a_new_authority_signs_the_next_list() {
     let world = world();
     let issuing = world.nodes[0].issuing();
@@ -463,8 +390,7 @@ async fn a_new_authority_signs_the_next_list() {
     issuing.replace_issuer(Some(new_issuer(world.dir.path())));
     let authority = CertificateChain::read(&world.dir.path().join("ca.crt")).unwrap();
     let new = issuing.crl().await.unwrap();
-    assert!(matches!(signed_crl(&old, &authority), Err(CaError::ForeignCrl(_))));
-    assert_eq!(signed_crl(&format!("{old}{new}"), &authority).unwrap(), &*new);
+    assert_eq!([old, new].map(|list| authority.signed_lists(list.as_bytes()).len()), [0, 1]);
 }
 
 /// Answers a question with an old list first.

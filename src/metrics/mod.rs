@@ -97,6 +97,10 @@ pub struct Readings {
     pub vpn_faults: Vec<(&'static str, usize)>,
     /// The number of warnings about them, in the same way.
     pub vpn_warnings: Vec<(&'static str, usize)>,
+    /// How many VPN servers are in each state.
+    pub vpn_servers: Vec<(&'static str, usize)>,
+    /// How many files in `[gate]` cannot be written.
+    pub gate_file_faults: u64,
     /// The cluster as this node sees it.
     pub cluster: ClusterReadings,
 }
@@ -225,6 +229,7 @@ impl Readings {
         show("download_certificates", help, self.download_certificates);
         let help = "Valid certificates of downloads that expire within 21 days";
         show("download_certificates_expiring", help, self.download_certificates_expiring);
+        show("gate_file_faults", "Files in [gate] that cannot be written", self.gate_file_faults);
         if let Some(is_refused) = self.certificate_refused {
             let help = "Whether clients refuse the public listener's certificate: 1 or 0";
             show("certificate_refused", help, is_refused.into());
@@ -244,6 +249,8 @@ impl Readings {
             help,
             gauges("finding", self.vpn_warnings.iter().copied()),
         );
+        let help = "VPN servers by whether they confirm that they refuse what is ended";
+        registry.register("vpn_servers", help, gauges("state", self.vpn_servers.iter().copied()));
         let keys = self.trusted_keys.iter().map(|(purpose, count)| (purpose.as_str(), *count));
         let help = "Public keys whose tokens are accepted";
         registry.register("trusted_keys", help, gauges("purpose", keys));
@@ -274,6 +281,8 @@ mod tests {
             ledger_disk_fault: Some(DiskFault::NoInodes),
             ledger_applied_index: 7,
             verify_cache_hits: 5,
+            vpn_servers: vec![("confirmed", 1)],
+            gate_file_faults: 0,
             cluster: ClusterReadings {
                 voters: 3,
                 knows_leader: true,

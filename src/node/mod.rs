@@ -4,13 +4,15 @@
 //! `opening` opens the parts, and `reload` replaces them at run time. [`cluster_link`] connects the
 //! node with other nodes. `user_certificates` counts those that expire soon, and
 //! [`vpn_watch`] compares the profiles with the VPN servers.
-//! `minter` mints, [`signals`] stop and reload the node, `open_files` limits the connections, and
+//! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
+//! `open_files` limits the connections, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
 //! process.
 
 pub(crate) mod audit_target;
 pub(crate) mod cluster_link;
 pub(crate) mod core_dump;
+mod enforcing;
 pub(crate) mod logging;
 mod mailer;
 mod minter;
@@ -27,9 +29,11 @@ use std::io;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
 use std::os::unix::net::UnixListener;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustls::ServerConfig;
 use sd_notify::NotifyState;
 use tokio_util::sync::CancellationToken;
@@ -89,6 +93,8 @@ struct Services {
     admin_door: Arc<AdminDoor>,
     link: Option<Arc<ClusterLink>>,
     vpn_watch: VpnWatch,
+    /// The certificate of the authority, as of the last reload.
+    ca_cert: Mutex<Option<PathBuf>>,
 }
 
 impl Node {
@@ -149,6 +155,7 @@ impl Node {
         admin_door.mail_with(mailer::open(&config, &public_url));
         let services = Services {
             vpn_watch: VpnWatch::new(&config),
+            ca_cert: Mutex::new(config.ca_cert().map(PathBuf::from)),
             config,
             public_url,
             certificate,
@@ -176,6 +183,7 @@ impl Node {
         reload: impl AsyncFnMut(),
     ) -> Result<(), Failure> {
         self.services.vpn_watch.begin(&self.services.redeemer, &self.services.admin_door).await;
+        self.services.expect_enforcement();
         self.announce();
         tell_systemd(NotifyState::Ready);
         let Self { public, operators, cluster, services } = self;

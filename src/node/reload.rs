@@ -11,7 +11,7 @@ use super::minter::is_gone;
 use super::{Services, minter, opening, user_certificates};
 use crate::config::{Config, ProfilesConfig};
 use crate::text::plain_text::error_chain;
-use crate::vpn::{self, gate_crl, gate_rules};
+use crate::vpn;
 
 /// How often to wipe the keys of downloads that no client may repeat any more.
 const WIPED_EVERY: Duration = Duration::from_millis(500);
@@ -27,18 +27,14 @@ async fn with<T>(part: Option<T>, work: impl AsyncFnOnce(T)) {
 
 impl Services {
     /// Watches the certificate and the clients of the VPN server, renews the node certificate,
-    /// keeps the rules of the gate current, and reloads everything each time `reload` completes.
+    /// keeps the VPN servers current, and reloads everything each time `reload` completes.
     /// Never returns.
     pub(super) async fn keep_up_to_date(&self, mut reload: impl AsyncFnMut()) -> io::Result<()> {
         let Self { config, certificate, link, ledger, redeemer, log, .. } = self;
-        let (issuing, faults) = (redeemer.issuing(), &self.admin_door.gate_faults);
+        let issuing = redeemer.issuing();
         let watching = with(certificate.clone(), async |served| served.watch().await);
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
-        let rules = config.gate_rules.as_ref();
-        let ruling = with(rules, async |path| gate_rules::keep(path, &**ledger, faults).await);
-        let crl = config.gate_crl.as_ref();
-        let revoking =
-            with(crl, async |path| gate_crl::keep(path, &**ledger, faults, issuing).await);
+        let enforcing = Box::pin(self.enforce());
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
             let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
             vpn::status::watch(path, is_plain, &log.activity, &**ledger, &config.ledger.dir).await;
@@ -60,8 +56,7 @@ impl Services {
         tokio::join!(
             watching,
             renewing,
-            ruling,
-            revoking,
+            enforcing,
             watching_clients,
             wiping,
             counting,
@@ -162,6 +157,7 @@ impl Services {
                 tracing::info!("profiles reloaded");
                 self.redeemer.replace_profiles(profiles);
                 self.vpn_watch.follow(config);
+                *self.ca_cert.lock() = config.ca_cert().map(Into::into);
             }
             Err(failure) => {
                 let error = failure.reason();

@@ -198,12 +198,8 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
         steps.push(format!("jeton config check{named}"));
     }
     steps.push(layout.start_command());
-    if let Vpn::Found(server) = &plan.vpn
-        && let Some(crl) = &server.crl
-        && layout.service
-    {
-        let crl = shell::path(crl);
-        steps.push(format!("systemctl enable --now jeton-crl@$(systemd-escape --path {crl})"));
+    if matches!(plan.vpn, Vpn::Found(_)) && layout.service {
+        steps.push("systemctl enable --now jeton-enforce".to_owned());
     }
     let user = if let Vpn::Found(server) = &plan.vpn { server.user.as_str() } else { "alice" };
     steps.push(format!("jeton mint{named} {}", shell::option("--user", user)));

@@ -12,6 +12,8 @@ use crate::ledger::{Amendment, DownloadRules, IndexGap};
 use crate::os::input;
 use crate::text::plain_text::error_chain;
 use crate::token::UnixSeconds;
+use crate::vpn::enforce::kept_path;
+use crate::vpn::findings::gate_rules;
 use crate::vpn::server::VpnServer;
 
 const DAY: u64 = 24 * 60 * 60;
@@ -72,20 +74,10 @@ pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
 /// Returns the files that may have lists, and those that may have rules.
 fn files(config: &Config, servers: &[VpnServer]) -> [BTreeSet<PathBuf>; 2] {
     let lists = servers.iter().filter_map(VpnServer::crl_file).chain(&config.gate_crl).cloned();
-    let rules = servers.iter().filter_map(rules_file).chain(config.gate_rules.clone());
+    let rules = servers.iter().filter_map(gate_rules).chain(config.gate_rules.clone());
     // The writer's copy of a list can be read like the list. Rules have the same format.
-    let with_copy = |path: PathBuf| [path.with_added_extension("jeton-kept"), path];
+    let with_copy = |path: PathBuf| [kept_path(&path), path];
     [lists.flat_map(with_copy).collect(), rules.flat_map(with_copy).collect()]
-}
-
-/// Returns the file that a server's gate reads, if its command names one.
-fn rules_file(server: &VpnServer) -> Option<PathBuf> {
-    let words = &server.gate.command.as_ref()?.value;
-    words
-        .iter()
-        .skip_while(|word| *word != "--rules")
-        .nth(1)
-        .map(|path| server.directory.join(path))
 }
 
 impl Takeover {

@@ -44,7 +44,7 @@ impl Gate<'_> {
         }
         match (fault, self.fails_closed) {
             (Some(fault), true) => {
-                let hint = "check that the node or `jeton gate follow` runs, and its log";
+                let hint = "check that the node or `jeton enforce` runs, and its log";
                 Err(Failure::say(fault, hint))
             }
             (fault, _) => Ok(fault),

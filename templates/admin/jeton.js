@@ -485,10 +485,36 @@ function confirmRevocation(opener, title, text, confirm, body, done) {
       await swap(location.href);
       dialog.close();
       showToast(done, result.unendable && asSentence(result.unendable), Boolean(result.unendable));
+      if (result.matched === false) {
+        const hint = result.did_you_mean && `Did you mean ${result.did_you_mean}?`;
+        showToast("This matches nothing that the node knows.", hint, true);
+      }
+      if (result.position !== undefined) showConfirmation(result.position);
     });
   };
   open(dialog, opener);
   $("[data-close]", dialog).focus();
+}
+
+/** Waits for the VPN servers, and says what is in effect at each. */
+async function showConfirmation(position) {
+  let answer;
+  try {
+    answer = await api("GET", `servers?position=${position}&wait=10`);
+  } catch (error) {
+    showToast("Recorded, but it is not known whether it is in effect.", asSentence(error.message), true);
+    return;
+  }
+  for (const server of [...answer.servers, ...answer.files]) {
+    if (server.state === "confirmed") {
+      const cut = `${withUnit(server.tunnels_cut, "tunnel")} cut`;
+      showToast(`In effect at ${server.label}.`, asSentence(server.tunnels_left ?? cut));
+    } else {
+      const why = asSentence(`${server.cause}: ${server.remedy}`);
+      showToast(`Recorded, NOT in effect at ${server.label}.`, why, true);
+    }
+  }
+  if (!answer.servers.length) showToast("Recorded. jeton knows no VPN server to confirm it.");
 }
 
 function revoke(button) {
@@ -556,7 +582,7 @@ function end(button) {
   confirmRevocation(
     button,
     `End this download of ${name}?`,
-    `The VPN server refuses it from its next connection on. Other downloads and the link itself are not affected. This cannot be undone. Name ${id}.`,
+    `The VPN servers are told to refuse it and to cut its tunnel. Other downloads and the link itself are not affected. This cannot be undone. Name ${id}.`,
     "End",
     { download: id },
     `Ended a download of ${name}.`,

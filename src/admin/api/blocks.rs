@@ -59,7 +59,7 @@ pub(super) async fn set(
     let what = format!("blocked user {user}");
     let block = |node: Changeable| async move { block(&*node.ledger, user, now).await };
     info.issued_until = Some(door.change(operator, what, block).await?);
-    info.position = Some(door.ledger.copy().state.endings().position().0);
+    info.position = door.ended_position().map(|position| position.0);
     Ok(Json(info))
 }
 

@@ -48,6 +48,10 @@ errors! {
     /// The failures of a revocation.
     RevokeErrors = BODY,
         ("409", "This key signed the admin token of the request, or downloads share one TLS key");
+    /// The failures of a change of the VPN servers.
+    ServerErrors = BODY,
+        ("404", "No VPN server has this name"),
+        ("409", "The name is reserved, the server is configured, or there are too many");
     /// The failures of a record.
     RecordErrors = BODY,
         ("404", "One of the tokens is not a profile token of a key that this node trusts"),

@@ -7,6 +7,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use crate::admin::AdminError;
 use crate::admin::door::AdminDoor;
 use crate::admin::membership::is_reachable;
+use crate::api::servers::{Confirmation, ServerState};
 use crate::ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
 use crate::metrics::{CONTENT_TYPE, ClusterReadings, MemberReading, Readings};
 use crate::token::KeyPurpose;
@@ -42,6 +43,10 @@ impl AdminDoor {
             |purpose| (purpose, keys.iter().filter(|(_path, key)| key.purpose == purpose).count());
         let (certificates, expiring) = self.count_downloads();
         let loss = self.ledger.copy().state.endings().loss();
+        let Confirmation { servers, files } = self.confirmation(None);
+        let servers = |state: ServerState| {
+            (state.as_str(), servers.iter().filter(|server| server.state == state).count())
+        };
         Readings {
             verify_cache_hits: lookups.hits,
             verify_cache_misses: lookups.misses,
@@ -58,6 +63,9 @@ impl AdminDoor {
             audit_lines_lost: self.activity.audit_loss().lines,
             vpn_faults: self.count_findings(FindingLevel::Fault),
             vpn_warnings: self.count_findings(FindingLevel::Warning),
+            vpn_servers: ServerState::ALL.map(servers).into(),
+            gate_file_faults: files.iter().filter(|file| file.state == ServerState::Failed).count()
+                as u64,
             cluster: self.cluster_readings(&ledger),
         }
     }

@@ -24,6 +24,7 @@ mod openapi;
 mod records;
 mod revocations;
 mod routes;
+mod servers;
 mod session_info;
 mod state;
 mod status;

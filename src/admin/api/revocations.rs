@@ -25,9 +25,9 @@ const BY_OPERATORS_MAX: usize = 100_000;
 
 /// Revoke a token, a batch, a user's tokens or a key's, or end downloads
 ///
-/// A revocation cannot be undone. The VPN server refuses a download that is ended when it connects
-/// again. That needs TLS keys for each download (`profiles.tls_crypt_v2_server`). Role: operator; admin for a key, and for a token or batch that the
-/// node does not list.
+/// A revocation cannot be undone. Ending downloads needs a certificate or a TLS key for each. The
+/// response says that it is recorded; `GET /api/v1/servers` says where it is in effect. Role: operator;
+/// admin for a key, and for a token or batch that the node does not list.
 #[utoipa::path(
     post,
     path = "/api/v1/revocations",
@@ -58,9 +58,10 @@ pub(super) async fn revoke(
     }
     let (unendable, now) = (door.unendable(&new).await, door.now());
     let what = format!("revoked {}", new.info(now).revoked);
-    let revoke = |node: Changeable| async move { new.carry_out(&*node.ledger, now).await };
+    let owned = new.clone();
+    let revoke = |node: Changeable| async move { owned.carry_out(&*node.ledger, now).await };
     let info = door.change(operator, what, revoke).await?;
-    Ok(Json(RevocationInfo { unendable, ..info }))
+    Ok(Json(door.complete(RevocationInfo { unendable, ..info }, &new).await))
 }
 
 /// Show which downloads are ended
@@ -188,13 +189,12 @@ impl NewRevocation {
             Self::Download(RevokeDownload { download }) => {
                 return RevocationInfo {
                     revoked: format!("download {download}"),
-                    issued_until: None,
-                    unendable: None,
+                    ..RevocationInfo::default()
                 };
             }
         };
         let too = if self.ends_downloads() { " and its downloads" } else { "" };
-        RevocationInfo { revoked: what + too, issued_until, unendable: None }
+        RevocationInfo { revoked: what + too, issued_until, ..RevocationInfo::default() }
     }
 }
 

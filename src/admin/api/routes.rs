@@ -12,7 +12,7 @@ use utoipa::OpenApi;
 use super::totals::Totals;
 use super::{
     activity, blocks, clock, downloads, health, inspect, invites, loss, members, metrics, mint,
-    openapi, records, revocations, session_info, state, status, tokens, users,
+    openapi, records, revocations, servers, session_info, state, status, tokens, users,
 };
 use crate::admin::error::AdminError;
 
@@ -48,6 +48,9 @@ routes! {
     POST "/api/v1/inspect" => inspect::inspect;
     POST "/api/v1/revocations" => revocations::revoke;
     GET "/api/v1/ended-downloads" => revocations::ended_downloads;
+    GET "/api/v1/servers" => servers::list;
+    POST "/api/v1/servers" => servers::add;
+    POST "/api/v1/servers/removals" => servers::remove;
     GET "/api/v1/downloads" => downloads::list;
     GET "/api/v1/users" => users::list;
     PUT "/api/v1/users/{user}/autologin" => users::permit;

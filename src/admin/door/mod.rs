@@ -12,6 +12,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use zeroize::Zeroizing;
 
 use crate::activity::Activity;
+use crate::admin::enforcement_state::EnforcementState;
 use crate::admin::error::NoInvitation;
 use crate::admin::session::Sessions;
 use crate::ledger::{Ledger, Membership};
@@ -20,7 +21,6 @@ use crate::metrics::Metrics;
 use crate::mint::Minter;
 use crate::redeem::Redeemer;
 use crate::token::{KeyId, UnixSeconds};
-use crate::vpn::GateFaults;
 use crate::vpn::findings::VpnFinding;
 
 pub(super) use admission::{Exposed, TokenFault, client_address};
@@ -48,7 +48,7 @@ pub struct AdminDoor {
     pub(super) sessions: Sessions,
     /// How the profiles and the VPN servers of this machine disagree.
     pub(crate) findings: ArcSwap<Vec<VpnFinding>>,
-    pub(crate) gate_faults: GateFaults,
+    pub(crate) enforcement: EnforcementState,
 }
 
 /// The certificate that the public door currently presents.
@@ -100,7 +100,7 @@ impl AdminDoor {
             mailer: ArcSwapOption::empty(),
             sessions,
             findings: ArcSwap::default(),
-            gate_faults: GateFaults::default(),
+            enforcement: EnforcementState::default(),
         }
     }
 

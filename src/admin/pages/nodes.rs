@@ -14,6 +14,7 @@ use super::users::Minting;
 use crate::admin::AdminDoor;
 use crate::api::cluster::{MemberInfo, Members};
 use crate::api::node::StatusReport;
+use crate::api::servers::{ServerInfo, ServerState};
 use crate::humanize::{Moment, clock_offset, counted};
 use crate::ledger::MemberRole;
 use crate::token::KeyId;
@@ -28,6 +29,7 @@ struct NodesPage {
     /// Such as `3 voters, 1 learner`.
     count: String,
     members: Vec<MemberInfo>,
+    servers: Vec<ServerInfo>,
     /// Whether the leader reports the members.
     is_by_leader: bool,
     node: StatusReport,
@@ -41,13 +43,15 @@ pub(super) async fn show(
     door: Data<AdminDoor>,
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter_stale(&request, &door, NODES)?;
-    let Members { members, is_by_leader, is_stale, last_heard, alarms } = door.membership().await;
+    let Members { members, is_by_leader, is_stale, last_heard, alarms, servers } =
+        door.membership().await;
     let node = door.status();
     let page = NodesPage {
         alarms: alarms.iter().map(|alarm| sentence(alarm)).collect(),
         stale: is_stale.then(|| last_heard.map(|at| Moment::event(at, frame.now))),
         count: count(&members),
         members,
+        servers,
         is_by_leader,
         is_leader: node.leader == Some(node.node_id),
         node,
@@ -63,6 +67,24 @@ fn count(members: &[MemberInfo]) -> String {
     let learners = members.len() - voters;
     let voters = counted(voters, "voter");
     if learners == 0 { voters } else { format!("{voters}, {}", counted(learners, "learner")) }
+}
+
+impl ServerInfo {
+    /// Returns the class and the text of its badge.
+    const fn badge(&self) -> (&'static str, &'static str) {
+        match self.state {
+            ServerState::Confirmed => ("ready", "Yes"),
+            ServerState::Pending => ("", "Not yet"),
+            ServerState::Failed => ("revoked", "No"),
+            ServerState::Silent => ("revoked", "Silent"),
+        }
+    }
+
+    /// Returns what an operator has to know of it.
+    fn remarks(&self) -> Vec<String> {
+        let texts = [&self.cause, &self.remedy, &self.tunnels_left];
+        texts.into_iter().flatten().map(|text| sentence(text)).collect()
+    }
 }
 
 impl MemberInfo {

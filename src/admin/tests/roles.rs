@@ -30,6 +30,7 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::GET, "/api/v1/users", Value::Null),
         (Method::GET, "/api/v1/activity", Value::Null),
         (Method::GET, "/api/v1/ended-downloads", Value::Null),
+        (Method::GET, "/api/v1/servers", Value::Null),
         (Method::GET, "/api/v1/cluster", Value::Null),
         (Method::POST, "/api/v1/inspect", json!({ "token": profile })),
     ];
@@ -46,6 +47,8 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::POST, "/api/v1/revocations", json!({ "key": "00000000" })),
         (Method::PUT, "/api/v1/users/carol/blocked", json!({ "blocked": true })),
         (Method::POST, "/api/v1/loss", json!({})),
+        (Method::POST, "/api/v1/servers", json!({ "name": "gateway" })),
+        (Method::POST, "/api/v1/servers/removals", json!({ "name": "gateway" })),
         (Method::POST, "/api/v1/clock", json!({})),
         (Method::POST, "/api/v1/cluster/invites", json!({})),
         (Method::POST, "/api/v1/cluster/changes", json!({ "lead": "0000000000000001" })),

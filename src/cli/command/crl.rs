@@ -5,16 +5,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
+use parking_lot::Mutex;
 
-use crate::ca::{CaError, CertificateChain, put_crl, signed_crl};
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::client::public::PublicClient;
-use crate::config::ProfilesConfig;
 use crate::failure::Failure;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::token::url::PublicUrl;
+use crate::vpn::enforce::ListKeeper;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -51,8 +51,9 @@ enum CrlCommand {
 /// Keep the VPN server's list of revoked certificates current
 ///
 /// Asks a node every two seconds, and replaces its list in the file. Lists of other authorities in
-/// the same file stay, such as the one that `easyrsa gen-crl` writes. While no node answers, the
-/// file stays as it is.
+/// the same file stay, such as the one that `easyrsa gen-crl` writes. No revocation leaves the file
+/// before its certificate has expired. `jeton enforce` does this, too, and also cuts tunnels and
+/// confirms.
 #[derive(Args)]
 struct FollowCrlArgs {
     /// The file that `crl-verify` names in the configuration of the VPN server; not a symbolic link
@@ -101,22 +102,17 @@ impl FollowCrlArgs {
         global: &Global,
         read: impl Fn() -> Result<String, Failure>,
     ) -> Result<(), Failure> {
-        let mut ca_cert = self.ca_cert(global)?;
-        follow(&self.to, INTERVAL, || {
+        let keeper = Mutex::new(ListKeeper::new(self.to.clone(), self.ca_cert(global)?));
+        let update = || {
             let list = read()?;
+            let mut keeper = keeper.lock();
             // The authority may be replaced meanwhile. A typo in jeton.toml must not stop revocations.
             if let Ok(path) = self.ca_cert(global) {
-                ca_cert = path;
+                keeper.ca_cert = path;
             }
-            let list = signed_crl(&list, &CertificateChain::read(&ca_cert)?)?;
-            match put_crl(&self.to, &list, SystemClock.now()) {
-                Ok(_) => Ok(()),
-                Err(error @ CaError::Io { .. }) => {
-                    Err(Failure::new(&error, "name the file that `crl-verify` names, with --to"))
-                }
-                Err(error) => Err(error.into()),
-            }
-        })
+            keeper.update(Some(&list), SystemClock.now())
+        };
+        follow(&self.to, INTERVAL, update, || keeper.lock().guard(SystemClock.now()))
     }
 
     fn ca_cert(&self, global: &Global) -> Result<PathBuf, Failure> {
@@ -127,9 +123,7 @@ impl FollowCrlArgs {
         let config = global.load().map_err(|failure| {
             Failure::say(failure.reason(), format!("{}; or {hint}", failure.hint()))
         })?;
-        match config.profiles {
-            Some(ProfilesConfig::Issue { ca_cert, .. }) => Ok(ca_cert),
-            _ => Err(Failure::say("it is not known which authority signs the list", hint)),
-        }
+        let unknown = || Failure::say("it is not known which authority signs the list", hint);
+        config.ca_cert().map(PathBuf::from).ok_or_else(unknown)
     }
 }

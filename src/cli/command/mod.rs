@@ -10,6 +10,7 @@ mod crl;
 mod demo;
 mod doctor;
 mod downloads;
+mod enforce;
 mod fetch;
 mod gate;
 mod healthcheck;
@@ -42,6 +43,7 @@ pub(crate) enum CliCommand {
     List(list::ListArgs),
     Revoke(revoke::RevokeArgs),
     Downloads(downloads::DownloadsArgs),
+    Enforce(enforce::EnforceArgs),
     Gate(gate::GateArgs),
     Crl(crl::CrlArgs),
     Fetch(fetch::FetchArgs),
@@ -77,6 +79,7 @@ impl CliCommand {
             Self::List(args) => list::run(args, global),
             Self::Revoke(args) => revoke::run(args, global),
             Self::Downloads(args) => downloads::run(args, global),
+            Self::Enforce(args) => enforce::run(args, global),
             Self::Gate(args) => gate::run(args, global),
             Self::Crl(args) => crl::run(args, global),
             Self::Fetch(args) => fetch::run(&args),

@@ -4,18 +4,26 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use crate::api::revocations::NewRevocation;
+use serde::Serialize;
+
+use super::user::block::unendable;
+use crate::api::revocations::{
+    NewRevocation, RevocationInfo, RevokeDownload, RevokeToken, RevokeUser,
+};
+use crate::api::servers::Confirmation;
+use crate::cli::confirmation::{self, WaitArgs};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::cli::terminal::table::Table;
+use crate::cli::terminal::table;
 use crate::client::typos::{
     alike_warning, kind_and_id, unissued_warning, unknown_key_warning, unlisted_warnings,
 };
 use crate::config::ProfilesConfig;
 use crate::failure::Failure;
+use crate::humanize::counted;
 use crate::keyring::Keyring;
 use crate::os::clock::{Clock, SystemClock};
 use crate::profile::DownloadName;
@@ -36,10 +44,12 @@ Examples:
                                            one download, by the first line of its file
 
 A revocation cannot be undone. Without --downloads, a profile that was downloaded before
-keeps working. With it, the VPN server refuses the profile when it connects again. That needs
-profiles with certificates of their own, whose revocation the server reads in a file (`jeton
-crl`), or with TLS keys of their own, for which it asks `jeton gate`. With other servers, revoke
-the certificate.";
+keeps working. With it, this command waits until each VPN server has confirmed that it refuses
+the profile and has cut its tunnel (`jeton enforce`). That needs profiles with certificates or
+TLS keys of their own. With others, revoke the certificate.
+
+Exit codes: 0 it is recorded, and each VPN server that jeton knows has confirmed it; 1 it is not
+recorded or, as the output then says, recorded and NOT in effect at a server.";
 
 /// The longest wait for the end of the second until which a user's links are revoked, in seconds.
 /// The node's clock sets that second. If it is further ahead, a remark says so.
@@ -63,6 +73,9 @@ pub(crate) struct RevokeArgs {
     /// Also end what was downloaded with these links, or one download by its name
     #[arg(long)]
     downloads: bool,
+
+    #[command(flatten)]
+    wait: WaitArgs,
 
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
@@ -93,7 +106,7 @@ struct RevokedLinks {
 }
 
 pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
-    let RevokeArgs { which, downloads, format, node } = args;
+    let RevokeArgs { which, downloads, wait, format, node } = args;
     let config = global.load()?;
     // All arguments are parsed before the first link is revoked.
     let targets = targets(&which, downloads, &config.keys.trusted)?;
@@ -105,18 +118,28 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     if let Some(key) = which.key.filter(|key| node.key_id() == Some(*key)) {
         return Err(own_key(key));
     }
-    for target in &targets {
-        let issued_until = node.revoke(target)?;
-        output::show(&match format {
-            ChangeFormat::Text => format!("{}\n", describe(target, issued_until)),
-            ChangeFormat::Json => for_programs(target, issued_until).to_json_lines()?,
-        })?;
-        if let Some(issued_until) = issued_until {
+    let mut done = Vec::new();
+    let revoked = targets.iter().try_for_each(|target| {
+        let info = node.revoke_fully(target)?;
+        if format == ChangeFormat::Text {
+            output::show(&format!("{}\n", describe(target, info.issued_until)))?;
+        }
+        if let Some(issued_until) = info.issued_until {
             wait_out(issued_until, &SystemClock, thread::sleep);
         }
-    }
+        done.push((target, info));
+        Ok::<_, Failure>(())
+    });
+    let positions = done.iter().filter_map(|(_, info)| info.position);
+    let confirmation =
+        revoked.and_then(|()| downloads.then(|| wait.wait(&node, positions)).transpose());
+    show(&done, confirmation.as_ref().ok().and_then(Option::as_ref), format)?;
+    let confirmation = confirmation?;
     // The warnings come last: a possible typo must not delay the revocation of others.
     unlisted_warnings(&node, &targets).iter().for_each(|warning| output::remark(warning));
+    done.iter()
+        .filter_map(|(target, info)| unmatched(target, info))
+        .for_each(|line| output::remark(&line));
     if downloads && let Some(ProfilesConfig::Issue { passwords, .. }) = config.profiles {
         let warnings = targets.iter().filter_map(|target| unissued_warning(&node, target));
         warnings.for_each(|warning| output::remark(&warning));
@@ -136,14 +159,64 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     if let Some(key) = which.key {
         output::remark(&format!("To stop signing with it: jeton key retire {key}"));
     }
-    output::remark(if downloads {
-        "The VPN server refuses these downloads when they connect again, if it asks `jeton gate` or \
-         reads the list of `jeton crl`."
-    } else {
-        "A profile that was downloaded before keeps working. To end that, too, repeat this command \
-         with --downloads, or revoke its certificate."
-    });
-    Ok(())
+    let Some(confirmation) = confirmation else {
+        output::remark(
+            "A profile that was downloaded before keeps working. To end that, too, repeat this command \
+             with --downloads, or revoke its certificate.",
+        );
+        return Ok(());
+    };
+    confirmation::conclude(&confirmation)?;
+    done.iter()
+        .find_map(|(_, info)| info.unendable.as_deref())
+        .map_or(Ok(()), |why| Err(unendable(why)))
+}
+
+/// A revocation that the node has recorded.
+type Recorded<'a> = (&'a NewRevocation, RevocationInfo);
+
+/// Shows what is in effect or, for programs, all that was done.
+fn show(
+    done: &[Recorded<'_>],
+    confirmation: Option<&Confirmation>,
+    format: ChangeFormat,
+) -> Result<(), Failure> {
+    match (format, confirmation) {
+        (ChangeFormat::Text, None) => Ok(()),
+        (ChangeFormat::Text, Some(confirmation)) => {
+            output::show(&confirmation::lines(confirmation, &ended(done)))
+        }
+        (ChangeFormat::Json, _) => done.iter().try_for_each(|(target, info)| {
+            output::show(&for_programs(target, info, confirmation)?)
+        }),
+    }
+}
+
+/// Returns what was ended, such as `2 downloads of alice`.
+fn ended(done: &[Recorded<'_>]) -> String {
+    let count: Option<usize> = done.iter().map(|(_, info)| info.downloads).sum();
+    let downloads =
+        count.map_or_else(|| "the downloads".to_owned(), |count| counted(count, "download"));
+    match done {
+        [(NewRevocation::User(RevokeUser { user, .. }), _)] => format!("{downloads} of {user}"),
+        [(NewRevocation::Download(RevokeDownload { download }), _)] => {
+            format!("the download {download}")
+        }
+        _ => downloads,
+    }
+}
+
+/// Returns the warning for a revocation that matches nothing. A link that is signed is not mistyped.
+fn unmatched(target: &NewRevocation, info: &RevocationInfo) -> Option<String> {
+    let is_signed = matches!(target, NewRevocation::Token(RevokeToken { expires_at: Some(_), .. }));
+    let (kind, id) = kind_and_id(target, ToString::to_string);
+    let meant = info.did_you_mean.as_ref().map(|meant| format!("; did you mean {meant}?"));
+    (info.matched == Some(false) && !is_signed).then(|| {
+        format!(
+            "warning: the {kind} {id} matches nothing that the node knows{}",
+            meant.unwrap_or_default()
+        )
+    })
 }
 
 fn targets(
@@ -213,10 +286,41 @@ fn describe(target: &NewRevocation, issued_until: Option<UnixSeconds>) -> String
     format!("revoked {kind} {id}{too}: {which}")
 }
 
-fn for_programs(target: &NewRevocation, issued_until: Option<UnixSeconds>) -> Table {
-    let (kind, id) = kind_and_id(target, |user| user.as_str().to_owned());
-    let issued_until = issued_until.map(|until| until.to_string());
-    Table::row([("revoked", kind.into()), ("id", id.into()), ("issued_until", issued_until.into())])
+/// Returns a line of JSON.
+fn for_programs(
+    target: &NewRevocation,
+    info: &RevocationInfo,
+    confirmation: Option<&Confirmation>,
+) -> Result<String, Failure> {
+    #[derive(Serialize)]
+    struct RevokedLine<'a> {
+        revoked: &'a str,
+        id: String,
+        issued_until: Option<UnixSeconds>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        matched: Option<bool>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        did_you_mean: Option<&'a str>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        downloads: Option<usize>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        unendable: Option<&'a str>,
+        #[serde(flatten)]
+        confirmation: Option<&'a Confirmation>,
+    }
+    let (revoked, id) = kind_and_id(target, |user| user.as_str().to_owned());
+    let RevocationInfo { issued_until, matched, downloads, .. } = *info;
+    let (did_you_mean, unendable) = (info.did_you_mean.as_deref(), info.unendable.as_deref());
+    table::to_json(&RevokedLine {
+        revoked,
+        id,
+        issued_until,
+        matched,
+        did_you_mean,
+        downloads,
+        unendable,
+        confirmation,
+    })
 }
 
 /// Waits until the second `until` is over, so that links minted after this command are not revoked.
@@ -299,11 +403,17 @@ mod tests {
         let user = NewRevocation::user(UserName::new("alice").unwrap());
         let until = Some(UnixSeconds::new(1_795_435_200));
         assert_eq!(
-            for_programs(&user, until).to_json_lines().unwrap(),
+            for_programs(
+                &user,
+                &RevocationInfo { issued_until: until, ..RevocationInfo::default() },
+                None
+            )
+            .unwrap(),
             "{\"revoked\":\"user\",\"id\":\"alice\",\"issued_until\":\"2026-11-23T12:00:00Z\"}\n"
         );
         let batch =
-            for_programs(&NewRevocation::batch(Batch([1; 4])), None).to_json_lines().unwrap();
+            for_programs(&NewRevocation::batch(Batch([1; 4])), &RevocationInfo::default(), None)
+                .unwrap();
         assert_eq!(batch, "{\"revoked\":\"batch\",\"id\":\"01010101\",\"issued_until\":null}\n");
     }
 

@@ -221,10 +221,10 @@ impl DownloadIndex {
         self.records.insert(record.id, record);
     }
 
-    /// Ends the downloads that `rule` names, unless they have ended before. Returns the users of all.
-    pub(super) fn end(&mut self, rule: &DownloadRule, at: UnixSeconds) -> BTreeSet<UserName> {
+    /// Returns the downloads that `rule` names, ended or not.
+    pub fn named_by(&self, rule: &DownloadRule) -> impl Iterator<Item = &DownloadRecord> {
         let rules = DownloadRules::from_iter([rule.clone()]);
-        let is_named = |record: &&DownloadRecord| {
+        let is_named = move |record: &&DownloadRecord| {
             let DownloadId { token, number } = record.id;
             rules.cover(token, number, &record.user, record.made_at)
         };
@@ -235,9 +235,13 @@ impl DownloadIndex {
             }
             DownloadRule::User { .. } | DownloadRule::Key(_) => (Nonce([0; 16]), Nonce([0xff; 16])),
         };
-        let named = self.of_nonces(first, last).filter(is_named);
+        self.of_nonces(first, last).filter(is_named)
+    }
+
+    /// Ends the downloads that `rule` names, unless they have ended before. Returns the users of all.
+    pub(super) fn end(&mut self, rule: &DownloadRule, at: UnixSeconds) -> BTreeSet<UserName> {
         let (mut users, mut ended) = (BTreeSet::new(), Vec::new());
-        for record in named {
+        for record in self.named_by(rule) {
             users.insert(record.user.clone());
             ended.extend(record.ended_at.is_none().then_some(record.id));
         }

@@ -7,7 +7,9 @@ use crate::keyring::{KeyFileError, KeyringError};
 impl From<CaError> for Failure {
     fn from(error: CaError) -> Self {
         let hint = match &error {
-            CaError::OutdatedCrl(_) => "if this lasts, check the nodes: `jeton cluster status`",
+            CaError::ExpiredCrl(_) => {
+                "start a node that signs a new one; check this machine's clock"
+            }
             CaError::FutureCrl(_) => "check the clock of this machine, and those of the nodes",
             CaError::LinkedCrl(_) => "`realpath` prints it; the server can go on using the link",
             CaError::DamagedCrl(_) => {

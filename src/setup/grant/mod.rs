@@ -57,6 +57,12 @@ fn publisher(config: &Config, user: u32) -> Option<Publisher> {
         .map(|file| Publisher::new(file, servers, user))
 }
 
+/// Returns what tells the node's user about the VPN servers, unless that is root or this user.
+pub(crate) fn publisher_for_node(config: &Config) -> Option<Publisher> {
+    let own = rustix::process::geteuid().as_raw();
+    publisher(config, node_user(config).ok().filter(|user| ![0, own].contains(user))?)
+}
+
 /// Returns a warning if it fails: the node starts all the same.
 fn publish(publisher: &mut Publisher) -> Option<String> {
     let error = publisher.refresh().err()?;

@@ -61,7 +61,7 @@ crl = FILE
 
 /// The same for the service of the packages, which cannot write to the directory of the server.
 const SERVICE_CRL: &str = "\
-# The service jeton-crl adds it to FILE, which `crl-verify` of the server names.
+# The node's own copy. The service jeton-enforce writes FILE, which `crl-verify` names.
 crl = \"/var/cache/jeton/crl.pem\"
 ";
 

@@ -176,11 +176,24 @@ fn gate(server: &VpnServer, written: Option<&Path>) -> Option<VpnFinding> {
         let cause = format!("the server does not ask `jeton gate`, {ADMITS}");
         return Some(VpnFinding::fault(FindingName::GateMissing, cause, remedy));
     };
-    // A script has its own arguments, and a container its own paths.
-    let arguments = command.value.get(2..).filter(|_| server.mounted_at.is_none())?;
-    let named = arguments.iter().skip_while(|word| *word != "--rules").nth(1).map(String::as_str);
-    let named = named.or_else(|| arguments.iter().find_map(|word| word.strip_prefix("--rules=")));
-    rules(server, &outside(server, named.unwrap_or(GATE_RULES)), written)
+    // A script has its own arguments, and a container its own users.
+    command.value.get(2..).filter(|_| server.mounted_at.is_none())?;
+    rules(server, &gate_rules(server)?, written)
+}
+
+/// Returns the file that the gate of a server reads; for a script, the default. `None` if it asks no
+/// gate, or if that file is only in its container.
+pub(crate) fn gate_rules(server: &VpnServer) -> Option<PathBuf> {
+    let words = &server.gate.command.as_ref().filter(|_| server.asks_gate())?.value;
+    let named = words.iter().skip_while(|word| *word != "--rules").nth(1).map(String::as_str);
+    let named = named.or_else(|| words.iter().find_map(|word| word.strip_prefix("--rules=")));
+    let named = named.unwrap_or(GATE_RULES);
+    match server.mounted_at.as_ref().filter(|_| named.starts_with('/')) {
+        Some(inside) => {
+            Some(server.file.parent()?.join(Path::new(named).strip_prefix(inside).ok()?))
+        }
+        None => Some(outside(server, named)),
+    }
 }
 
 /// Returns why the gate, which reads the file `read`, does not get the rules.

@@ -37,7 +37,7 @@ mod trust;
 mod x509;
 
 pub(crate) use comparison::of_profile;
-pub(crate) use ending::{Ending, GATE_RULES, of_ending};
+pub(crate) use ending::{Ending, GATE_RULES, gate_rules, of_ending};
 pub(crate) use examination::{Examination, Examiner, IssuedTerms, Sampling};
 pub(crate) use finding::{FindingLevel, FindingName, VpnFinding};
 pub(crate) use published::{Publisher, published_path};

@@ -68,6 +68,9 @@ pub(crate) struct Survey {
     pub(crate) started_at: Option<UnixSeconds>,
     /// Whether that was before a change of a file that it reads only when it starts.
     pub(crate) is_older: bool,
+    /// Whether it was before a change of its configuration.
+    #[serde(skip)]
+    pub(crate) is_config_newer: bool,
     /// The entry of such a process in `/proc`.
     #[serde(skip)]
     pub(super) older_process: Option<PathBuf>,
@@ -119,7 +122,11 @@ impl Survey {
         if let Some(process) = &process {
             survey.has_other_options = !take_options(&mut server, process);
             survey.started_at = (process.started_ms / 1_000).try_into().ok().map(UnixSeconds::new);
-            survey.is_older = survey.stamps.iter().any(|file| process.is_older_than(&file.path));
+            // The file of `ca` may be that of `crl-verify`, too, which jeton writes.
+            let mut fixed =
+                survey.stamps.iter().filter(|file| Some(&file.path) != server.crl_file());
+            survey.is_older = fixed.any(|file| process.is_older_than(&file.path));
+            survey.is_config_newer = server.files.iter().any(|file| process.is_older_than(file));
             survey.older_process = survey.is_older.then(|| process.entry.clone());
             survey.is_crl_newer = server.crl_file().is_some_and(|file| process.is_older_than(file));
         }

@@ -15,7 +15,7 @@ from syncs import strace, unsynced
 NOBODY = "0123456789abcdef"
 
 # Commands that run until they are stopped.
-SERVERS = {"crl follow", "demo", "gate follow", "serve"}
+SERVERS = {"crl follow", "demo", "enforce", "gate follow", "serve"}
 
 # The commands that write files. What any other command writes is checked, too.
 WRITERS = {

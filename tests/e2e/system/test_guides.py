@@ -167,8 +167,7 @@ class Install(Guide):
         # The file also changes when the node's first list arrives, which is empty.
         wait_until("a revoked certificate", lambda: "Revocation Date" in vpn.crl_text(crl))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
-        self.follow("leaver.md", "Check the server's list")
-        self.follow("leaver.md", "Cut her tunnel")
+        self.follow("leaver.md", "What the answer means")
         self.file("/root/bob.ovpn").write_text(self.profile_of("bob"))
         self.must(vpn.SOURCE + vpn.connects("bob.ovpn"))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
@@ -275,7 +274,7 @@ class Operation(Guide):
         used, unused = (self.mint("--user", "alice") for _ in "12")
         self.assertEqual(self.download(used["token"]), 200)
         self.follow("backup.md", "Back up")
-        self.must("systemctl disable --now jeton jeton-crl@etc-openvpn-server-crl.pem")
+        self.must("systemctl disable --now jeton jeton-enforce")
         self.must("rm -r /etc/jeton /etc/openvpn /var/lib/jeton/*")
         self.follow("backup.md", "Restore", **{"2026-12-21": date.today().isoformat()})
         self.assertEqual([self.download(one["token"]) for one in (used, unused)], [410, 410])

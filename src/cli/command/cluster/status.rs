@@ -4,6 +4,7 @@ use clap::Args;
 use serde_json::Value;
 
 use crate::api::cluster::{MemberInfo, Members};
+use crate::api::servers::ServerInfo;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::MembersFormat;
@@ -24,6 +25,9 @@ small. CLOCK is how far the clock of a node is ahead of the leader's; a node who
 off by more than 60 seconds may not lead. UP is `yes` if the leader has heard from the node
 in the last five seconds. If no leader is known, the list shows what this node knows, and ?
 for the rest. This also works on a node that is cut off and serves no links.
+
+A second list has the VPN servers, and whether each has confirmed that it refuses all that is
+ended.
 
 Each problem is a line on stderr that begins with `alarm:`, and an entry of `alarms` in
 --format json.
@@ -50,7 +54,11 @@ pub(super) fn run(args: &StatusArgs, global: &Global) -> Result<(), Failure> {
     let node = args.node.open(&global.load()?)?;
     let members = members::request(&node)?;
     output::show(&match args.format {
-        MembersFormat::Text => for_people(&members.members).to_text(),
+        MembersFormat::Text => {
+            let servers = Some(&members.servers).filter(|servers| !servers.is_empty());
+            let servers = servers.map(|servers| format!("\n{}", vpn_servers(servers).to_text()));
+            for_people(&members.members).to_text() + &servers.unwrap_or_default()
+        }
         MembersFormat::Json => table::to_json(&members)?,
         MembersFormat::Csv => for_programs(&members.members).to_csv()?,
     })?;
@@ -96,6 +104,17 @@ fn for_people(members: &[MemberInfo]) -> Table {
             ("clock", |member| known(member.clock_offset.map(clock))),
             ("version", |member| known(member.version.clone())),
             ("this", |member| mark(member.is_this, "this")),
+        ],
+    )
+}
+
+fn vpn_servers(servers: &[ServerInfo]) -> Table {
+    Table::of(
+        servers,
+        &[
+            ("vpn server", |server| server.label.as_str().into()),
+            ("revocations", |server| server.state.as_str().into()),
+            ("reported", |server| known(server.reported_at.map(|at| at.to_string()))),
         ],
     )
 }

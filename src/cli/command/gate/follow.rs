@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueHint};
+use parking_lot::Mutex;
 
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
-use crate::client::AdminClient;
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
-use crate::ledger::DownloadRules;
-use crate::vpn::gate_rules::write;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::vpn::enforce::RulesKeeper;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -30,6 +30,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 ///
 /// Asks a node every second which downloads are ended, and writes it to a file for `jeton gate`.
 /// While no node answers, the file gets old, and `jeton gate --stale` says what that means.
+/// `jeton enforce` does this, too, and also cuts tunnels and confirms.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct FollowArgs {
@@ -50,18 +51,10 @@ pub(super) fn run(args: &FollowArgs, global: &Global) -> Result<(), Failure> {
         Some(file) => args.node.open_with_token(file)?,
         None => args.node.open(&global.load()?)?,
     };
-    follow(&args.to, INTERVAL, || update(&node, args))
-}
-
-fn update(node: &AdminClient, args: &FollowArgs) -> Result<(), Failure> {
-    let rules = node.download_rules()?;
-    // The gate would know no ended download if the file had rules that it cannot read.
-    rules.parse::<DownloadRules>().map_err(|error| {
-        Failure::new(&error, "install the node's version of jeton on this machine")
-    })?;
-    write(&args.to, &rules).map_err(Failure::cannot(
-        "write",
-        &args.to,
-        "name another file with --to, and the same one with `jeton gate --rules`",
-    ))
+    let keeper = Mutex::new(RulesKeeper::new(args.to.clone()));
+    let update = || {
+        let rules = node.download_rules()?;
+        keeper.lock().update(Some(&rules), SystemClock.now())
+    };
+    follow(&args.to, INTERVAL, update, || keeper.lock().guard(SystemClock.now()))
 }

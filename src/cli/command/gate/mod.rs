@@ -23,8 +23,8 @@ In jeton.toml of a node on the same machine:
   [gate]
   rules = \"/var/cache/jeton/gate.rules\"
 
-If no node runs there, `jeton gate follow` keeps that file. To end downloads: `jeton revoke
---downloads`. A client that is connected is refused when it connects again.
+`jeton enforce` keeps that file, too, also where no node runs, and cuts the tunnels that are
+up. To end downloads: `jeton revoke --downloads`.
 
 Exit codes: 0 the client may connect; 1 it may not, and stderr says why.";
 
@@ -103,13 +103,13 @@ impl GateArgs {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::write;
     use std::path::Path;
 
     use clap::Parser;
 
     use super::*;
     use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
-    use crate::vpn::gate_rules::write;
 
     #[derive(Parser)]
     struct Line {
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn refuses_what_is_ended_and_nothing_else() {
         let temp = tempfile::tempdir().unwrap();
-        let path = temp.path().join("new/gate.rules");
+        let path = temp.path().join("gate.rules");
         let ended = "jeton download rules 1\ndownload AAAAAAAAAAAAAAAAAAAAAA 1\nend\n";
         write(&path, ended).unwrap();
         assert_eq!(decide(&path, &[], Some(&download(1))), "refused");

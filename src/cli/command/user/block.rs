@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use serde_json::json;
 
+use crate::api::servers::Confirmation;
 use crate::api::users::{BlockInfo, UserList};
+use crate::cli::confirmation::{self, WaitArgs};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
@@ -41,6 +43,9 @@ pub(super) struct BlockArgs {
     /// Name of the user
     user: UserName,
 
+    #[command(flatten)]
+    wait: WaitArgs,
+
     /// Output format
     #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
     format: ChangeFormat,
@@ -67,13 +72,25 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
     let known = node.users().ok();
     let info = node.block(user, true)?;
     let pki = pki_certificate::find(config, user, SystemClock.now());
+    let confirmation =
+        info.position.map(|at| args.wait.wait(node, [at].into_iter())).transpose()?;
     let mut facts = json!(info);
     if let Some(facts) = facts.as_object_mut() {
         let is_valid = matches!(pki, PkiCertificate::Valid(_));
         let is_known = !matches!(pki, PkiCertificate::Unknown(_));
         facts.insert("pki_certificate".to_owned(), is_known.then_some(is_valid).into());
+        if let Some(Confirmation { servers, files }) = &confirmation {
+            facts.extend([
+                ("servers".to_owned(), json!(servers)),
+                ("files".to_owned(), json!(files)),
+            ]);
+        }
     }
-    output::show_change(args.format, describe(&info), &facts)?;
+    let what = format!("the downloads of {user}");
+    let servers =
+        confirmation.as_ref().map(|confirmation| confirmation::lines(confirmation, &what));
+    let text = format!("{}\n{}", describe(&info), servers.unwrap_or_default());
+    output::show_change(args.format, text.trim_end(), &facts)?;
     known.and_then(|known| typo_warning(&known, user)).inspect(|warning| output::remark(warning));
     if let Some(until) = info.issued_until.filter(|until| SystemClock.now() == *until) {
         // A link that is minted in this second would stay revoked after `unblock`.
@@ -82,6 +99,7 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
         }
     }
     report_pki(&info, &pki)?;
+    confirmation.as_ref().map_or(Ok(()), confirmation::conclude)?;
     info.unendable.map_or(Ok(()), |why| Err(unendable(&why)))
 }
 

@@ -1,6 +1,6 @@
 //! `jeton user`: lists users, blocks them, and allows or denies them autologin.
 
-mod block;
+pub(super) mod block;
 
 use clap::Subcommand;
 use serde_json::Value;

@@ -1,0 +1,96 @@
+"""`make bench-revocation`: the time from `jeton revoke --downloads` to its confirmation, with many
+ended certificates and many connections, beside easy-rsa's `revoke` and `gen-crl`, which the
+installers run. It needs root.
+
+The management socket is a stand-in that lists the connections: OpenVPN itself does not run.
+"""
+
+import argparse
+import json
+import socket
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+from statistics import median
+
+from sites import Site, said
+
+HEADER = "HEADER\tCLIENT_LIST\tCommon Name\tConnected Since (time_t)\tClient ID\r\n"
+UNLIMITED = ("env", "JETON_LIMITS_RATE_BURST=1000000", "JETON_LIMITS_RATE_PER_SECOND=1000000")
+
+
+def list_connections(listener: socket.socket, names: list[str]) -> None:
+    rows = "".join(f"CLIENT_LIST\t{name}\t1\t{number}\r\n" for number, name in enumerate(names))
+    answers = {"status": f"{HEADER}{rows}END", "state": f"{time.time():.0f},CONNECTED\r\nEND"}
+    while True:
+        connection, _ = listener.accept()
+        with suppress(OSError), connection, connection.makefile() as commands:
+            connection.sendall(b">INFO:a stand-in\r\n")
+            for command in commands:
+                connection.sendall(f"{answers.get(command.split()[0], 'SUCCESS: done')}\r\n".encode())
+
+
+def download(site: Site, user: str, count: int) -> list[str]:
+    """Makes `count` downloads, and returns the common names of all that `user` has."""
+    urls = site.write(site.dir / "urls", f'url = "{site.mint(user, "--uses", count)}"\n' * count)
+    said(site.run("curl", "--noproxy", "*", "-skf", "--parallel", "--config", urls), 0)
+    listed = json.loads(site.jeton("downloads", "--user", user, "--format", "json").stdout)
+    return [f"{user}.{one['serial'][:8].lower()}" for one in listed]
+
+
+def by_jeton(site: Site, ended: int, connected: int, rounds: int) -> list[float]:
+    listener = site.stack.enter_context(socket.socket(socket.AF_UNIX))
+    listener.bind(str(site.dir / "management"))
+    listener.listen()
+    site.add(f"management {site.dir / 'management'} unix")
+    site.init("--issue")
+    site.serve(*UNLIMITED)
+    for first in range(0, ended, 500):
+        download(site, f"gone{first}", min(500, ended - first))
+    leavers = [f"leaver{number}" for number in range(rounds)]
+    names = [name for user in leavers for name in download(site, user, 1)]
+    names += [f"user{number}.{number:08x}" for number in range(connected - rounds)]
+    threading.Thread(target=list_connections, args=(listener, names), daemon=True).start()
+    revoke = ("revoke", "--downloads", "--wait", 60, "--user")
+    for first in range(0, ended, 500):
+        said(site.jeton(*revoke, f"gone{first}"), 0)
+    times = []
+    for user in leavers:
+        began = time.monotonic()
+        assert "1 tunnel cut" in said(site.jeton(*revoke, user), 0)
+        times.append(time.monotonic() - began)
+    return times
+
+
+def by_easy_rsa(site: Site, ended: int, rounds: int) -> list[float]:
+    with Path(site.pki / "index.txt").open("a") as index:
+        dates = "491231000000Z\t260101000000Z"
+        index.writelines(f"R\t{dates}\t4{one:031X}\tunknown\t/CN=gone{one}\n" for one in range(ended))
+    times = []
+    for number in range(rounds):
+        site.easy_rsa("build-client-full", f"leaver{number}", "nopass")
+        began = time.monotonic()
+        site.easy_rsa("revoke", f"leaver{number}")
+        site.easy_rsa("gen-crl")
+        times.append(time.monotonic() - began)
+    return times
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--ended", type=int, default=10_000, help="certificates that are ended")
+    parser.add_argument("--connected", type=int, default=1_000, help="connections that are listed")
+    parser.add_argument("--rounds", type=int, default=5)
+    options = parser.parse_args()
+    with Site() as site:
+        own = by_jeton(site, options.ended, options.connected, options.rounds)
+        site.node.stop()
+        peer = by_easy_rsa(site, options.ended, options.rounds)
+    for name, times in ("jeton, confirmed and cut", own), ("easy-rsa, the list only", peer):
+        print(f"{name}: median {median(times):.2f} s, slowest {max(times):.2f} s")
+    print(f"ratio of the medians: {median(own) / median(peer):.1f}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,95 @@
+//! `GET /api/v1/servers`: what is in effect at the VPN servers. `POST /api/v1/servers` and
+//! `/api/v1/servers/removals`: which of them have to confirm.
+
+use std::time::Duration;
+
+use actix_web::HttpRequest;
+use actix_web::web::{Data, Json};
+
+use super::body::RequestBody;
+use super::error_responses::{ReadErrors, ServerErrors};
+use super::fields::Fields;
+use crate::admin::{AdminDoor, AdminError};
+use crate::api::servers::{
+    Confirmation, NewServer, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
+};
+use crate::ledger::EndedPosition;
+use crate::token::AdminRole;
+
+/// Show what is in effect at the VPN servers
+///
+/// With the `position` of a revocation, this says where that is in effect. Role: viewer.
+#[utoipa::path(
+    get,
+    path = "/api/v1/servers",
+    operation_id = "list_servers",
+    params(
+        ("position" = Option<u64>, Query, minimum = 0, maximum = 9_007_199_254_740_991_u64,
+            description = "What the servers have to confirm; the default is all that is ended."),
+        ("since" = Option<u64>, Query, minimum = 0, maximum = 9_007_199_254_740_991_u64,
+            description = "The position of the first of several revocations, to count all their tunnels."),
+        ("wait" = Option<u32>, Query, minimum = 0, maximum = 30,
+            description = "How many seconds to wait until every server is settled; the default is 0."),
+    ),
+    responses((status = 200, description = "The servers", body = Confirmation), ReadErrors),
+)]
+pub(super) async fn list(
+    request: HttpRequest,
+    door: Data<AdminDoor>,
+) -> Result<Json<Confirmation>, AdminError> {
+    door.enter(&request, AdminRole::Viewer)?;
+    let (last, first, wait) = Fields::of_query(&request)?.read(|fields| {
+        let (last, first) = (position(fields, "position")?, position(fields, "since")?);
+        Ok((last, first, fields.number("wait", 0..=WAIT_MAX_S)?))
+    })?;
+    let last = last.unwrap_or_else(|| door.ledger.copy().state.endings().position());
+    let wait = Duration::from_secs(wait.unwrap_or_default().into());
+    Ok(Json(door.confirmation_within(Some((first.unwrap_or(last), last)), wait).await))
+}
+
+fn position(fields: &mut Fields, name: &'static str) -> Result<Option<EndedPosition>, AdminError> {
+    let Some(text) = fields.optional::<String>(name)? else { return Ok(None) };
+    let number = text.parse().ok().filter(|number| *number < 1 << 53 && !text.starts_with('+'));
+    let wrong = || fields.wrong(name, "must be the `position` of a revocation");
+    number.map(|number| Some(EndedPosition(number))).ok_or_else(wrong)
+}
+
+/// Add another machine with VPN servers
+///
+/// Revocations wait for it from now on. `jeton enforce` there needs the credential. Role: admin.
+#[utoipa::path(
+    post,
+    path = "/api/v1/servers",
+    operation_id = "add_server",
+    request_body = NewServer,
+    responses((status = 200, description = "It is expected", body = ServerCredential), ServerErrors),
+)]
+pub(super) async fn add(
+    request: HttpRequest,
+    door: Data<AdminDoor>,
+    body: RequestBody,
+) -> Result<Json<ServerCredential>, AdminError> {
+    let operator = door.enter(&request, AdminRole::Admin)?;
+    let name = Fields::of_body(&request, &body)?.read(|fields| fields.required("name"))?;
+    Ok(Json(ServerCredential { credential: door.add_machine(operator, &name).await? }))
+}
+
+/// Remove a VPN server, or a machine with its credential
+///
+/// Revocations no longer wait for it. Role: admin.
+#[utoipa::path(
+    post,
+    path = "/api/v1/servers/removals",
+    operation_id = "remove_server",
+    request_body = ServerRemoval,
+    responses((status = 200, description = "It is removed", body = ServersRemoved), ServerErrors),
+)]
+pub(super) async fn remove(
+    request: HttpRequest,
+    door: Data<AdminDoor>,
+    body: RequestBody,
+) -> Result<Json<ServersRemoved>, AdminError> {
+    let operator = door.enter(&request, AdminRole::Admin)?;
+    let name: String = Fields::of_body(&request, &body)?.read(|fields| fields.required("name"))?;
+    Ok(Json(ServersRemoved { removed: door.remove_servers(operator, &name).await? }))
+}

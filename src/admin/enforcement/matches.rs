@@ -1,0 +1,156 @@
+//! Says whether a revocation covers anything that this node knows. One that does not is carried out
+//! all the same: a link that was minted offline is unknown until it is used.
+
+use std::collections::BTreeSet;
+
+use actix_web::web;
+use strsim::damerau_levenshtein;
+
+use crate::admin::door::AdminDoor;
+use crate::api::revocations::{
+    NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
+};
+use crate::ledger::{DownloadRule, State, StateFilter, TokenQuery};
+use crate::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName, look_alike};
+
+/// Among how many links, and how many downloads, a similar id is looked for.
+const CANDIDATES_MAX: usize = 1_000;
+
+/// Returns the candidate that is nearest to `typed`, if a slip of the hand explains the difference.
+fn nearest(typed: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
+    let (lower, slips) = (typed.to_lowercase(), if typed.len() < 5 { 1 } else { 2 });
+    let near = candidates.filter(|one| one != typed && one.len().abs_diff(typed.len()) <= slips);
+    let near = near.map(|one| (damerau_levenshtein(&lower, &one.to_lowercase()), one));
+    near.filter(|(distance, _)| *distance <= slips).min().map(|(_, one)| one)
+}
+
+impl NewRevocation {
+    /// Returns the rule for all downloads that it names.
+    fn rule(&self) -> DownloadRule {
+        match self {
+            Self::Token(RevokeToken { token, .. }) => DownloadRule::Token(*token),
+            Self::Batch(RevokeBatch { batch, .. }) => DownloadRule::Batch(*batch),
+            Self::User(RevokeUser { user, .. }) => {
+                DownloadRule::User { user: user.clone(), made_until: UnixSeconds::new(u64::MAX) }
+            }
+            Self::Key(RevokeKey { key, .. }) => DownloadRule::Key(*key),
+            Self::Download(RevokeDownload { download }) => {
+                DownloadRule::Download { token: download.token, number: download.number.get() }
+            }
+        }
+    }
+}
+
+impl AdminDoor {
+    /// Adds to the `info` of a revocation what it covers, and what VPN servers have to confirm.
+    pub(in crate::admin) async fn complete(
+        &self,
+        info: RevocationInfo,
+        new: &NewRevocation,
+    ) -> RevocationInfo {
+        let (state, now) = (self.ledger.copy().state, self.now());
+        let has_index = self.redeemer.serves_any_user();
+        let downloads = {
+            let (rule, index) = (new.rule(), state.clone());
+            let count =
+                move || index.downloads().named_by(&rule).filter(|one| now < one.not_after).count();
+            // For a user or a key, it looks at each certificate.
+            web::block(count).await.unwrap_or_default()
+        };
+        let all = TokenQuery { state: StateFilter::All, limit: 1, ..TokenQuery::default() };
+        let matched = downloads > 0
+            || match new {
+                NewRevocation::Token(RevokeToken { token, .. }) => self.lists(&state, *token),
+                NewRevocation::Download(RevokeDownload { download }) => {
+                    !has_index && self.lists(&state, download.token)
+                }
+                NewRevocation::Batch(RevokeBatch { batch, .. }) => {
+                    !self.tokens(TokenQuery { batch: Some(*batch), ..all }).await.tokens.is_empty()
+                }
+                // Without an index, the downloads of a user outlive all that the ledger knows of them.
+                NewRevocation::User(RevokeUser { user, .. }) => {
+                    !self
+                        .tokens(TokenQuery { user: Some(user.clone()), ..all })
+                        .await
+                        .tokens
+                        .is_empty()
+                        || (!has_index && self.known_users().await.contains(user))
+                }
+                NewRevocation::Key(RevokeKey { key, .. }) => {
+                    self.redeemer.keys().find(*key).is_some()
+                }
+            };
+        RevocationInfo {
+            position: new.ends_downloads().then(|| state.endings().position().0),
+            matched: Some(matched),
+            did_you_mean: if matched { None } else { self.similar(new, &state).await },
+            downloads: (has_index && new.ends_downloads()).then_some(downloads),
+            ..info
+        }
+    }
+
+    fn lists(&self, state: &State, nonce: Nonce) -> bool {
+        let keys = self.redeemer.keys();
+        keys.iter()
+            .any(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }).is_some())
+    }
+
+    async fn known_users(&self) -> BTreeSet<UserName> {
+        self.roster().await.unwrap_or_default().into_iter().map(|info| info.user).collect()
+    }
+
+    /// Returns what the operator may have meant.
+    async fn similar(&self, new: &NewRevocation, state: &State) -> Option<String> {
+        // The expiry comes from a signed token, which cannot be mistyped.
+        if matches!(new, NewRevocation::Token(RevokeToken { expires_at: Some(_), .. })) {
+            return None;
+        }
+        let query =
+            TokenQuery { state: StateFilter::All, limit: CANDIDATES_MAX, ..TokenQuery::default() };
+        let links = self.tokens(query).await.tokens;
+        let downloads = || state.downloads().iter().take(CANDIDATES_MAX).map(|one| one.id);
+        let linked = links.iter().map(|link| link.token.record.token);
+        let ids = linked.chain(downloads().map(|id| id.token)).map(|id| id.nonce);
+        match new {
+            NewRevocation::Token(RevokeToken { token, .. }) => {
+                nearest(&token.to_string(), ids.map(|id| id.to_string()))
+            }
+            NewRevocation::Batch(RevokeBatch { batch, .. }) => {
+                nearest(&batch.to_string(), ids.map(|id| id.batch().to_string()))
+            }
+            NewRevocation::Download(RevokeDownload { download }) => {
+                let names = downloads().map(|id| format!("{}/{}", id.token.nonce, id.number));
+                nearest(&download.to_string(), names)
+            }
+            NewRevocation::Key(RevokeKey { key, .. }) => {
+                let keys = self.redeemer.keys();
+                nearest(&key.to_string(), keys.iter().map(|(_path, one)| one.key.id().to_string()))
+            }
+            NewRevocation::User(RevokeUser { user, .. }) => {
+                let mut users = self.known_users().await;
+                users.extend(links.iter().map(|link| link.token.record.user.clone()));
+                let alike = users.iter().find(|known| look_alike(known, user));
+                let names = users.iter().map(|known| known.as_str().to_owned());
+                alike
+                    .map(|known| known.as_str().to_owned())
+                    .or_else(|| nearest(user.as_str(), names))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn suggests_only_what_a_slip_explains() {
+        let near =
+            |typed| nearest(typed, ["alice", "bob", "alicia"].map(str::to_owned).into_iter());
+        let expected = [Some("alice"), Some("alice"), Some("bob"), None, None];
+        assert_eq!(
+            ["alcie", "ALICE", "bop", "tom", "carol"].map(near),
+            expected.map(|one| one.map(str::to_owned))
+        );
+    }
+}

@@ -1,0 +1,164 @@
+//! The VPN servers that confirm what is ended.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+use utoipa::ToSchema;
+use zeroize::Zeroizing;
+
+use super::plain::plain;
+use crate::ledger::NodeId;
+use crate::token::UnixSeconds;
+
+/// The longest that one request waits for servers, in seconds.
+pub(crate) const WAIT_MAX_S: u32 = 30;
+
+/// What is in effect at the VPN servers.
+#[derive(Clone, Debug, Default, Deserialize, Serialize, ToSchema)]
+pub(crate) struct Confirmation {
+    /// Each server that is configured or has reported, sorted by name. If there is none, nothing
+    /// confirms that a download is refused.
+    pub(crate) servers: Vec<ServerInfo>,
+    /// The files in `[gate]` of the node that was asked, if they are not current.
+    pub(crate) files: Vec<ServerInfo>,
+}
+
+/// A VPN server, or a file for one.
+#[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
+#[schema(as = VpnServer)]
+pub(crate) struct ServerInfo {
+    /// The id of its node or the name of its machine, and its configuration file.
+    #[serde(deserialize_with = "plain")]
+    #[schema(example = "gateway2/server.conf")]
+    pub(crate) name: String,
+    /// The same for people: a server beside the node that was asked has only its file.
+    #[serde(deserialize_with = "plain")]
+    pub(crate) label: String,
+    pub(crate) state: ServerState,
+    /// Why it is not confirmed; `null` if it is.
+    #[serde(deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub(crate) cause: Option<String>,
+    /// What to do about that.
+    #[serde(deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub(crate) remedy: Option<String>,
+    /// Whether waiting will not change the state.
+    pub(crate) is_settled: bool,
+    /// How many tunnels were cut since the position `since`.
+    pub(crate) tunnels_cut: u32,
+    /// Why a tunnel that is up may last, and what to do about it; `null` if tunnels are cut.
+    #[serde(deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub(crate) tunnels_left: Option<String>,
+    /// When it last reported; `null` if it never has.
+    #[schema(required = true)]
+    pub(crate) reported_at: Option<UnixSeconds>,
+}
+
+/// `confirmed`: it refuses all that was ended up to the position. `pending`: it has not said so yet.
+/// `failed`: it has said why it may not. `silent`: it has not reported for 30 seconds, or never.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ServerState {
+    Confirmed,
+    Pending,
+    Failed,
+    Silent,
+}
+
+impl ServerState {
+    pub(crate) const ALL: [Self; 4] = [Self::Confirmed, Self::Pending, Self::Failed, Self::Silent];
+
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Confirmed => "confirmed",
+            Self::Pending => "pending",
+            Self::Failed => "failed",
+            Self::Silent => "silent",
+        }
+    }
+}
+
+impl Confirmation {
+    /// Returns the servers and the files.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &ServerInfo> {
+        self.servers.iter().chain(&self.files)
+    }
+
+    /// Returns `true` if waiting will change nothing.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.all().all(|server| server.is_settled)
+    }
+}
+
+/// Another machine with a VPN server.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewServer {
+    /// Its name. It must not look like the id of a node. A machine that has this name loses its
+    /// credential.
+    #[schema(pattern = "^[a-z0-9][a-z0-9.-]{0,62}$", example = "gateway2")]
+    pub(crate) name: String,
+}
+
+/// What `jeton enforce` on that machine needs.
+#[derive(Deserialize, Serialize, ToSchema)]
+pub(crate) struct ServerCredential {
+    /// It is a secret. It reads what is ended and reports for that machine, and does nothing else.
+    #[serde(deserialize_with = "plain")]
+    #[schema(value_type = String)]
+    pub(crate) credential: Zeroizing<String>,
+}
+
+/// A server that no longer has to confirm.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ServerRemoval {
+    /// The name or the label of a server, or the name of a machine with all its servers.
+    pub(crate) name: String,
+}
+
+/// What was removed.
+#[derive(Deserialize, Serialize, ToSchema)]
+pub(crate) struct ServersRemoved {
+    /// The names of the servers, and that of the machine if its credential has ended.
+    #[serde(deserialize_with = "plain")]
+    pub(crate) removed: Vec<String>,
+}
+
+/// The name of another machine with a VPN server.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct MachineName(String);
+
+/// The text is not the name of a machine.
+#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
+#[error("expected 1 to 63 of a-z, 0-9, `.` and `-` that begin with a letter or digit")]
+pub(crate) struct MachineNameError;
+
+impl MachineName {
+    /// Returns `true` if servers beside a node could have this name.
+    pub(crate) fn is_reserved(&self) -> bool {
+        self.0.parse::<NodeId>().is_ok_and(|id| id.to_string() == self.0)
+    }
+}
+
+impl FromStr for MachineName {
+    type Err = MachineNameError;
+
+    fn from_str(text: &str) -> Result<Self, MachineNameError> {
+        let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+        let is_name = text.len() < 64
+            && text.starts_with(is_plain)
+            && text.chars().all(|c| is_plain(c) || ".-".contains(c));
+        is_name.then(|| Self(text.to_owned())).ok_or(MachineNameError)
+    }
+}
+
+impl fmt::Display for MachineName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}

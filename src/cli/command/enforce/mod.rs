@@ -1,0 +1,127 @@
+//! `jeton enforce`: keeps VPN servers current, and says which of them have to confirm.
+
+mod service;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand, ValueHint};
+
+use crate::api::servers::{
+    MachineName, NewServer, ServerCredential, ServerRemoval, ServersRemoved,
+};
+use crate::cli::global::Global;
+use crate::cli::node_choice::NodeChoice;
+use crate::cli::terminal::format::ChangeFormat;
+use crate::cli::terminal::output;
+use crate::client::endpoint::NodeUrl;
+use crate::failure::Failure;
+use crate::token::AdminRole;
+
+const EXAMPLES: &str = "\
+Examples:
+  systemctl enable --now jeton-enforce     beside a node: the servers in [openvpn] of jeton.toml
+  jeton enforce add gateway2 > gateway2.credential
+                                           for another machine, where the admin key is
+  jeton enforce --node https://node1.example.com:8444 --token-file gateway2.credential \\
+      --ca-cert jeton-ca.crt --openvpn /etc/openvpn/server/server.conf
+                                           on that machine, as root
+
+`jeton revoke --downloads` waits until each server has confirmed, and `jeton cluster status` lists
+them. A node that may write the server's files and open its management socket does all this by
+itself.";
+
+const ADD_EXAMPLES: &str = "\
+Examples:
+  (umask 077; jeton enforce add gateway2 > gateway2.credential)
+
+The credential reads what is ended and reports for that machine, and does nothing else. It does not
+expire. Adding the name again replaces it.";
+
+const REMOVE_EXAMPLES: &str = "\
+Examples:
+  jeton enforce remove gateway2            a machine, its servers and its credential
+  jeton enforce remove gateway2/tcp.conf   one server; it is back if it reports again";
+
+/// Keep VPN servers refusing what is ended, cut its tunnels, and confirm that
+///
+/// Writes the list of revoked certificates and the rules of the gate where the configuration of each
+/// server names them, and ends connections through its management socket. It never signals or
+/// restarts a server. While no node answers, it puts back what another program takes out.
+#[derive(Args)]
+#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
+pub(crate) struct EnforceArgs {
+    #[command(subcommand)]
+    command: Option<EnforceCommand>,
+
+    /// The configuration of an OpenVPN server; repeat it for each [default: openvpn.config in
+    /// jeton.toml]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    openvpn: Vec<PathBuf>,
+
+    /// The admin listener of a node; repeat it for others to ask if that one fails [default: the node
+    /// on this machine]
+    #[arg(long = "node", value_name = "URL", value_hint = ValueHint::Url)]
+    #[arg(requires = "token_file", requires = "openvpn")]
+    nodes: Vec<NodeUrl>,
+
+    /// A file with the credential from `jeton enforce add`
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "nodes")]
+    token_file: Option<PathBuf>,
+
+    /// Accept only lists of this authority [default: profiles.ca_cert in jeton.toml]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    ca_cert: Option<PathBuf>,
+}
+
+#[derive(Subcommand)]
+enum EnforceCommand {
+    /// Expect another machine to confirm, and print its credential
+    #[command(after_help = ADD_EXAMPLES)]
+    Add {
+        /// What to call the machine
+        name: MachineName,
+
+        /// Output format
+        #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
+        format: ChangeFormat,
+
+        #[command(flatten)]
+        node: NodeChoice,
+    },
+    /// No longer expect a server or a machine to confirm
+    #[command(after_help = REMOVE_EXAMPLES)]
+    Remove {
+        /// As `jeton cluster status` lists it
+        name: String,
+
+        /// Output format
+        #[arg(long, value_enum, default_value_t = ChangeFormat::Text)]
+        format: ChangeFormat,
+
+        #[command(flatten)]
+        node: NodeChoice,
+    },
+}
+
+pub(crate) fn run(args: EnforceArgs, global: &Global) -> Result<(), Failure> {
+    let EnforceArgs { command, openvpn, nodes, token_file, ca_cert } = args;
+    match (command, token_file) {
+        (None, None) => service::beside_node(&openvpn, ca_cert.as_deref(), global),
+        (None, Some(file)) => service::elsewhere(&openvpn, ca_cert.as_deref(), &nodes, &file),
+        (Some(EnforceCommand::Add { name, format, node }), _) => {
+            let (node, new) = (node.open(&global.load()?)?, NewServer { name: name.to_string() });
+            let added: ServerCredential = node.post(AdminRole::Admin, "servers", &new)?;
+            output::show_change(format, &*added.credential, &added)?;
+            output::remark(&format!(
+                "Revocations now wait for {name}. Run `jeton enforce` there, with this credential in \
+                 the file that --token-file names. It is not shown again."
+            ));
+            Ok(())
+        }
+        (Some(EnforceCommand::Remove { name, format, node }), _) => {
+            let (node, removal) = (node.open(&global.load()?)?, ServerRemoval { name });
+            let done: ServersRemoved = node.post(AdminRole::Admin, "servers/removals", &removal)?;
+            output::show_change(format, format!("removed {}", done.removed.join(", ")), &done)
+        }
+    }
+}

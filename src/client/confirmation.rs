@@ -1,0 +1,26 @@
+//! Waits until the VPN servers have confirmed what was ended.
+
+use std::time::{Duration, Instant};
+
+use super::{AdminClient, ClientError};
+use crate::api::servers::{Confirmation, WAIT_MAX_S};
+
+/// Returns what is in effect of the revocations from the position `first` to `last`, once waiting
+/// would change nothing, or after `time`.
+pub(crate) fn wait(
+    node: &AdminClient,
+    first: u64,
+    last: u64,
+    time: Duration,
+) -> Result<Confirmation, ClientError> {
+    let began = Instant::now();
+    loop {
+        let left = time.saturating_sub(began.elapsed()).as_millis().div_ceil(1_000);
+        let wait = left.min(WAIT_MAX_S.into());
+        let confirmation: Confirmation =
+            node.get(&format!("servers?since={first}&position={last}&wait={wait}"))?;
+        if confirmation.is_settled() || wait == left {
+            return Ok(confirmation);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! The client of `jeton enforce`. It has no admin key and no token.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use zeroize::Zeroizing;
+
+use super::endpoint::{Endpoint, NodeUrl};
+use super::{AdminClient, Credential, own_node};
+use crate::api::enforcement::{
+    CREDENTIAL_PREFIX, ENFORCE_PATH, EnforcementOrders, EnforcementReport, HandBack,
+    LOCAL_CREDENTIAL, OrdersQuery,
+};
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::os::input;
+use crate::token::AdminRole;
+
+/// How long one of several nodes may take to begin its answer before the next one is asked.
+const FAILOVER_AFTER: Duration = Duration::from_secs(4);
+
+/// A client of the node on this machine, or of any of several others.
+pub(crate) struct EnforcementClient {
+    nodes: Vec<AdminClient>,
+    /// The index of the node that is asked first.
+    current: AtomicUsize,
+    /// The configuration of the node on this machine.
+    local: Option<Config>,
+}
+
+fn client(endpoint: Endpoint, credential: &str) -> AdminClient {
+    let credential = Credential::Token(Zeroizing::new(credential.to_owned()));
+    AdminClient { agent: endpoint.agent(), endpoint, credential }
+}
+
+impl EnforcementClient {
+    /// Creates a client of the node on this machine.
+    pub(crate) fn local(config: &Config) -> Self {
+        let nodes = vec![client(Endpoint::Socket(config.admin.socket.clone()), LOCAL_CREDENTIAL)];
+        Self { nodes, current: AtomicUsize::new(0), local: Some(config.clone()) }
+    }
+
+    /// Creates a client of the nodes at `urls`, with the credential in `file`.
+    pub(crate) fn remote(urls: &[NodeUrl], file: &Path) -> Result<Self, Failure> {
+        let hint = "`jeton enforce add NAME` prints one, on a machine with the admin key";
+        let text =
+            input::secret(file, input::KEY_MAX).map_err(Failure::cannot("read", file, hint))?;
+        let credential = text.trim();
+        if !credential.starts_with(CREDENTIAL_PREFIX)
+            || !credential.bytes().all(|b| b.is_ascii_graphic())
+        {
+            let what = format!("{} is not the credential of a VPN server", file.display());
+            return Err(Failure::say(what, format!("an admin token cannot report; {hint}")));
+        }
+        let nodes = urls.iter().map(|url| client(Endpoint::Url(url.clone()), credential)).collect();
+        Ok(Self { nodes, current: AtomicUsize::new(0), local: None })
+    }
+
+    pub(crate) fn orders(&self, query: &OrdersQuery) -> Result<Option<EnforcementOrders>, Failure> {
+        self.post("orders", query)
+    }
+
+    pub(crate) fn hand_back(&self, hand_back: &HandBack) -> Result<(), Failure> {
+        self.post("hand-back", hand_back)
+    }
+
+    pub(crate) fn report(&self, report: &EnforcementReport) -> Result<(), Failure> {
+        self.post("report", report)
+    }
+
+    /// Asks each node in turn until one answers.
+    fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Failure> {
+        // Root must not take orders from another user who listens in place of the node.
+        self.local.as_ref().map(own_node).transpose()?;
+        let mut result = Err(Failure::say("no node is named", "--node URL"));
+        let (first, count) = (self.current.load(Ordering::Relaxed), self.nodes.len());
+        for (at, node) in self.nodes.iter().enumerate().cycle().skip(first).take(count) {
+            let request =
+                node.agent.post(format!("{}{ENFORCE_PATH}/{path}", node.endpoint.origin()));
+            let limit = (count > 1).then_some(FAILOVER_AFTER);
+            let request = request.config().timeout_recv_response(limit).build();
+            result = node.send(AdminRole::Viewer, request, body).map_err(Failure::from);
+            if result.is_ok() {
+                self.current.store(at, Ordering::Relaxed);
+                break;
+            }
+        }
+        result
+    }
+}

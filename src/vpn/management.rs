@@ -1,0 +1,278 @@
+//! A client of the management interface of an OpenVPN server.
+//!
+//! The server talks to one program at a time, and lets others wait without a word. So a connection
+//! is brief, and nothing is sent before the greeting: a command in the queue would run later.
+//!
+//! Source: `doc/management-notes.txt` and `manage.c` of OpenVPN 2.6.
+
+use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream, ToSocketAddrs as _};
+use std::time::Duration;
+
+use socket2::Socket;
+use thiserror::Error;
+use zeroize::Zeroizing;
+
+use super::server::{ManagementAddress, VpnServer};
+use crate::os::local_socket;
+use crate::token::UnixSeconds;
+
+/// How long the server may be silent. It has one thread, which also runs its scripts.
+const SILENCE_MAX: Duration = Duration::from_secs(1);
+
+/// The most bytes that are read of one connection: the status of 100,000 clients has some 30 MB.
+const READ_MAX: u64 = 64 << 20;
+
+/// It has no line end.
+const PROMPT: &[u8] = b"ENTER PASSWORD:";
+
+/// Why the interface cannot be used.
+#[derive(Debug, Error)]
+pub(crate) enum ManagementError {
+    #[error("the server has no management socket")]
+    Missing,
+    #[error("jeton cannot use the management socket: {0}")]
+    Unusable(&'static str),
+    #[error("nothing listens on the management socket")]
+    NotRunning,
+    #[error("another program holds the management socket")]
+    Busy,
+    #[error("this user may not open the management socket, or read its password")]
+    Denied,
+    #[error("the management socket rejects the password in its file")]
+    Password,
+    #[error("the management socket does not answer `{0}` as OpenVPN does")]
+    Answer(&'static str),
+    #[error("cannot use the management socket: {0}")]
+    Io(io::Error),
+}
+
+impl From<io::Error> for ManagementError {
+    fn from(error: io::Error) -> Self {
+        let is = |kinds: &[ErrorKind]| kinds.contains(&error.kind());
+        if is(&[ErrorKind::WouldBlock, ErrorKind::TimedOut]) {
+            Self::Busy
+        } else if is(&[ErrorKind::NotFound, ErrorKind::ConnectionRefused]) {
+            Self::NotRunning
+        } else if is(&[ErrorKind::PermissionDenied]) {
+            Self::Denied
+        } else {
+            Self::Io(error)
+        }
+    }
+}
+
+/// The number of a connection. Only the server's own list makes one: `client-kill` reads the
+/// leading digits of any word, so a serial number would end the connection of another user.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) struct ConnectionId(u64);
+
+/// A client that is connected, or that is shaking hands.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct VpnConnection {
+    pub(crate) id: ConnectionId,
+    /// When it began, in Unix time. With the id, it is unique across restarts of the server.
+    pub(crate) since: u64,
+    /// The common name; `None` until the server has seen a certificate or a login.
+    pub(crate) name: Option<String>,
+}
+
+/// An open connection to the interface. Drop it at once: other programs wait meanwhile.
+pub(crate) struct Management(BufReader<io::Take<Socket>>);
+
+impl Management {
+    /// Connects, and gives the password if the server asks for it.
+    pub(crate) fn open(server: &VpnServer) -> Result<Self, ManagementError> {
+        let interface = &server.management.as_ref().ok_or(ManagementError::Missing)?.value;
+        if interface.connects_out || interface.is_reserved {
+            return Err(ManagementError::Unusable("it is reserved for another program"));
+        }
+        let socket = match &interface.address {
+            ManagementAddress::Unix(path) => local_socket::connect(path, SILENCE_MAX)?.into(),
+            ManagementAddress::Tcp { host, port } => connect(host, *port)?,
+        };
+        Self::greeted(socket, || server.management_password())
+    }
+
+    fn greeted(
+        socket: Socket,
+        password: impl FnOnce() -> io::Result<Option<Zeroizing<String>>>,
+    ) -> Result<Self, ManagementError> {
+        socket.set_read_timeout(Some(SILENCE_MAX))?;
+        socket.set_write_timeout(Some(SILENCE_MAX))?;
+        let mut open = Self(BufReader::new(socket.take(READ_MAX)));
+        // The greeting begins with `>INFO:`.
+        let mut first = Vec::new();
+        open.0.read_until(b':', &mut first)?;
+        if first == PROMPT {
+            let password = password().map_err(|error| match ManagementError::from(error) {
+                ManagementError::NotRunning => {
+                    ManagementError::Unusable("its password file is gone")
+                }
+                error => error,
+            })?;
+            open.send(&password.ok_or(ManagementError::Unusable("its password is in no file"))?)?;
+            return open
+                .line()?
+                .starts_with("SUCCESS")
+                .then_some(open)
+                .ok_or(ManagementError::Password);
+        }
+        if first.is_empty() {
+            // `management-client-user` closes the connection of any other user.
+            return Err(ManagementError::Denied);
+        }
+        open.0.skip_until(b'\n')?;
+        first.starts_with(b">").then_some(open).ok_or(ManagementError::Answer("a connection"))
+    }
+
+    /// Returns when the server last read its configuration.
+    pub(crate) fn started_at(&mut self) -> Result<UnixSeconds, ManagementError> {
+        let states = self.ask("state all")?;
+        let reload = states.iter().rfind(|state| state.contains(",RECONNECTING,SIGHUP"));
+        let time = reload.or_else(|| states.first()).and_then(|state| state.split(',').next());
+        let time = time.and_then(|time| time.parse().ok());
+        time.map(UnixSeconds::new).ok_or(ManagementError::Answer("state all"))
+    }
+
+    /// Returns the connections of all clients.
+    pub(crate) fn clients(&mut self) -> Result<Vec<VpnConnection>, ManagementError> {
+        connections(&self.ask("status 3")?).ok_or(ManagementError::Answer("status 3"))
+    }
+
+    /// Ends a connection, and tells its client to connect again with the password that it has.
+    /// Returns `false` if it has ended meanwhile.
+    pub(crate) fn cut(&mut self, ConnectionId(id): ConnectionId) -> Result<bool, ManagementError> {
+        self.send(&format!("client-kill {id} RESTART,[P]"))?;
+        match self.line()? {
+            line if line.starts_with("SUCCESS") => Ok(true),
+            line if line.contains("client-kill command failed") => Ok(false),
+            _ => Err(ManagementError::Answer("client-kill")),
+        }
+    }
+
+    /// Returns the lines of an answer that ends with `END`.
+    fn ask(&mut self, command: &'static str) -> Result<Vec<String>, ManagementError> {
+        self.send(command)?;
+        let mut lines = Vec::new();
+        loop {
+            match self.line()? {
+                line if line == "END" => return Ok(lines),
+                line if line.starts_with("ERROR:") => return Err(ManagementError::Answer(command)),
+                line => lines.push(line),
+            }
+        }
+    }
+
+    fn send(&mut self, line: &str) -> io::Result<()> {
+        let line = Zeroizing::new([line, "\n"].concat());
+        self.0.get_mut().get_mut().write_all(line.as_bytes())
+    }
+
+    /// Returns the next line that is no notification.
+    fn line(&mut self) -> io::Result<String> {
+        loop {
+            let mut line = Vec::new();
+            self.0.read_until(b'\n', &mut line)?;
+            if !line.ends_with(b"\n") {
+                return Err(ErrorKind::UnexpectedEof.into());
+            }
+            if !line.starts_with(b">") {
+                return Ok(String::from_utf8_lossy(&line)
+                    .trim_end_matches(['\r', '\n'])
+                    .to_owned());
+            }
+        }
+    }
+}
+
+fn connect(host: &str, port: u16) -> Result<Socket, ManagementError> {
+    if host == "tunnel" {
+        return Err(ManagementError::Unusable("it listens inside the VPN"));
+    }
+    let mut error = io::Error::from(ErrorKind::ConnectionRefused);
+    for mut address in (host, port).to_socket_addrs()? {
+        match address.ip() {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => address.set_ip(Ipv4Addr::LOCALHOST.into()),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => address.set_ip(Ipv6Addr::LOCALHOST.into()),
+            IpAddr::V4(_) | IpAddr::V6(_) => {}
+        }
+        match TcpStream::connect_timeout(&address, SILENCE_MAX) {
+            Ok(stream) => return Ok(stream.into()),
+            Err(failed) => error = failed,
+        }
+    }
+    Err(error.into())
+}
+
+/// Reads the answer to `status 3`. Its header names the columns, which differ between versions.
+fn connections(lines: &[String]) -> Option<Vec<VpnConnection>> {
+    let header = lines.iter().find_map(|line| line.strip_prefix("HEADER\tCLIENT_LIST\t"))?;
+    let column = |name| header.split('\t').position(|one| one == name);
+    let (name, id) = (column("Common Name")?, column("Client ID")?);
+    let since = column("Connected Since (time_t)")?;
+    let rows = lines.iter().filter_map(|line| line.strip_prefix("CLIENT_LIST\t"));
+    rows.map(|row| {
+        let cells: Vec<_> = row.split('\t').collect();
+        // A tab in a name would shift the id.
+        if cells.len() != header.split('\t').count() {
+            return None;
+        }
+        Some(VpnConnection {
+            id: ConnectionId(cells.get(id)?.parse().ok()?),
+            since: cells.get(since)?.parse().ok()?,
+            name: Some(*cells.get(name)?).filter(|name| *name != "UNDEF").map(str::to_owned),
+        })
+    })
+    .collect()
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+
+    /// Opens a connection to a server that has already said all of `said`.
+    pub(in crate::vpn) fn scripted(
+        said: &str,
+    ) -> (Result<Management, ManagementError>, UnixStream) {
+        let (client, mut server) = UnixStream::pair().unwrap();
+        server.write_all(said.as_bytes()).unwrap();
+        (Management::greeted(client.into(), || Ok(Some("sesame".to_owned().into()))), server)
+    }
+
+    #[test]
+    fn gives_the_password_and_kills_by_the_listed_id() {
+        let status = include_str!("../../tests/data/openvpn-status-3.log");
+        let (open, server) = scripted(&format!(
+            "ENTER PASSWORD:SUCCESS: password is correct\r\n>INFO:hello\r\n{status}\
+             >CLIENT:ENV,END\r\nERROR: client-kill command failed\r\n"
+        ));
+        let mut open = open.unwrap();
+        let last = open.clients().unwrap().pop().unwrap();
+        assert!(last.name.is_some() && !open.cut(last.id).unwrap());
+        drop(open);
+        let expected = format!("sesame\nstatus 3\nclient-kill {} RESTART,[P]\n", last.id.0);
+        assert_eq!(io::read_to_string(server).unwrap(), expected);
+    }
+
+    #[test]
+    fn sends_nothing_to_a_socket_that_another_program_holds() {
+        let (open, server) = scripted("");
+        assert!(matches!(open, Err(ManagementError::Busy)));
+        assert_eq!(io::read_to_string(server).unwrap(), "");
+        let (open, _server) = scripted("ENTER PASSWORD:ERROR: bad password\r\n");
+        assert!(matches!(open, Err(ManagementError::Password)));
+    }
+
+    #[test]
+    fn only_a_reload_counts_as_another_start() {
+        let (open, _server) = scripted(
+            ">INFO:hello\r\n10,CONNECTING,,,\r\n20,RECONNECTING,SIGUSR1,,\r\nEND\r\n\
+             10,CONNECTING,,,\r\n30,RECONNECTING,SIGHUP,,\r\n31,CONNECTED,SUCCESS,,\r\nEND\r\n",
+        );
+        let mut open = open.unwrap();
+        assert_eq!([(); 2].map(|()| open.started_at().unwrap().get()), [10, 30]);
+    }
+}
