@@ -95,7 +95,7 @@ pub(crate) fn origin(public: &Public) -> String {
 
 /// Returns the address to connect to for a listener at `listen`: the loopback address if it listens
 /// on all addresses.
-fn reachable(listen: SocketAddr) -> SocketAddr {
+pub(crate) fn reachable(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),

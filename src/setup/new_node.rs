@@ -201,6 +201,9 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
     if matches!(plan.vpn, Vpn::Found(_)) && layout.service {
         steps.push("systemctl enable --now jeton-enforce".to_owned());
     }
+    if matches!(plan.vpn, Vpn::Found(_)) {
+        steps.push(format!("jeton doctor{named}"));
+    }
     let user = if let Vpn::Found(server) = &plan.vpn { server.user.as_str() } else { "alice" };
     steps.push(format!("jeton mint{named} {}", shell::option("--user", user)));
     format!("{found}\nNext:\n  {}", steps.join("\n  "))

@@ -1,6 +1,7 @@
 //! Reaches the public listener as a recipient does: through `public_url`.
 
 use std::io::ErrorKind;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use rustls::CertificateError;
@@ -31,8 +32,8 @@ pub(super) struct LinkWay {
     agent: Agent,
     /// The start of each URL.
     pub(super) origin: String,
-    /// `false` if it is the listener on this machine, because `public_url` does not lead there.
-    pub(super) is_public: bool,
+    /// The address of the listener on this machine, if the way leads straight there.
+    pub(super) local: Option<IpAddr>,
 }
 
 impl LinkWay {
@@ -40,7 +41,12 @@ impl LinkWay {
     pub(super) fn fetch(&self, token: &Token) -> Result<(u16, Zeroizing<Vec<u8>>), String> {
         let url = Zeroizing::new([&self.origin, REST_PATH, "?token=", token.as_str()].concat());
         let hidden = |error: ureq::Error| error.to_string().replace(token.as_str(), "TOKEN");
-        let response = self.agent.get(url.as_str()).call().map_err(hidden)?;
+        let mut request = self.agent.get(url.as_str());
+        // This machine may be a listed proxy, which has to name its client.
+        if let Some(own) = self.local {
+            request = request.header("X-Forwarded-For", own.to_string());
+        }
+        let response = request.call().map_err(hidden)?;
         let status = response.status().as_u16();
         let body = input::stream(response.into_body().into_reader(), PROFILE_LEN_MAX);
         Ok((status, body.map_err(|error| error.to_string())?))
@@ -57,13 +63,14 @@ impl LinkWay {
             .timeout_connect(Some(CONNECTING))
             .timeout_global(Some(ANSWERING))
             .tls_config(tls);
-        Self { agent: config.build().new_agent(), origin: url.to_string(), is_public: true }
+        Self { agent: config.build().new_agent(), origin: url.to_string(), local: None }
     }
 
     /// Returns the way to the listener on this machine.
     pub(super) fn local(config: &Config) -> Self {
         let agent = health::agent(ProxyHeader::of(&config.public));
-        Self { agent, origin: health::origin(&config.public), is_public: false }
+        let local = Some(health::reachable(config.public.listen).ip());
+        Self { agent, origin: health::origin(&config.public), local }
     }
 
     fn readiness(&self) -> Result<u16, ureq::Error> {

@@ -201,7 +201,7 @@ impl DoctorRun<'_> {
         match supply.next(SystemClock.now()) {
             Ok(first) => {
                 let origin = &way.origin;
-                self.checks.push(if way.is_public {
+                self.checks.push(if way.local.is_none() {
                     CheckResult::Ok.of("download", format!("a link at {origin} gives a profile"))
                 } else {
                     let detail =

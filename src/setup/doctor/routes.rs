@@ -46,7 +46,7 @@ pub(super) fn all<'a>(servers: &'a [VpnServer], probe: &Probe) -> Vec<VpnRoute<'
                 && remote.family.is_none_or(|it| it == family_of(&remote.host))
         };
         match routes.iter_mut().find(is_same) {
-            Some(route) => route.is_in_profile = true,
+            Some(route) => (route.is_in_profile, route.other_host) = (true, None),
             None => {
                 let remote = remote.clone();
                 routes.push(VpnRoute {
@@ -64,6 +64,7 @@ pub(super) fn all<'a>(servers: &'a [VpnServer], probe: &Probe) -> Vec<VpnRoute<'
 fn direct<'a>(server: &'a VpnServer, listener: &VpnListener, probe: &Probe) -> VpnRoute<'a> {
     let (host, other_host) = match (listener.local.as_deref(), listener.family) {
         (Some("0.0.0.0"), _) | (None | Some("*"), Some(IpFamily::V4)) => ("127.0.0.1", None),
+        (None | Some("::" | "*"), _) if listener.is_ipv6_only => ("::1", None),
         (None | Some("::" | "*"), _) => ("127.0.0.1", Some("::1")),
         (Some(local), _) => (local, None),
     };

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import sites
 from fixtures import Case
-from processes import HARNESS, JETON
+from processes import HARNESS, JETON, must
 from sites import TEMPLATE, said
 
 STORIES = {}
@@ -132,6 +132,21 @@ def tries_the_remote_of_a_configuration_without_servers(site):
 
 
 @story
+def says_what_recipients_meet(site):
+    running(site, "--issue")
+    trusting = "env", f"SSL_CERT_FILE={site.config.parent}/tls/cert.pem", site.program
+    done = site.run(*trusting, "doctor", "--format", "json", "--config", site.config)
+    assert_results(sites.Diagnosis(done), links="ok", download="ok")
+    # Behind a proxy that this machine cannot reach.
+    site.node.stop()
+    site.run("ip", "address", "add", "192.0.2.1/32", "dev", "lo")
+    site.edit("public_url = ", 'public_url = "https://192.0.2.1"', of=site.config)
+    site.edit(r"\[public\]", '[public]\ntrusted_proxies = ["127.0.0.1"]', of=site.config)
+    site.serve()
+    assert_results(site.doctor(), links="warning", download="not_tested", revocation="ok")
+
+
+@story
 def says_why_a_file_does_not_connect(site):
     site.start_vpn()
     mark = site.dir / "mark"
@@ -147,6 +162,13 @@ def says_why_a_file_does_not_connect(site):
     assert not mark.exists()
     from_windows = doctor(good.replace("\n", "\r\n"), "--openvpn", site.vpn / "server.conf")
     assert from_windows.results("handshake") == ["ok"] and not from_windows.has_fault, from_windows
+    locked = "openssl pkey -in easy-rsa/pki/private/mira.key -aes256 -passout pass:word -out m.key"
+    must(locked.split(), cwd=site.vpn)
+    assert_results(doctor(good + "key m.key\n"), handshake="not_tested")
+    public = site.write(site.dir / "public.ovpn", site.by_hand("mira").read_text())
+    user = "setpriv", "--reuid", "daemon", "--regid", "daemon", "--clear-groups"
+    done = site.run(*user, site.public_program(), "doctor", "--format", "json", public)
+    assert_results(sites.Diagnosis(done), handshake="ok")
     for text, why in [
         (good + "verify-x509-name other name\n", "X509NAME"),
         (good.replace("21194", "21195"), "connection refused"),

@@ -249,10 +249,15 @@ for name, (cause, added) in {
     "moved_to_tcp": ("protocol-differs", ["port 21195", "proto tcp"]),
     "moved_to_tap": ("device-differs", ["dev tap"]),
     "other_ciphers": ("cipher-differs", ["data-ciphers AES-256-CBC"]),
-    "other_groups": ("groups-differ", ["tls-groups secp384r1", "tls-version-max 1.2"]),
     "fragments": ("framing-differs", ["fragment 1300"]),
 }.items():
     decay(cause)(lines(*added, template=()), name)
+
+
+@decay("groups-differ", init=())
+def groups_exclude_existing_keys(site):
+    new_server_certificate(site, "--curve=secp384r1")
+    site.add("tls-groups secp384r1", "tls-version-max 1.2")
 
 
 @decay("control-key-differs")
@@ -311,6 +316,16 @@ def files_of_users_apply(site):
     assert not site.connects(profile)
     diagnosis = site.doctor(profile)
     assert diagnosis.has_fault and "disable" in str(diagnosis), diagnosis
+
+
+@story
+def only_ipv6(site):
+    running(site, *ISSUE)
+    profile = site.download("mira")
+    site.add("proto udp6", "bind ipv6only")
+    site.start_vpn()
+    assert not site.connects(profile, wait_s=SILENCE_S)
+    assert site.doctor(profile).results("remote") == ["fault"]
 
 
 @story
@@ -380,9 +395,10 @@ def granted_access_is_no_exposure(site):
 def granted_access_outlasts_a_revocation(site):
     site.init()
     site.serve(*as_service(site))
+    site.start("grant", site.program, "config", "grant", "--follow", "--config", site.config)
     link = site.mint("mira")
     site.easy_rsa("revoke", "noor")
-    assert site.get(link) == 200
+    wait_until("the profile", lambda: site.get(link) == 200)
     assert site.get(site.mint("noor")) == 404
 
 
