@@ -37,9 +37,19 @@ async function assertOffers(page, adminUrl, role) {
   const permit = page.getByRole('switch', { name: /autologin/i });
   const permits = (await permit.count()) > 0 && (await permit.first().isEnabled());
   assert.equal(permits, role === 'admin', `${role} permits`);
+  assert.equal(await offers(/^block/i), role === 'admin', `${role} blocks`);
+  if (role === 'admin') await blockAndUnblock(page, 'bob');
   await page.goto(`${adminUrl}/tokens`);
   await row(page, 'alice').first().waitFor();
   assert.equal(await offers(REVOKE), role !== 'viewer', `${role} revokes`);
+}
+
+async function blockAndUnblock(page, user) {
+  for (const [name, state] of [[/^block/i, 'Blocked'], [/^unblock/i, 'Ready']]) {
+    await row(page, user).getByRole('button', { name }).click();
+    await page.getByRole('dialog').getByRole('button', { name }).click();
+    await row(page, user).getByText(state, { exact: true }).waitFor();
+  }
 }
 
 /** Asserts that signing in and out and reading and filtering lists need no JavaScript. */

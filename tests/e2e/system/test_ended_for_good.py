@@ -6,12 +6,15 @@ import re
 import shutil
 import subprocess
 import time
+from functools import partial
+from unittest import mock
 
 import cluster
 import vpn
 from clocks import Clock
+from fixtures import World
 from operators import Operator
-from processes import ENVIRONMENT, copy_directory, must, wait_until
+from processes import ENVIRONMENT, JETON, copy_directory, must, old_program, wait_until
 from test_issuing import Beside, serial
 
 
@@ -212,14 +215,7 @@ class Clocks(Running):
 
 class Repeats(Beside):
     def test_all_nodes_repeat_a_download_at_once_until_it_is_ended_or_its_key_is_gone(self):
-        first = cluster.enable_cluster_listener(self.world)
-        first.serve()
-        profiles = re.search(r"(?s)\[profiles\]\n.*?\n\n", first.config.read_text())[0]
-        second = self.enterContext(cluster.Member(first, profiles=re.sub("ca_key.*\n", "", profiles)))
-        (second.dir / "ca").mkdir()
-        shutil.copy(first.dir / "ca/ca.crt", second.dir / "ca")
-        second.serve()
-        worlds = [first, second]
+        first, second = worlds = with_member(self)
 
         def press(link):
             return first.get(f"/t/{link.token}", method="POST").header("Location")
@@ -238,6 +234,42 @@ class Repeats(Beside):
         self.stop(second)
         second.serve()
         self.assertEqual([world.get(address).status for world in worlds], [410, 410])
+
+
+class Upgrade(Beside):
+    def setUp(self):
+        self.enterContext(mock.patch.object(World, "program", old_program()))
+        super().setUp()
+
+    def test_lists_stay_current_beside_a_node_of_the_last_release(self):
+        worlds = with_member(self)
+        for upgraded in worlds:
+            self.stop(upgraded)
+            upgraded.program = JETON
+            upgraded.serve()
+            profile = self.press(upgraded.mint(), upgraded)
+            upgraded.must("revoke", "--downloads", "--", name(profile))
+            for world in worlds:
+                wait_until("the list", partial(self.lists, world, profile))
+            self.assert_failed(upgraded.jeton("user", "block", "bob"), "older version")
+            self.stop(upgraded)
+            upgraded.program = old_program()
+            upgraded.serve()
+
+    def lists(self, world, profile):
+        return serial(profile) in vpn.crl_text(self.write(world.get("/crl.pem").body.decode(), "crl"))
+
+
+def with_member(case):
+    """Starts the issuer, and a node without the key of the authority."""
+    first = cluster.enable_cluster_listener(case.world)
+    first.serve()
+    profiles = re.search(r"(?s)\[profiles\]\n.*?\n\n", first.config.read_text())[0]
+    second = case.enterContext(cluster.Member(first, profiles=re.sub("ca_key.*\n", "", profiles)))
+    (second.dir / "ca").mkdir()
+    shutil.copy(first.dir / "ca/ca.crt", second.dir / "ca")
+    second.serve()
+    return [first, second]
 
 
 def name(profile):
