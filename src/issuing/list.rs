@@ -12,7 +12,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::adoption::adoption_of_list;
 use super::dating::IssuerTime;
-use super::{Issuer, IssuingError, IssuingPeers, IssuingQuestion};
+use super::issuer::Issuer;
+use super::{IssuingError, IssuingPeers, IssuingQuestion};
 use crate::ca::RevocationList;
 use crate::ledger::{
     Amendment, CLOCK_OFFSET_MAX, DownloadRules, Ledger, ListDate, State, StateVersion,

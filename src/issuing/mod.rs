@@ -14,13 +14,13 @@
 mod adoption;
 mod dating;
 mod error;
+mod issuer;
 mod key;
 mod list;
 mod peers;
 #[cfg(test)]
 mod tests;
 
-use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -28,7 +28,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::time::sleep;
 
 use self::list::Lists;
-use crate::ca::{CaError, CertificateAuthority, ClientKey, ClientPublicKey, KeyCurve};
+use crate::ca::{CaError, ClientKey, ClientPublicKey, KeyCurve};
 use crate::cache::digest::{DigestCache, KeyDigest};
 use crate::keyring::Keyring;
 use crate::ledger::{
@@ -40,6 +40,7 @@ use crate::token::{self, KeyId, Purpose, TokenId, TrustedKeys as _, UnixSeconds,
 pub use adoption::adopt_rules;
 pub(crate) use adoption::{adoption_of_list, adoption_of_rules};
 pub use error::IssuingError;
+pub use issuer::Issuer;
 pub use key::IssuedKey;
 pub use peers::{IssuerNeeds, IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 
@@ -61,18 +62,6 @@ const CERTIFIED_WITHIN: Duration = Duration::from_millis(2_500);
 
 /// How often to look whether either has happened.
 const APPLIED_CHECK: Duration = Duration::from_millis(5);
-
-/// An authority, and how it names its certificates.
-#[derive(Debug)]
-pub struct Issuer {
-    /// The authority.
-    pub authority: CertificateAuthority,
-    /// Whether the VPN server lets several clients with one common name connect at a time. Each
-    /// certificate of a user then has the user's name; otherwise it is unique.
-    pub duplicate_cn: bool,
-    /// For how many days a certificate is valid at most, whatever another node asks for.
-    pub days_max: NonZeroU32,
-}
 
 /// The certificates of this node's downloads.
 #[derive(Debug)]

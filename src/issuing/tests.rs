@@ -1,6 +1,8 @@
 //! Several nodes that share a ledger, one of which has the key of the authority.
 
 mod lists;
+mod replica;
+mod simulation;
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
@@ -18,7 +20,7 @@ use x509_cert::der::{Decode as _, DecodePem as _};
 use zeroize::Zeroizing;
 
 use super::*;
-use crate::ca::{CertificateChain, NewAuthority, certificate_request};
+use crate::ca::{CertificateAuthority, CertificateChain, NewAuthority, certificate_request};
 use crate::cache::CacheSizes;
 use crate::keyring::{Keyring, encode_any_private};
 use crate::ledger::volatile::VolatileLedger;

@@ -32,7 +32,8 @@ class Beside(Case):
         self.server = installers.angristan(self.dir, self.tls)
         self.world = self.enterContext(World(init=["--openvpn", self.dir, "--issue"]))
         # Its `client-config-dir` is empty.
-        self.world.change('common_name = "user"', 'common_name = "per-download"')
+        if World.program == JETON:
+            self.world.change('common_name = "user"', 'common_name = "per-download"')
         self.crl = self.dir / "crl.pem"
         self.trust = {"env": ENVIRONMENT | {"SSL_CERT_FILE": str(self.world.dir / "tls/cert.pem")}}
         rules = 'rules = "/var/cache/jeton/gate.rules"'
