@@ -92,6 +92,9 @@ pub(crate) struct RevocationInfo {
     /// that is in effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) position: Option<u64>,
+    /// With `position`: the `since` from which its tunnels are counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) since: Option<u64>,
     /// Whether it covers a link, a download or a key that the node knows. If not, it may be mistyped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) matched: Option<bool>,

@@ -85,6 +85,9 @@ pub(crate) struct BlockInfo {
     /// The position that VPN servers have to confirm.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) position: Option<u64>,
+    /// With `position`: the `since` from which its tunnels are counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) since: Option<u64>,
     /// Which downloads could not be ended, because a restore has lost them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unendable: Option<String>,

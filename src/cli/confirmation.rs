@@ -27,14 +27,15 @@ fn seconds(text: &str) -> Result<Duration, &'static str> {
 }
 
 impl WaitArgs {
-    /// Waits for the revocations with these positions. Without any, the node knows no server: it is
+    /// Waits for the revocations with these positions, in their order. Without any, the node knows no server: it is
     /// older, or its downloads cannot be ended.
     pub(crate) fn wait(
         self,
         node: &AdminClient,
         positions: impl Iterator<Item = u64> + Clone,
     ) -> Result<Confirmation, Failure> {
-        let Some((first, last)) = positions.clone().min().zip(positions.max()) else {
+        // While a node with an older jeton is a member, the position stays 0.
+        let Some((first, last)) = positions.clone().min().zip(positions.last()) else {
             return Ok(Confirmation::default());
         };
         client::confirmation::wait(node, first, last, self.wait).map_err(|error| {

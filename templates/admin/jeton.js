@@ -489,7 +489,7 @@ function confirmRevocation(opener, title, text, confirm, body, done) {
         const hint = result.did_you_mean && `Did you mean ${result.did_you_mean}?`;
         showToast("This matches nothing that the node knows.", hint, true);
       }
-      if (result.position !== undefined) showConfirmation(result.position);
+      if (result.position !== undefined) showConfirmation(result);
     });
   };
   open(dialog, opener);
@@ -497,10 +497,10 @@ function confirmRevocation(opener, title, text, confirm, body, done) {
 }
 
 /** Waits for the VPN servers, and says what is in effect at each. */
-async function showConfirmation(position) {
+async function showConfirmation({ position, since }) {
   let answer;
   try {
-    answer = await api("GET", `servers?position=${position}&wait=10`);
+    answer = await api("GET", `servers?position=${position}&since=${since}&wait=10`);
   } catch (error) {
     showToast("Recorded, but it is not known whether it is in effect.", asSentence(error.message), true);
     return;

@@ -43,6 +43,7 @@ pub(super) async fn set(
         ends_downloads: blocked && door.redeemer.has_download_keys(),
         certificates: 0,
         position: None,
+        since: blocked.then(|| door.next_position()).flatten(),
         unendable: None,
     };
     if !blocked {

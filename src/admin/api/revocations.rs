@@ -58,10 +58,11 @@ pub(super) async fn revoke(
     }
     let (unendable, now) = (door.unendable(&new).await, door.now());
     let what = format!("revoked {}", new.info(now).revoked);
+    let since = new.ends_downloads().then(|| door.next_position()).flatten();
     let owned = new.clone();
     let revoke = |node: Changeable| async move { owned.carry_out(&*node.ledger, now).await };
     let info = door.change(operator, what, revoke).await?;
-    Ok(Json(door.complete(RevocationInfo { unendable, ..info }, &new).await))
+    Ok(Json(door.complete(RevocationInfo { unendable, since, ..info }, &new).await))
 }
 
 /// Show which downloads are ended

@@ -27,7 +27,7 @@ use crate::token::AdminRole;
         ("position" = Option<u64>, Query, minimum = 0, maximum = 9_007_199_254_740_991_u64,
             description = "What the servers have to confirm; the default is all that is ended."),
         ("since" = Option<u64>, Query, minimum = 0, maximum = 9_007_199_254_740_991_u64,
-            description = "The position of the first of several revocations, to count all their tunnels."),
+            description = "The `since` of a revocation, or of the first of several, to count its tunnels."),
         ("wait" = Option<u32>, Query, minimum = 0, maximum = 30,
             description = "How many seconds to wait until every server is settled; the default is 0."),
     ),

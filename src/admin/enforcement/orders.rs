@@ -36,6 +36,11 @@ impl AdminDoor {
         self.redeemer.has_download_keys().then(|| self.ledger.copy().state.endings().position())
     }
 
+    /// Returns the earliest position that the next ending can have. One revocation may take two.
+    pub(in crate::admin) fn next_position(&self) -> Option<u64> {
+        self.ended_position().map(|position| position.0.saturating_add(1))
+    }
+
     /// Returns what a server has to refuse; `None` if the writer has that already, or an error if
     /// this node may not know.
     pub(super) async fn orders(

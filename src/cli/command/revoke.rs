@@ -130,7 +130,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         done.push((target, info));
         Ok::<_, Failure>(())
     });
-    let positions = done.iter().filter_map(|(_, info)| info.position);
+    let positions = done.iter().flat_map(|(_, info)| [info.since, info.position]).flatten();
     let confirmation =
         revoked.and_then(|()| downloads.then(|| wait.wait(&node, positions)).transpose());
     show(&done, confirmation.as_ref().ok().and_then(Option::as_ref), format)?;

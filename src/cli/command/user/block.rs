@@ -72,8 +72,10 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
     let known = node.users().ok();
     let info = node.block(user, true)?;
     let pki = pki_certificate::find(config, user, SystemClock.now());
-    let confirmation =
-        info.position.map(|at| args.wait.wait(node, [at].into_iter())).transpose()?;
+    let confirmation = info
+        .position
+        .map(|at| args.wait.wait(node, info.since.into_iter().chain([at])))
+        .transpose()?;
     let mut facts = json!(info);
     if let Some(facts) = facts.as_object_mut() {
         let is_valid = matches!(pki, PkiCertificate::Valid(_));
