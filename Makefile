@@ -252,6 +252,9 @@ bench: bench-deps build ## write docs/performance.md (root). Some parts: PARTS="
 bench-revocation: build ## the time until a revocation is confirmed, beside easy-rsa (root)
 	JETON=$$PWD/target/release/jeton $(PYTHON) benches/revocation.py
 
+bench-users: build ## compare the time of commands for 1,000 and 10,000 users; fails above twelve times
+	JETON=$$PWD/target/release/jeton $(PYTHON) benches/users.py
+
 bench-deps: ## install nginx, Redis, PostgreSQL and etcd, which the benchmarks compare jeton with
 	tests/e2e/install.sh bench
 

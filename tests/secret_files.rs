@@ -162,3 +162,70 @@ fn a_damaged_key_of_the_cluster_is_not_shown() {
     let outputs = refusals(&key, &key, || read().map(|e| format!("{e} {e:?}")).unwrap_or_default());
     assert!(outputs.last().unwrap().contains("is damaged"));
 }
+
+/// Returns `pem` as editors and converters leave it. Some readers accept some of these.
+fn resaved(pem: &str) -> [Vec<u8>; 9] {
+    let body: String = pem.lines().filter(|line| !line.starts_with(['-', '#'])).collect();
+    [
+        format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        pem.bytes().map(|byte| if byte == b'\n' { 0xa0 } else { byte }).collect(),
+        pem.replace('\n', " \r").into_bytes(),
+        pem.replace('\n', "\n    ").into_bytes(),
+        pem.replace("-----", "\u{2014}\u{2013}").into_bytes(),
+        pem.replace('\n', "\0\n").into_bytes(),
+        format!("{{\\rtf1 {}}}", pem.replace('\n', "\\\n")).into_bytes(),
+        BASE64_STANDARD.decode(&body).unwrap_or_default(),
+        body.into_bytes(),
+    ]
+}
+
+#[test]
+fn no_command_shows_a_key_that_an_editor_has_saved() {
+    let check = |file: &str, commands: &[&[&str]]| {
+        let node = demo();
+        let signing = fs::read_dir(node.path().join("keys/signing")).unwrap();
+        let mut keys = signing.map(|entry| entry.unwrap().path());
+        let path = match file {
+            "profile-" => keys.find(|key| key.to_string_lossy().contains("/profile-")).unwrap(),
+            file => node.path().join(file),
+        };
+        let pem = fs::read_to_string(&path).unwrap();
+        for bytes in resaved(&pem) {
+            fs::write(&path, bytes).unwrap();
+            for command in commands {
+                let (_, output) = jeton(node.path(), command);
+                assert!(!shows(&output, &pem), "{file}, {command:?}: {output}");
+            }
+        }
+    };
+    let mint: &[&str] = &["mint", "--user", "alice", "--dry-run"];
+    let new: &[&str] = &["ca", "new", "--parent", "openvpn/pki"];
+    std::thread::scope(|scope| {
+        scope.spawn(|| check("tls/key.pem", &[CHECK]));
+        scope.spawn(|| check("profile-", &[CHECK, &["key", "list"], &["mint", "--user", "alice"]]));
+        scope.spawn(|| check("openvpn/tls-crypt.key", &[CHECK, mint]));
+        scope.spawn(|| check("openvpn/pki/private/alice.key", &[CHECK, mint]));
+        scope.spawn(|| check("openvpn/pki/private/ca.key", &[new]));
+    });
+}
+
+#[test]
+fn no_command_shows_a_key_that_is_named_in_place_of_another_file() {
+    let node = demo();
+    let pem = fs::read_to_string(node.path().join("tls/key.pem")).unwrap();
+    let template = "openvpn/client-template.txt";
+    for text in [pem.clone(), pem.replace('\n', " ")] {
+        fs::write(node.path().join(template), text).unwrap();
+        for command in [
+            CHECK,
+            &["config", "check", "--config", template],
+            &["mint", "--unchecked", "--csv", template],
+            &["mint", "--user", "alice", "--users", template],
+            &["ca", "sign", template, "--parent", "openvpn/pki"],
+            &["init", "--dir", "other", "--openvpn", template],
+        ] {
+            let (is_success, output) = jeton(node.path(), command);
+            assert!(!is_success && !shows(&output, &pem), "{command:?}: {output}");
+        }
+    }
+}

@@ -17,6 +17,8 @@ pub(super) enum RequestFault {
     BodyIncomplete,
     #[error("the body is not a JSON object (line {line}, column {column})")]
     NoObject { line: usize, column: usize },
+    #[error("the body {0}: send JSON in UTF-8")]
+    BodyEncoding(&'static str),
     #[error("the query is badly encoded")]
     QueryEncoding,
     #[error("{part} `{name}` {what}")]

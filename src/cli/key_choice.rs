@@ -25,7 +25,7 @@ impl FromStr for KeyChoice {
     type Err = Infallible;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        Ok(text.parse().map_or_else(|_| Self::File(text.into()), Self::Id))
+        Ok(text.to_ascii_lowercase().parse().map_or_else(|_| Self::File(text.into()), Self::Id))
     }
 }
 

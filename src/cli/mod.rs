@@ -15,11 +15,13 @@ mod node_choice;
 mod pasted;
 pub(crate) mod terminal;
 
+use std::any::TypeId;
 use std::ffi::OsString;
 
-use clap::{CommandFactory as _, Parser};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 
 use crate::node::core_dump;
+use crate::token::{Batch, KeyId};
 use command::{CliCommand, sacli};
 use global::{Global, VERSION};
 
@@ -62,8 +64,26 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<(), CliError
     if sacli::is_called(&arguments) {
         return sacli::run_called(arguments);
     }
-    let Root { global, command } = Root::try_parse_from(arguments).map_err(CliError::Usage)?;
+    let matches = in_any_case(Root::command()).try_get_matches_from(arguments);
+    let root = matches.and_then(|mut matches| Root::from_arg_matches_mut(&mut matches));
+    let Root { global, command } = root.map_err(CliError::Usage)?;
     Ok(command.run(&global, Root::command())?)
+}
+
+/// Lets each option take its words and hex digits in any letter case, as in `--format JSON`.
+fn in_any_case(command: clap::Command) -> clap::Command {
+    let relax = |option: clap::Arg| {
+        let (has_value, kind) =
+            (option.get_action().takes_values(), option.get_value_parser().type_id());
+        if kind == TypeId::of::<Batch>() {
+            option.value_parser(|text: &str| text.trim().to_ascii_lowercase().parse::<Batch>())
+        } else if kind == TypeId::of::<KeyId>() {
+            option.value_parser(|text: &str| text.trim().to_ascii_lowercase().parse::<KeyId>())
+        } else {
+            option.ignore_case(has_value)
+        }
+    };
+    command.mut_args(relax).mut_subcommands(in_any_case)
 }
 
 #[cfg(test)]

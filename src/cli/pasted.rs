@@ -2,16 +2,21 @@
 //! which keeps it out of the shell history and `ps`.
 
 use std::ffi::{OsStr, OsString};
-use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read};
+use std::io::{self, BufRead, IsTerminal as _, Read};
 
 use crate::failure::Failure;
+use crate::os::input::{self, OverLimit};
 use crate::profile::DownloadName;
-use crate::text::percent::{self, Plus};
-use crate::token::url::{UrlError, token_in_pasted};
-use crate::token::{ClaimsError, Nonce, VerifyError};
+use crate::text::encoding;
+use crate::token::pasted::{self, PASTED_LEN_MAX, PastedLink};
+use crate::token::url::UrlError;
+use crate::token::{ClaimsError, Nonce, UntrustedToken, VerifyError};
 
-/// The most bytes of a single line that are read from stdin. Every link is shorter.
-const LEN_MAX: u64 = 4_096;
+/// The most bytes of a list of links on stdin: some 100,000 of them.
+const LIST_LEN_MAX: usize = 32 << 20;
+
+/// A word of fewer characters is not taken for a piece of a token, or for an id.
+const PIECE_LEN_MIN: usize = 20;
 
 /// The prefix that [`mark_ids`] adds to an id that begins with a hyphen.
 const ID_MARK: &str = "id:";
@@ -31,9 +36,19 @@ pub(crate) fn mark_ids(mut args: Vec<OsString>) -> Vec<OsString> {
     args
 }
 
-/// Returns the text that `argument` stands for.
+/// Returns the text that `argument` stands for. An id loses the quotes and punctuation around it.
+/// Stdin is read beyond its first line only if that has no whole link.
 pub(crate) fn read(argument: &str) -> Result<String, Failure> {
-    read_or(argument, empty_stdin)
+    let argument = argument.strip_prefix(ID_MARK).unwrap_or(argument);
+    if argument != "-" {
+        return Ok(bare(argument));
+    }
+    let mut stdin = io::stdin().lock();
+    let mut text = first_line(&mut stdin)?.unwrap_or_default();
+    if !stdin.is_terminal() && !is_whole(&text) {
+        text += &text_of(stdin, PASTED_LEN_MAX)?;
+    }
+    if text.trim().is_empty() { Err(empty_stdin()) } else { Ok(bare(&text)) }
 }
 
 /// Returns `argument`, or for `-` each line of stdin that is not blank. Reads one line from a terminal.
@@ -41,10 +56,57 @@ pub(crate) fn read_all(argument: &str) -> Result<Vec<String>, Failure> {
     if argument != "-" || io::stdin().is_terminal() {
         return Ok(vec![read(argument)?]);
     }
-    let text = io::read_to_string(io::stdin()).map_err(|error| unreadable_stdin(&error))?;
-    let lines: Vec<_> =
-        text.lines().filter(|line| !line.trim().is_empty()).map(unwrapped).collect();
-    if lines.is_empty() { Err(empty_stdin()) } else { Ok(lines) }
+    let texts = split(&text_of(io::stdin(), LIST_LEN_MAX)?)?;
+    if texts.is_empty() { Err(empty_stdin()) } else { Ok(texts) }
+}
+
+/// Returns the lines of a list, or the whole text if it is a mail with one link.
+fn split(text: &str) -> Result<Vec<String>, Failure> {
+    let lines = || text.lines().filter(|line| !line.trim().is_empty());
+    if lines().nth(LIST_LEN_MAX / 32).is_some() {
+        let error = format!("stdin has more lines than the limit of {}", LIST_LEN_MAX / 32);
+        return Err(Failure::say(error, "split the list, or revoke a whole batch"));
+    }
+    // Nothing that may be another link or an id is passed over.
+    let is_mail = is_whole(text)
+        && pasted::find(text).is_ok_and(|link| {
+            let mut others = lines().filter_map(|line| pasted::find(line).ok());
+            !lines().any(is_id)
+                && others.all(|other| {
+                    other.token.len() < PIECE_LEN_MIN || link.token.contains(&other.token)
+                })
+        });
+    Ok(if is_mail { vec![text.to_owned()] } else { lines().map(bare).collect() })
+}
+
+fn is_id(text: &str) -> bool {
+    let text = pasted::trimmed(text);
+    text.parse::<Nonce>().is_ok() || text.parse::<DownloadName>().is_ok()
+}
+
+/// Returns `true` if `text` is an id, or has a token with all its characters.
+fn is_whole(text: &str) -> bool {
+    let token = pasted::find(text).ok().and_then(|link| UntrustedToken::parse(&link.token).ok());
+    is_id(text) || token.is_some_and(|token| token.untrusted_claims().is_ok())
+}
+
+fn bare(text: &str) -> String {
+    if is_id(text) { pasted::trimmed(text) } else { text }.to_owned()
+}
+
+fn text_of(input: impl Read, len_max: usize) -> Result<String, Failure> {
+    let bytes = input::start(input, len_max).map_err(|error| unreadable_stdin(&error))?;
+    if bytes.len() > len_max {
+        return Err(unreadable_stdin(&io::Error::other(OverLimit { len_max })));
+    }
+    // The words around a link may have any encoding.
+    let bytes = if encoding::is_utf16(&bytes) {
+        bytes
+    } else {
+        String::from_utf8_lossy(&bytes).into_owned().into()
+    };
+    let text = encoding::decode(&bytes).map_err(|error| unreadable_stdin(&error.into()))?;
+    Ok(text.as_str().to_owned())
 }
 
 fn empty_stdin() -> Failure {
@@ -52,39 +114,20 @@ fn empty_stdin() -> Failure {
 }
 
 fn unreadable_stdin(error: &io::Error) -> Failure {
-    Failure::say(format!("cannot read stdin: {error}"), "pipe in a line of text")
+    Failure::say(format!("cannot read stdin: {error}"), "pipe in a token or a link, as text")
 }
 
-/// Returns the text that `argument` stands for, or the failure `empty` if that is stdin and its
-/// first line is blank.
+/// Returns `argument`, or for `-` the first line of stdin, or the failure `empty` if that is blank.
 pub(crate) fn read_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result<String, Failure> {
-    verbatim_or(argument, empty).map(|text| unwrapped(&text))
-}
-
-/// Does what [`read`] does, but does not unwrap a `url=` parameter, which could name any host.
-pub(crate) fn read_verbatim(argument: &str) -> Result<String, Failure> {
-    verbatim_or(argument, empty_stdin)
-}
-
-fn verbatim_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result<String, Failure> {
-    let argument = argument.strip_prefix(ID_MARK).unwrap_or(argument);
     if argument != "-" {
         return Ok(argument.to_owned());
     }
-    first_line(io::stdin().lock())?.ok_or_else(empty)
+    first_line(&mut io::stdin().lock())?.ok_or_else(empty)
 }
 
-/// Returns the link inside of one that a mail filter wrapped around it: `https://FILTER/?url=LINK`.
-fn unwrapped(text: &str) -> String {
-    let query = text.split_once('?').map_or("", |(_, query)| query);
-    let link = query.split('&').find_map(|part| part.strip_prefix("url="));
-    let link = link.and_then(|link| percent::decode(link, Plus::Plus));
-    link.unwrap_or_else(|| text.to_owned())
-}
-
-/// Returns the token in `text`, which is a token or a link.
-pub(crate) fn token(text: &str) -> Result<&str, Failure> {
-    token_in_pasted(text).map_err(|error| {
+/// Returns the link in `text`.
+pub(crate) fn link(text: &str) -> Result<PastedLink, Failure> {
+    pasted::find(text).map_err(|error| {
         let hint = if error == UrlError::Missing {
             "give a token or a link"
         } else {
@@ -98,18 +141,20 @@ impl From<VerifyError> for Failure {
     fn from(error: VerifyError) -> Self {
         let hint = match error {
             VerifyError::TooLong | VerifyError::Base64 | VerifyError::TooShort => {
-                "copy the whole link again from where it was sent"
+                "it may be cut off: copy the whole link again from where it was sent"
             }
             VerifyError::Version(_) => "another version of jeton minted it, or it is not a token",
             VerifyError::UnknownKey(_) => {
                 "it was minted with a key that is not trusted here; nodes with these keys answer \
                  `token not found`"
             }
-            VerifyError::Signature => "it was altered or forged: do not trust its content",
+            VerifyError::Signature => "it was cut off, altered or forged: do not trust its content",
             VerifyError::Claims(ClaimsError::Time) => {
                 "the clock of the machine that minted it is wrong"
             }
-            VerifyError::Claims(_) => "it was not minted by jeton",
+            VerifyError::Claims(_) => {
+                "it may be cut off: copy the whole link again. Otherwise it was not minted by jeton"
+            }
             VerifyError::KeyPurpose { .. } => {
                 "a key signs either profile tokens or admin tokens, never both"
             }
@@ -119,34 +164,49 @@ impl From<VerifyError> for Failure {
 }
 
 /// Returns the first line, unless it is blank.
-fn first_line(input: impl Read) -> Result<Option<String>, Failure> {
-    let mut line = String::new();
-    let read = BufReader::new(input.take(LEN_MAX)).read_line(&mut line);
+fn first_line(input: &mut impl BufRead) -> Result<Option<String>, Failure> {
+    let mut line = Vec::new();
+    let read = input.take(PASTED_LEN_MAX as u64 + 1).read_until(b'\n', &mut line);
     read.map_err(|error| unreadable_stdin(&error))?;
+    let line = text_of(line.as_slice(), PASTED_LEN_MAX)?;
     Ok(Some(line).filter(|line| !line.trim().is_empty()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mint::tests::{mint, order};
+
+    fn token(text: &str) -> Result<String, Failure> {
+        link(text).map(|link| link.token)
+    }
 
     #[test]
     fn reads_the_first_line_of_stdin() {
-        assert_eq!(first_line(&b"abc\ndef\n"[..]).unwrap().unwrap(), "abc\n");
-        assert_eq!(token(&first_line(&b" abc \r\n"[..]).unwrap().unwrap()).unwrap(), "abc");
-        assert_eq!(first_line(&b"\n"[..]).unwrap(), None);
-        assert_eq!(first_line(&b""[..]).unwrap(), None);
-        assert!(first_line(&b"\xff\n"[..]).is_err());
+        let first_line = |mut bytes: &[u8]| first_line(&mut bytes);
+        assert_eq!(first_line(b"\xef\xbb\xbfabc\r\ndef\n").unwrap().unwrap(), "abc\n");
+        assert_eq!(first_line(b"\n").unwrap(), None);
+        assert_eq!(first_line(b"").unwrap(), None);
+        assert!(first_line(b"\xff\xfea\0").unwrap_err().reason().contains("UTF-16"));
+    }
+
+    #[test]
+    fn a_mail_is_one_link_and_a_list_loses_no_line() {
+        let minted = mint(&["alice", "bob"].map(order), 1_000);
+        let [one, other] = [0, 1].map(|at| minted[at].links.share.as_str());
+        let count = |text: String| split(&text).unwrap().len();
+        assert_eq!(count(format!("Hello,\n{}\n{}\nThanks\n", &one[..70], &one[70..])), 1);
+        assert_eq!(count(format!("{one}\n{other}\n")), 2);
+        assert_eq!(count(format!("{one}\n{}\n", &other[..100])), 2);
+        assert_eq!(count(format!("{one}\n-T3cgGZ1YSY-MJCwbrhQYw\n")), 2);
     }
 
     #[test]
     fn reads_the_link_inside_of_a_mail_filters() {
         let wrapped =
             "https://eur05.safelinks.example/?url=https%3A%2F%2Fvpn%2Ft%2Fabc&data=05%7C02";
-        assert_eq!(token(&read(wrapped).unwrap()).unwrap(), "abc");
-        let plain = "https://vpn/rest/GetProfileViaToken?token=abc";
-        assert_eq!(read(plain).unwrap(), plain);
-        assert_eq!(read_verbatim(wrapped).unwrap(), wrapped);
+        assert_eq!(token(wrapped).unwrap(), "abc");
+        assert!(link(wrapped).unwrap().is_disguised);
     }
 
     #[test]

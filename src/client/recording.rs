@@ -51,14 +51,9 @@ impl Recorder {
         ))
     }
 
-    /// Records the tokens of one batch, and stops at the first error.
-    pub(crate) fn record(&self, batch: &[Token], bar: &ProgressBar) -> Result<(), Failure> {
-        self.record_noted(batch, &[], bar)
-    }
-
-    /// Does what [`Recorder::record`] does. A token has the note at its place in `notes`, if there
-    /// is one.
-    pub(crate) fn record_noted(
+    /// Records the tokens of one batch, and stops at the first error. A token has the note at its
+    /// place in `notes`, if there is one.
+    pub(crate) fn record(
         &self,
         batch: &[Token],
         notes: &[Option<Note>],
@@ -140,7 +135,7 @@ mod tests {
     fn records_every_token() {
         let node = FakeNode::answering([(200, "{}"), (200, "{}")]);
         let batch = batch();
-        recorder(&node).record(&batch, &ProgressBar::hidden()).unwrap();
+        recorder(&node).record(&batch, &[], &ProgressBar::hidden()).unwrap();
         for (request, tokens) in node.requests().iter().zip(batch.chunks(RECORDS_MAX)) {
             let tokens: Vec<_> = tokens.iter().map(Token::as_str).collect();
             assert_eq!(request.body(), json!({ "tokens": tokens, "note": "a sheet" }));
@@ -152,7 +147,7 @@ mod tests {
         let no = r#"{"error":{"code":"x","message":"the ledger is not ready","hint":"wait"}}"#;
         let node = FakeNode::answering([(200, "{}"), (503, no)]);
         let batch = batch();
-        let failure = recorder(&node).record(&batch, &ProgressBar::hidden()).unwrap_err();
+        let failure = recorder(&node).record(&batch, &[], &ProgressBar::hidden()).unwrap_err();
         let message = failure.to_string();
         assert!(
             message.starts_with(

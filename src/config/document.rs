@@ -21,6 +21,13 @@ const OTHER_VARIABLES: [&str; 3] = ["JETON_CONFIG", "JETON_MAIL_PASSWORD", "JETO
 /// An unknown variable that is at most this many edits from a real one is taken for a typing error.
 const TYPO_EDITS_MAX: usize = 2;
 
+/// The most faults that are listed. Further ones are only counted.
+const FAULTS_MAX: usize = 50;
+
+/// The most characters of a key, and of a fault, which may repeat a value.
+const KEY_LEN_MAX: usize = 100;
+const FAULT_LEN_MAX: usize = 600;
+
 /// A copy of the environment variables whose names begin with `JETON_`.
 #[derive(Clone, Debug, Default)]
 pub struct Environment(BTreeMap<String, OsString>);
@@ -56,15 +63,22 @@ impl<'a> Settings<'a> {
     /// Parses TOML. Relative paths in it and in the environment are resolved against `base`.
     pub(super) fn read(text: &'a str, environment: &'a Environment, base: &Path) -> Self {
         let (table, errors) = DeTable::parse_recoverable(text);
+        let ends: Vec<_> = text.match_indices('\n').map(|(at, _)| at).collect();
         let mut in_file = BTreeMap::new();
-        flatten(table.get_ref(), "", text, &mut in_file);
-        let line_of = |span: Range<usize>| Origin::Line(line(text, span.start));
+        let line_of = |span: Range<usize>| Origin::Line(line(&ends, span.start));
         let fault = |error: &toml::de::Error| ConfigFault {
             key: None,
             origin: error.span().map_or(Origin::Nowhere, line_of),
-            what: error.message().to_owned(),
+            what: error.message().to_owned() + typography(text, error.span()),
         };
-        let faults = errors.iter().map(fault).collect();
+        let mut faults: Vec<_> = errors.iter().map(fault).collect();
+        // The lines of a private key would be shown as unknown keys.
+        if let Some(at) = text.find("-----BEGIN").filter(|_| !errors.is_empty()) {
+            let what = "this is a key or a certificate, and no setting".to_owned();
+            faults = vec![ConfigFault { key: None, origin: Origin::Line(line(&ends, at)), what }];
+        } else {
+            flatten(table.get_ref(), "", &ends, &mut in_file);
+        }
         Self { in_file, environment, base: base.to_owned(), known: BTreeSet::new(), faults }
     }
 
@@ -115,7 +129,8 @@ impl<'a> Settings<'a> {
         origin: Origin,
         what: impl Into<String>,
     ) {
-        self.faults.push(ConfigFault { key: Some(key.into()), origin, what: what.into() });
+        let what = what.into().chars().take(FAULT_LEN_MAX).collect();
+        self.faults.push(ConfigFault { key: Some(key.into()), origin, what });
     }
 
     /// Returns the keys that were taken.
@@ -165,6 +180,11 @@ impl<'a> Settings<'a> {
             self.faults.push(ConfigFault { key: None, origin: Origin::Environment(name), what });
         }
         self.faults.sort_by(|a, b| a.origin.cmp(&b.origin));
+        if self.faults.len() > FAULTS_MAX {
+            let what = format!("and {} more", self.faults.len() - FAULTS_MAX);
+            self.faults.truncate(FAULTS_MAX);
+            self.faults.push(ConfigFault { key: None, origin: Origin::Nowhere, what });
+        }
         self.faults
     }
 
@@ -196,15 +216,16 @@ fn is_below(key: &str, section: &str) -> bool {
 fn flatten<'a>(
     table: &DeTable<'a>,
     prefix: &str,
-    text: &str,
+    ends: &[usize],
     settings: &mut BTreeMap<String, (DeValue<'a>, usize)>,
 ) {
     for (key, value) in table {
-        let path = format!("{prefix}{}", key.get_ref());
-        let line = line(text, Spanned::span(key).start);
+        let path =
+            prefix.chars().chain(key.get_ref().chars()).take(KEY_LEN_MAX).collect::<String>();
+        let line = line(ends, Spanned::span(key).start);
         match value.get_ref().as_table() {
             Some(table) if !table.is_empty() => {
-                flatten(table, &format!("{path}."), text, settings);
+                flatten(table, &format!("{path}."), ends, settings);
             }
             Some(_) | None => {
                 settings.insert(path, (value.get_ref().clone(), line));
@@ -213,10 +234,20 @@ fn flatten<'a>(
     }
 }
 
-/// Returns the number of the line of byte `at`, counted from 1.
-fn line(text: &str, at: usize) -> usize {
-    let before = text.as_bytes().get(..at).unwrap_or_default();
-    before.iter().filter(|byte| **byte == b'\n').count() + 1
+/// Returns the number of the line of byte `at`, counted from 1. `ends` are the places of all LF.
+fn line(ends: &[usize], at: usize) -> usize {
+    ends.partition_point(|end| *end < at) + 1
+}
+
+/// Returns what a word processor has left at the place of a syntax error.
+fn typography(text: &str, span: Option<Range<usize>>) -> &'static str {
+    let near = span.and_then(|span| text.get(span.start..)).unwrap_or_default();
+    let mut near = near.chars().take_while(|c| *c != '\n').take(KEY_LEN_MAX);
+    match near.find(|c| matches!(c, '\u{2018}'..='\u{201f}' | '\u{a0}' | '\u{200b}')) {
+        Some('\u{a0}' | '\u{200b}') => "; the line has an invisible character: type it again",
+        Some(_) => "; the line has curly quotes: write \" in their place",
+        None => "",
+    }
 }
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ use rustix::process::geteuid;
 
 use crate::failure::Failure;
 use crate::mail::{MailConfig, Mailer};
-use crate::os::file_access;
+use crate::os::{file_access, input};
 use crate::share::ShareConfig;
 use crate::token::IpNetwork;
 use crate::token::url::PublicUrl;
@@ -234,7 +234,7 @@ impl Config {
             let (config, faults) = Self::parse("", environment, Path::new(""));
             return Ok((Self { file: None, ..config }, faults));
         };
-        let text = fs::read_to_string(&path)
+        let text = input::text(&path, input::SETTINGS_MAX)
             .map_err(|source| ConfigError::Io { path: path.clone(), source })?;
         Ok(Self::parse(&text, environment, &path))
     }

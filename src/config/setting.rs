@@ -54,7 +54,7 @@ impl FromSetting for PathBuf {
 
 impl FromSetting for PublicUrl {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
-        parse(raw, "https://HOST or https://HOST:PORT without a path")
+        parse(raw, "https://HOST or https://HOST:PORT, with or without a path")
     }
 }
 
@@ -70,7 +70,7 @@ pub(super) struct Switchable(pub(super) Option<SocketAddr>);
 impl FromSetting for Switchable {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         match raw.text()? {
-            "off" => Ok(Self(None)),
+            text if text.eq_ignore_ascii_case("off") => Ok(Self(None)),
             _ => SocketAddr::from_setting(raw).map(Some).map(Self),
         }
     }
@@ -84,14 +84,14 @@ impl FromSetting for NodeAddress {
 
 fn parse<T: FromStr>(raw: &Raw<'_>, expected: &str) -> Result<T, String> {
     let text = raw.text()?;
-    text.parse().map_err(|_| format!("must be {expected}, not \"{text}\""))
+    text.trim().parse().map_err(|_| format!("must be {expected}, not \"{text}\""))
 }
 
 impl FromSetting for bool {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let given = match raw {
             Raw::File(value) => value.as_bool(),
-            Raw::Variable(text) => text.parse().ok(),
+            Raw::Variable(text) => text.trim().to_ascii_lowercase().parse().ok(),
         };
         given.ok_or_else(|| "must be true or false, without quotes".to_owned())
     }
@@ -102,7 +102,7 @@ impl FromSetting for NonZeroU32 {
         let digits = match raw {
             Raw::File(DeValue::Integer(number)) if number.radix() == 10 => number.as_str(),
             Raw::File(_) => return Err("must be a whole number without quotes".to_owned()),
-            Raw::Variable(text) => text,
+            Raw::Variable(text) => text.trim(),
         };
         digits.parse().map_err(|_| format!("must be a whole number from 1 to {}", u32::MAX))
     }

@@ -1,13 +1,14 @@
 //! Key files on disk: checks who else can read or change them, and writes them durably.
 
 use std::fs::{self, File, Metadata};
-use std::io::{self, Read as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use zeroize::Zeroizing;
 
-use crate::os::{durable, platform};
+use crate::os::{durable, input, platform};
+use crate::text::encoding::{self, EncodingError};
 use crate::token::{SigningKey, VerifyingKey};
 
 use super::{
@@ -31,7 +32,7 @@ const OTHERS_WRITE: u32 = 0o022;
 /// `passphrase` decrypts.
 pub fn read_private(path: &Path, passphrase: Option<&str>) -> Result<SigningKey, KeyringError> {
     let text = read_secret(path)?;
-    decode_private(utf8(path, &text)?, passphrase).map_err(|source| bad_file(path, source))
+    decode_private(&utf8(path, &text)?, passphrase).map_err(|source| bad_file(path, source))
 }
 
 /// Reads the private key in `path`, of any algorithm, and returns its DER.
@@ -44,7 +45,7 @@ pub fn read_any_private(
     passphrase: Option<&str>,
 ) -> Result<Zeroizing<Vec<u8>>, KeyringError> {
     let text = read_secret(path)?;
-    decode_any_private(utf8(path, &text)?, passphrase).map_err(|source| bad_file(path, source))
+    decode_any_private(&utf8(path, &text)?, passphrase).map_err(|source| bad_file(path, source))
 }
 
 fn read_secret(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyringError> {
@@ -57,7 +58,7 @@ fn read_secret(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyringError> {
 /// Reads the public key in `path`, which only its owner may write to.
 pub(super) fn read_public(path: &Path) -> Result<VerifyingKey, KeyringError> {
     let text = read(path, |file| check_writable(path, file))?;
-    decode_public(utf8(path, &text)?).map_err(|source| bad_file(path, source))
+    decode_public(&utf8(path, &text)?).map_err(|source| bad_file(path, source))
 }
 
 /// Returns `true` if a file may contain a secret: only its owner can access it, or it is root's and
@@ -136,15 +137,12 @@ fn read(
     }
     let file = File::open(path).map_err(&failed)?;
     check(&file.metadata().map_err(&failed)?)?;
-    // One byte more than allowed. The capacity is reserved first, because a growing vector would
-    // leave copies that are not wiped.
-    let limit = FILE_LEN_MAX + 1;
-    let mut bytes = Zeroizing::new(Vec::with_capacity(limit + 32));
-    file.take(limit as u64).read_to_end(&mut bytes).map_err(&failed)?;
-    if bytes.len() > FILE_LEN_MAX {
-        return Err(KeyringError::TooLarge(path.into()));
-    }
-    Ok(bytes)
+    input::opened(&file, FILE_LEN_MAX).map_err(|error| {
+        match error.kind() == io::ErrorKind::FileTooLarge {
+            true => KeyringError::TooLarge(path.into()),
+            false => failed(error),
+        }
+    })
 }
 
 fn check_writable(path: &Path, file: &Metadata) -> Result<(), KeyringError> {
@@ -152,8 +150,11 @@ fn check_writable(path: &Path, file: &Metadata) -> Result<(), KeyringError> {
     if mode & OTHERS_WRITE == 0 { Ok(()) } else { Err(KeyringError::Writable(path.into())) }
 }
 
-fn utf8<'a>(path: &Path, bytes: &'a [u8]) -> Result<&'a str, KeyringError> {
-    std::str::from_utf8(bytes).map_err(|_| bad_file(path, KeyFileError::Pem))
+fn utf8(path: &Path, bytes: &[u8]) -> Result<Zeroizing<String>, KeyringError> {
+    encoding::decode(bytes).map_err(|error| match error == EncodingError::Utf16 {
+        true => io_error("read", path)(error.into()),
+        false => bad_file(path, KeyFileError::Pem),
+    })
 }
 
 fn bad_file(path: &Path, source: KeyFileError) -> KeyringError {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use thiserror::Error;
 
 use super::FILE_LEN_MAX;
+use crate::text::shell;
 use crate::token::{KeyError, KeyId, KeyPurpose};
 
 /// Why a text is not an acceptable key file.
@@ -13,7 +14,9 @@ use crate::token::{KeyError, KeyId, KeyPurpose};
 #[non_exhaustive]
 pub enum KeyFileError {
     /// It is not exactly one PEM block.
-    #[error("it is not exactly one PEM block of 64-character lines")]
+    #[error(
+        "it is not exactly one PEM block of 64-character lines, with their line ends and without blanks"
+    )]
     Pem,
     /// The PEM block has another label.
     #[error("expected a {expected}, found a {found}")]
@@ -72,10 +75,10 @@ pub enum KeyringError {
     #[error("{0} is larger than a key file can be, {FILE_LEN_MAX} bytes")]
     TooLarge(PathBuf),
     /// Others can access a private key.
-    #[error("group or others can access the private key {0}: chmod 600 {0}")]
+    #[error("group or others can access the private key {0}: chmod 600 {word}", word = shell::path(.0))]
     Exposed(PathBuf),
     /// Group or others can change the keys that are trusted or that sign.
-    #[error("group or others can write to {0}: chmod go-w {0}")]
+    #[error("group or others can write to {0}: chmod go-w {word}", word = shell::path(.0))]
     Writable(PathBuf),
     /// The file is not an acceptable key file.
     #[error("{path} is not a usable key file")]

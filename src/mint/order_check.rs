@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::mint::Order;
 use crate::profile::{Passwords, ProfileError, ProfileSource};
 use crate::text::shell;
-use crate::token::{ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
+use crate::token::{NewUserName, ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
 
 /// What is known about the users.
 #[derive(Debug)]
@@ -129,7 +129,13 @@ impl OrderCheck {
                 shell::option("--user", name)
             ),
             OrderError::NoProfile { user, .. } => {
-                let alike = alike(user).map(|alike| format!("did you mean {alike}? "));
+                let alike = alike(user).map(|alike| match NewUserName::try_from(alike.clone()) {
+                    Ok(composed) if composed.name() == user => format!(
+                        "the name of the file is {alike}, with the accent as a character of its \
+                         own, as macOS writes it: rename the file. "
+                    ),
+                    Ok(_) | Err(_) => format!("did you mean {alike}? "),
+                });
                 format!(
                     "{}`jeton user list` lists the users with a profile; `--unchecked` mints for \
                      others",

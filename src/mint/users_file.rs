@@ -13,7 +13,11 @@ use std::path::Path;
 use serde::Deserialize;
 
 use crate::failure::Failure;
+use crate::os::input;
 use crate::token::UserName;
+
+/// The most bytes of the file: more than 100,000 users.
+const LEN_MAX: usize = 8 << 20;
 
 const HEAD: &str = "\
 # Users who may have autologin profiles, for `jeton mint --users FILE` on an offline
@@ -37,13 +41,16 @@ struct UserEntry {
 /// Reads the users who may have autologin profiles.
 pub(crate) fn read(path: &Path) -> Result<BTreeSet<UserName>, Failure> {
     let hint = "`jeton user list --format toml` writes such a file";
-    let text = std::fs::read_to_string(path).map_err(Failure::cannot(
-        "read the users file",
-        path,
-        hint,
-    ))?;
+    let text =
+        input::text(path, LEN_MAX).map_err(Failure::cannot("read the users file", path, hint))?;
     parse(&text).map_err(|error| {
-        Failure::say(format!("{} is not a users file: {error}", path.display()), hint)
+        // The error's own text repeats the line, which may be a secret or very long.
+        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+        let (line, path) = (before.split('\n').count(), path.display());
+        Failure::say(
+            format!("{path} is not a users file: line {line}: {:.200}", error.message()),
+            hint,
+        )
     })
 }
 

@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use zeroize::Zeroizing;
 
@@ -11,7 +12,8 @@ use super::document::OvpnDocument;
 use super::file::file_stems;
 use super::lint::{Subject, lint_document, linted_profile};
 use super::render::render;
-use super::{Passwords, Profile, ProfileError, ProfileSource, file, revoked};
+use super::revoked::RevokedFile;
+use super::{Passwords, Profile, ProfileError, ProfileSource, file};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 const SUFFIX: &str = ".ovpn";
@@ -25,7 +27,7 @@ pub struct Directory {
     root: PathBuf,
     passwords: Passwords,
     /// A CRL, or the index of an easy-rsa PKI.
-    crl: Option<PathBuf>,
+    crl: Option<Arc<RevokedFile>>,
 }
 
 impl Directory {
@@ -52,7 +54,7 @@ impl Directory {
     /// index of an easy-rsa PKI.
     #[must_use]
     pub fn with_crl(self, crl: Option<PathBuf>) -> Self {
-        Self { crl, ..self }
+        Self { crl: crl.map(|path| Arc::new(RevokedFile::new(path))), ..self }
     }
 
     fn of_kind(&self, user: &UserName, kind: ProfileKind) -> PathBuf {
@@ -77,7 +79,7 @@ impl Directory {
         let certificate = Certificate::first_in(body, path)?;
         certificate.validate_time(user, now)?;
         if let Some(crl) = &self.crl
-            && revoked::is_revoked(crl, &certificate.serial)?
+            && crl.has(&certificate.serial)?
         {
             return Err(ProfileError::CertificateRevoked { user: user.clone() });
         }
@@ -125,6 +127,18 @@ impl ProfileSource for Directory {
         Ok(users)
     }
 
+    fn warnings(&self, _now: UnixSeconds) -> Vec<ProfileError> {
+        let mut names = file_stems(&self.root, "").unwrap_or_default();
+        names.sort();
+        let misnamed = |name: &UserName| {
+            Some(ProfileError::Misnamed {
+                why: misnaming(name.as_str())?,
+                path: self.root.join(name.as_str()),
+            })
+        };
+        names.iter().filter_map(misnamed).collect()
+    }
+
     fn load(
         &self,
         user: &UserName,
@@ -134,7 +148,7 @@ impl ProfileSource for Directory {
         self.passwords.check(user, kind)?;
         let own = self.of_kind(user, kind);
         if exists(&own) {
-            let text = file::read_text(&own)?;
+            let text = file::read_options(&own)?;
             let not_after = self.validate_certificate(&text, user, &own, now)?;
             return linted_profile(text, user, kind, self.passwords, &own, not_after);
         }
@@ -142,7 +156,7 @@ impl ProfileSource for Directory {
         if !exists(&shared) {
             return Err(ProfileError::NotFound { user: user.clone(), kind });
         }
-        let text = file::read_text(&shared)?;
+        let text = file::read_options(&shared)?;
         // A user whose certificate is not valid gets no profile of any kind, so it is validated
         // even for a kind that leaves it out.
         let not_after = self.validate_certificate(&text, user, &shared, now)?;
@@ -156,7 +170,24 @@ impl ProfileSource for Directory {
 
     fn files(&self, user: &UserName, kind: ProfileKind) -> Vec<PathBuf> {
         let profiles = [self.of_kind(user, kind), self.for_all_kinds(user)];
-        profiles.into_iter().chain(self.crl.clone()).collect()
+        profiles.into_iter().chain(self.crl.iter().map(|crl| crl.path.clone())).collect()
+    }
+}
+
+/// Returns what is wrong with the name of a file that looks like a profile.
+fn misnaming(name: &str) -> Option<&'static str> {
+    let lower = name.to_ascii_lowercase();
+    let is_accent = |c| matches!(c, '\u{300}'..='\u{36f}');
+    if name.ends_with(SUFFIX) {
+        let mut pairs = name.chars().zip(name.chars().skip(1));
+        pairs.any(|(letter, mark)| letter.is_ascii_alphabetic() && is_accent(mark)).then_some(
+            "a letter and its accent are two characters in its name, as macOS writes them: rename \
+             it, or run `convmv -f utf8 -t utf8 --nfc`",
+        )
+    } else {
+        let ends = [SUFFIX, ".ovpn.txt", ".ovpn.rtf", ".conf", ".opvn"];
+        let is_profile = ends.iter().any(|end| lower.ends_with(end));
+        is_profile.then_some("the name of a profile must end in .ovpn, in lower case: rename it")
     }
 }
 

@@ -12,6 +12,9 @@ use zeroize::Zeroizing;
 /// The start of a metadata line. It must be at the very start of the line.
 pub(super) const META_PREFIX: &str = "# OVPN_ACCESS_SERVER_";
 
+/// The most bytes in a line that is split into words. No client takes half as many.
+const SPLIT_LEN_MAX: usize = 1_024;
+
 /// A profile or template as a list of items.
 pub(super) struct OvpnDocument<'a> {
     pub(super) items: Vec<Item<'a>>,
@@ -52,6 +55,8 @@ pub(super) enum SyntaxFault {
     UnclosedBlock,
     /// A metadata `KEY_START` without its `KEY_STOP`.
     UnclosedMeta,
+    /// A directive that is too long for every client.
+    TooLong,
 }
 
 /// A directive: a name and its arguments, without quotes.
@@ -233,6 +238,7 @@ fn item_kind<'a>(line: &'a str, meta: &mut Option<(&'a str, usize)>, at: usize) 
         None => ItemKind::Plain,
         Some('#' | ';') => meta_kind(line, meta, at),
         Some('<') => ItemKind::Fault(SyntaxFault::Tag),
+        Some(_) if line.len() > SPLIT_LEN_MAX => ItemKind::Fault(SyntaxFault::TooLong),
         Some(_) => match words(line) {
             Ok(words) => Directive::new(words).map_or(ItemKind::Plain, ItemKind::Directive),
             Err(fault) => ItemKind::Fault(fault),
@@ -265,6 +271,8 @@ fn meta_kind<'a>(line: &'a str, open: &mut Option<(&'a str, usize)>, at: usize) 
 fn words(line: &str) -> Result<Vec<Zeroizing<String>>, SyntaxFault> {
     let mut words = Vec::new();
     let mut chars = line.chars().peekable();
+    // The capacity suffices, so no reallocation leaves an unwiped copy.
+    let mut word = Zeroizing::new(String::with_capacity(line.len()));
     loop {
         while chars.next_if(|c| is_space(*c)).is_some() {}
         let Some(&first) = chars.peek() else { return Ok(words) };
@@ -272,19 +280,20 @@ fn words(line: &str) -> Result<Vec<Zeroizing<String>>, SyntaxFault> {
             return Ok(words);
         }
         let quote = chars.next_if(|c| matches!(c, '"' | '\''));
-        words.push(word(&mut chars, quote, line.len())?);
+        word.clear();
+        read_word(&mut chars, quote, &mut word)?;
+        words.push(word.clone());
     }
 }
 
-fn word(
+fn read_word(
     chars: &mut std::iter::Peekable<std::str::Chars<'_>>,
     quote: Option<char>,
-    len_max: usize,
-) -> Result<Zeroizing<String>, SyntaxFault> {
-    let mut word = Zeroizing::new(String::with_capacity(len_max));
+    word: &mut String,
+) -> Result<(), SyntaxFault> {
     loop {
         match (chars.next(), quote) {
-            (None, None) => return Ok(word),
+            (None, None) => return Ok(()),
             // An unclosed quote, or a quote or backslash that OpenVPN 2 takes literally and OpenVPN
             // 3 as a quote or an escape.
             (None, Some(_)) | (Some('"' | '\''), None) | (Some('\\'), Some('\'')) => {
@@ -293,9 +302,9 @@ fn word(
             (Some(c), Some(quote)) if c == quote => {
                 // OpenVPN 2 begins a new word here, OpenVPN 3 continues the word.
                 let ends = chars.peek().is_none_or(|c| is_space(*c));
-                return if ends { Ok(word) } else { Err(SyntaxFault::Quoting) };
+                return if ends { Ok(()) } else { Err(SyntaxFault::Quoting) };
             }
-            (Some(c), None) if is_space(c) => return Ok(word),
+            (Some(c), None) if is_space(c) => return Ok(()),
             (Some('\\'), _) => match chars.next() {
                 Some(c @ ('\\' | '"' | ' ' | '\t')) => word.push(c),
                 _ => return Err(SyntaxFault::Quoting),

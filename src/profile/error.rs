@@ -206,6 +206,22 @@ pub enum ProfileError {
         /// The file.
         path: PathBuf,
     },
+    /// A file is in another encoding or format than text in UTF-8.
+    #[error("cannot read {path}")]
+    Encoding {
+        /// The file.
+        path: PathBuf,
+        /// The line and the remedy.
+        source: io::Error,
+    },
+    /// A file looks like a profile, but no link finds it by its name.
+    #[error("{path} is not used: {why}")]
+    Misnamed {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with its name.
+        why: &'static str,
+    },
     /// A file cannot be read.
     #[error("cannot read {path}")]
     Io {
@@ -275,6 +291,7 @@ impl ProfileError {
                 | Self::Certificate { .. }
                 | Self::CrlExpired { .. }
                 | Self::Limited { .. }
+                | Self::Misnamed { .. }
                 | Self::Rejected { .. }
         )
     }

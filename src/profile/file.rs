@@ -1,13 +1,15 @@
 //! Reads the files of a source, with a size limit. Contents are wiped after use.
 
-use std::fs::{self, File};
-use std::io::{self, Read};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
 use super::ProfileError;
 use crate::os::file_version::FileVersion;
+use crate::os::input;
+use crate::text::encoding::{self, EncodingError};
 use crate::token::UserName;
 
 /// The most bytes that a profile may have before its download adds a name and a key: the OpenVPN 3
@@ -18,17 +20,26 @@ pub(super) const PROFILE_LEN_MAX: usize = 260_000;
 
 /// The most bytes that any file of a source may have. `index.txt` has some 100 bytes per
 /// certificate, so this is enough for well over 100,000 of them.
-const FILE_LEN_MAX: u64 = 16 * 1024 * 1024;
+const FILE_LEN_MAX: usize = 16 * 1024 * 1024;
 
 /// Reads the text file at `path` and normalizes it as [`normalize`] does.
 ///
 /// # Errors
 ///
 /// [`ProfileError::Io`] if it cannot be read or is not a regular file,
-/// [`ProfileError::FileTooLong`] above 16 MiB, [`ProfileError::NotUtf8`].
+/// [`ProfileError::FileTooLong`] above 16 MiB, [`ProfileError::Encoding`].
 pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, ProfileError> {
-    let bytes = read_bytes(path)?;
-    normalize(&bytes).ok_or_else(|| ProfileError::NotUtf8 { path: path.to_owned() })
+    let bytes = read_up_to(path, FILE_LEN_MAX)?;
+    // A file of PEM has nothing to say outside of its blocks.
+    let is_pem =
+        ["crt", "key", "pem"].iter().any(|end| path.extension().is_some_and(|own| own == *end));
+    let text = if is_pem { encoding::decode_pem(&bytes) } else { normalize(&bytes) };
+    text.map_err(|error| wrong_encoding(path, error))
+}
+
+/// Reads a profile or a template as [`read_text`] does, up to 1 MiB.
+pub(super) fn read_options(path: &Path) -> Result<Zeroizing<String>, ProfileError> {
+    normalize(&read_up_to(path, input::SETTINGS_MAX)?).map_err(|error| wrong_encoding(path, error))
 }
 
 /// Reads the text file at `path` unchanged, for a format in which a missing last line feed means
@@ -39,18 +50,28 @@ pub(super) fn read_text_verbatim(path: &Path) -> Result<String, ProfileError> {
     text.map_err(|_| ProfileError::NotUtf8 { path: path.to_owned() })
 }
 
-/// Returns `bytes` as text without a byte order mark and with a plain line feed after each line;
-/// `None` if they are not UTF-8.
-pub(super) fn normalize(bytes: &[u8]) -> Option<Zeroizing<String>> {
-    let text = std::str::from_utf8(bytes).ok()?;
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+/// Reads a file of a source unchanged.
+pub(super) fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, ProfileError> {
+    read_up_to(path, FILE_LEN_MAX)
+}
+
+pub(super) fn wrong_encoding(path: &Path, error: EncodingError) -> ProfileError {
+    ProfileError::Encoding { path: path.to_owned(), source: error.into() }
+}
+
+/// Returns `bytes` as text without a byte order mark and with a plain line feed after each line.
+/// A closing tag loses the blanks around it, which only OpenVPN 2 takes.
+pub(super) fn normalize(bytes: &[u8]) -> Result<Zeroizing<String>, EncodingError> {
+    let text = encoding::decode_options(bytes)?;
     // The capacity suffices, so no reallocation leaves an unwiped copy.
     let mut normal = Zeroizing::new(String::with_capacity(text.len() + 1));
     for line in text.lines() {
-        normal.push_str(line);
-        normal.push('\n');
+        // `cat` leaves the mark of each file that it joins.
+        let line = line.strip_prefix('\u{feff}').unwrap_or(line);
+        let tag = Some(line.trim_ascii()).filter(|tag| tag.starts_with("</") && tag.ends_with('>'));
+        normal.extend([tag.unwrap_or(line), "\n"]);
     }
-    Some(normal)
+    Ok(normal)
 }
 
 /// The metadata of the files behind a profile: which of them exist, and the inode, length and
@@ -65,39 +86,29 @@ pub(super) fn fingerprint(paths: &[PathBuf]) -> Fingerprint {
 }
 
 /// Returns the user names that, with `suffix`, are names in `directory`. Names that no token can
-/// contain are left out.
+/// contain are left out, and so are the files in which macOS keeps the attributes of others.
 pub(super) fn file_stems(directory: &Path, suffix: &str) -> Result<Vec<UserName>, ProfileError> {
     let io = |source| ProfileError::Io { path: directory.to_owned(), source };
     let mut users = Vec::new();
     for entry in fs::read_dir(directory).map_err(io)? {
         let name = entry.map_err(io)?.file_name();
         let stem = name.to_str().and_then(|name| name.strip_suffix(suffix));
+        let stem = stem.filter(|stem| !stem.starts_with("._"));
         users.extend(stem.and_then(|stem| UserName::new(stem).ok()));
     }
     Ok(users)
 }
 
-pub(super) fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, ProfileError> {
+fn read_up_to(path: &Path, len_max: usize) -> Result<Zeroizing<Vec<u8>>, ProfileError> {
     let io = |source| ProfileError::Io { path: path.to_owned(), source };
-    let too_long = || ProfileError::FileTooLong { path: path.to_owned(), len_max: FILE_LEN_MAX };
     // Checked before opening, because opening a named pipe could block forever.
-    let meta = fs::metadata(path).map_err(io)?;
-    if !meta.is_file() {
+    if !fs::metadata(path).map_err(io)?.is_file() {
         return Err(io(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file")));
     }
-    if meta.len() > FILE_LEN_MAX {
-        return Err(too_long());
-    }
-    // Spare capacity, so that reading the file does not reallocate and leave an unwiped copy.
-    let capacity = usize::try_from(meta.len()).unwrap_or(0) + 64;
-    let mut bytes = Zeroizing::new(Vec::with_capacity(capacity));
-    File::open(path)
-        .and_then(|file| file.take(FILE_LEN_MAX + 1).read_to_end(&mut bytes))
-        .map_err(io)?;
-    if bytes.len() as u64 > FILE_LEN_MAX {
-        return Err(too_long());
-    }
-    Ok(bytes)
+    input::bytes(path, len_max).map_err(|error| match error.kind() == io::ErrorKind::FileTooLarge {
+        true => ProfileError::FileTooLong { path: path.to_owned(), len_max: len_max as u64 },
+        false => io(error),
+    })
 }
 
 #[cfg(test)]
@@ -109,7 +120,8 @@ mod tests {
         let text = normalize("\u{feff}client\r\nremote x 1194".as_bytes()).unwrap();
         assert_eq!(text.as_str(), "client\nremote x 1194\n");
         assert_eq!(normalize(b"").unwrap().as_str(), "");
-        assert!(normalize(b"\xff\xfe").is_none());
+        assert!(normalize(b"\xff\xfe").is_err());
+        assert_eq!(*normalize(b"# \xfc\r<ca>\r </ca> \r").unwrap(), "# ?\n<ca>\n</ca>\n");
     }
 
     #[test]

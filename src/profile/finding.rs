@@ -4,6 +4,9 @@ use std::fmt;
 
 use super::clients::Clients;
 
+/// The most findings that a message has. Further ones are only counted.
+const SHOWN_MAX: usize = 20;
+
 /// One rule that a profile or template breaks, and where.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Finding {
@@ -48,7 +51,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Findings in the order of their lines, displayed with `; ` between them.
+/// Findings in the order of their lines, of which the first 20 are displayed.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Findings(pub Vec<Finding>);
 
@@ -85,13 +88,16 @@ impl Findings {
 
 impl fmt::Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, finding) in self.0.iter().enumerate() {
+        for (index, finding) in self.0.iter().take(SHOWN_MAX).enumerate() {
             if index > 0 {
                 f.write_str("; ")?;
             }
             finding.fmt(f)?;
         }
-        Ok(())
+        match self.0.len().saturating_sub(SHOWN_MAX) {
+            0 => Ok(()),
+            more => write!(f, "; and {more} more"),
+        }
     }
 }
 
@@ -189,6 +195,10 @@ pub enum Rule {
     Tap,
     /// Advice: the network settings of Linux desktops cannot import the profile.
     NetworkManager,
+    /// A host or a port that cannot exist.
+    Address,
+    /// A typographic quote, dash or blank.
+    Typography,
 }
 
 impl Rule {
@@ -278,6 +288,10 @@ impl Rule {
             }
             Self::NoUsername => {
                 "nothing locks the profile to its user: add # OVPN_ACCESS_SERVER_USERNAME=NAME"
+            }
+            Self::Address => "no client can reach this: write `remote HOST PORT`, with a blank",
+            Self::Typography => {
+                "this has a curly quote, long dash or invisible character: retype it"
             }
             Self::Tap => "phones do not support `dev tap`",
             Self::NetworkManager => {

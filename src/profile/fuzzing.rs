@@ -25,7 +25,7 @@ const ADDED_LEN_MAX: usize = 2_048;
 /// Checks that a template without fatal findings renders to profiles without fatal findings and
 /// without lines that their kind forbids, and that rendering is idempotent.
 pub fn profile_template(data: &[u8]) {
-    let Some(text) = file::normalize(data) else { return };
+    let Ok(text) = file::normalize(data) else { return };
     let base = OvpnDocument::parse(&text);
     let clean = !lint::lint_document(&text, &base, Subject::Template).is_fatal();
     let user = UserName::new("alice").unwrap_or_else(|_| unreachable!("it is a user name"));
@@ -48,7 +48,7 @@ pub fn profile_template(data: &[u8]) {
 
 /// Checks that any text can be linted, and that no finding shows more than a word.
 pub fn lint(data: &[u8]) {
-    let Some(text) = file::normalize(data) else { return };
+    let Ok(text) = file::normalize(data) else { return };
     let user = UserName::new("alice").unwrap_or_else(|_| unreachable!("it is a user name"));
     let _ = lint::lint(&text, Subject::Template);
     for kind in ProfileKind::ALL {

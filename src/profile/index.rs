@@ -13,7 +13,7 @@
 //! A line in any other form makes the whole file damaged, because it could be a revocation. Then no
 //! user gets a profile.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use thiserror::Error;
 
@@ -32,7 +32,7 @@ pub(super) enum CertificateStatus {
 #[derive(Debug, Default)]
 pub(super) struct Index {
     by_serial: HashMap<Serial, CertificateStatus>,
-    revoked_names: Vec<String>,
+    revoked_names: HashSet<String>,
 }
 
 impl Index {
@@ -54,7 +54,7 @@ impl Index {
     fn insert(&mut self, entry: IndexEntry<'_>) {
         if entry.status == CertificateStatus::Revoked {
             // OpenSSL 3 escapes a plus sign; earlier versions do not.
-            self.revoked_names.push(entry.common_name.replace("\\+", "+"));
+            self.revoked_names.insert(entry.common_name.replace("\\+", "+"));
         }
         // If a serial occurs twice, the worse status wins.
         let status = self.by_serial.entry(entry.serial).or_insert(entry.status);

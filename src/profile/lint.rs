@@ -15,7 +15,7 @@ use super::file::PROFILE_LEN_MAX;
 use super::finding::{Finding, Findings, Rule};
 use super::pem::{self, Pem};
 use super::render::TLS_KEYS;
-use super::{Passwords, Profile, ProfileError, kind, network_manager, options, values};
+use super::{Passwords, Profile, ProfileError, kind, network_manager, options, typing, values};
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most bytes in a line, comments included: OpenVPN 2 stops at the 255th (measured with
@@ -68,11 +68,15 @@ pub(super) fn lint_document(
     for (line, name, clients) in values::contradictions(document) {
         lint.report_for(line, name, Rule::Contradiction, clients);
     }
+    for (line, name, rule, clients) in typing::mistakes(document) {
+        lint.report_for(line, name, rule, clients);
+    }
     if let Subject::Profile { kind, passwords, user } = subject {
         lint.kind(document, kind, passwords, user);
+        let fatal = lint.findings.iter().filter(|finding| finding.refused_by == Clients::ALL);
+        let fatal: HashSet<_> = fatal.filter_map(|finding| finding.line).collect();
         for (line, name) in network_manager::refusals(document) {
-            if lint.findings.iter().all(|it| it.line != Some(line) || it.refused_by != Clients::ALL)
-            {
+            if !fatal.contains(&line) {
                 lint.report(line, name, Rule::NetworkManager);
             }
         }
@@ -156,7 +160,9 @@ impl Lint {
             }
             // For a block, this is the opening tag.
             let first = item.text.lines().next().unwrap_or("");
-            if first.len() > LINE_LEN_MAX {
+            if first.len() > LINE_LEN_MAX
+                && !matches!(item.kind, ItemKind::Fault(SyntaxFault::TooLong))
+            {
                 self.report_for(item.line, "", Rule::LineTooLong, Clients::V2);
             }
         }
@@ -214,7 +220,7 @@ impl Lint {
             self.report_for(at, name, rule, clients);
         } else if name == "mode" && directive.arg(0) != Some("p2p") {
             self.report(at, name, Rule::ServerOnly);
-        } else if directive.args().any(is_placeholder) {
+        } else if directive.args().any(typing::is_placeholder) {
             self.report(at, name, Rule::Placeholder);
         } else {
             let clients = values::refusal(directive);
@@ -352,14 +358,10 @@ const fn fault_rule(fault: SyntaxFault) -> Rule {
     match fault {
         SyntaxFault::Quoting => Rule::Quoting,
         SyntaxFault::Tag => Rule::Tag,
+        SyntaxFault::TooLong => Rule::LineTooLong,
         SyntaxFault::UnclosedBlock => Rule::UnclosedBlock,
         SyntaxFault::UnclosedMeta => Rule::UnclosedMeta,
     }
-}
-
-/// Returns `true` for `${HOST}`, `{{ host }}` and `<%= host %>`.
-fn is_placeholder(word: &str) -> bool {
-    ["{{", "}}", "${", "<%"].iter().any(|mark| word.contains(mark))
 }
 
 fn references_a_file(directive: &Directive) -> bool {

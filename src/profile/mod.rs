@@ -39,6 +39,7 @@ pub(crate) mod server;
 mod shared_files;
 mod tls_crypt_v2;
 mod tls_key;
+mod typing;
 mod values;
 
 use std::collections::HashSet;

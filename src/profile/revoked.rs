@@ -1,42 +1,95 @@
 //! Revoked certificates beside a directory of profiles: the lists (CRL) of one or more authorities,
 //! as an OpenVPN server reads them, or the index of an easy-rsa PKI.
 
-use std::path::Path;
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
-use x509_cert::crl::{RevokedCert, TbsCertList};
+use x509_cert::crl::TbsCertList;
 use x509_cert::der::asn1::AnyRef;
 use x509_cert::der::{Decode as _, Tag};
 
-use super::index::{CertificateStatus, Index};
+use super::index::{CertificateStatus, Index, IndexFault};
 use super::serial::Serial;
-use super::{ProfileError, file, pem};
+use super::{Fingerprint, ProfileError, file, pem};
+use crate::text::encoding::{self, EncodingError};
 use crate::token::UnixSeconds;
+
+/// The file with the revoked certificates. It is parsed once for each of its versions.
+#[derive(Debug)]
+pub(super) struct RevokedFile {
+    pub(super) path: PathBuf,
+    known: Mutex<Option<(Fingerprint, Result<RevokedSerials, ListFault>)>>,
+}
+
+#[derive(Debug)]
+enum RevokedSerials {
+    OfLists(HashSet<Serial>),
+    OfIndex(Index),
+}
+
+/// Why a file does not say which certificates are revoked.
+#[derive(Clone, Copy, Debug)]
+enum ListFault {
+    Encoding(EncodingError),
+    List,
+    Index(IndexFault),
+}
 
 /// Returns when the first of the lists at `path` will be out of date, if any says so.
 pub(super) fn next_update(path: &Path) -> Option<UnixSeconds> {
-    let lists = lists(&file::read_text_verbatim(path).ok()?)?;
+    let lists = lists(&encoding::decode_pem(&file::read_bytes(path).ok()?).ok()?)?;
     let ends = lists.iter().filter_map(|list| list.next_update);
     ends.map(|time| UnixSeconds::new(time.to_unix_duration().as_secs())).min()
 }
 
-/// Returns `true` if a list at `path` has the certificate with this serial number.
-///
-/// # Errors
-///
-/// The errors of reading the file, and [`ProfileError::Index`] or [`ProfileError::Certificate`] if
-/// it is damaged: then any certificate may be revoked.
-pub(super) fn is_revoked(path: &Path, serial: &Serial) -> Result<bool, ProfileError> {
-    let text = file::read_text_verbatim(path)?;
-    let damaged = || ProfileError::Certificate { path: path.to_owned() };
-    let lists = lists(&text).ok_or_else(damaged)?;
-    if lists.is_empty() {
-        let index = Index::parse(&text)
-            .map_err(|source| ProfileError::Index { path: path.to_owned(), source })?;
-        return Ok(index.status(serial) == Some(CertificateStatus::Revoked));
+impl RevokedFile {
+    pub(super) const fn new(path: PathBuf) -> Self {
+        Self { path, known: Mutex::new(None) }
     }
-    let mut revoked = lists.iter().filter_map(|list| list.revoked_certificates.as_ref());
-    let is_it = |one: &RevokedCert| Serial::from_bytes(one.serial_number.as_bytes()) == *serial;
-    Ok(revoked.any(|list| list.iter().any(is_it)))
+
+    /// Returns `true` if the file has the certificate with this serial number.
+    ///
+    /// # Errors
+    ///
+    /// The errors of reading the file, and [`ProfileError::Index`] or [`ProfileError::NoPem`] if it
+    /// is damaged: then any certificate may be revoked.
+    pub(super) fn has(&self, serial: &Serial) -> Result<bool, ProfileError> {
+        let version = file::fingerprint(std::slice::from_ref(&self.path));
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let current = match known.take().filter(|(of, _)| *of == version) {
+            Some(current) => current,
+            None => (version, parse(&file::read_bytes(&self.path)?)),
+        };
+        let path = || self.path.clone();
+        match &known.insert(current).1 {
+            Ok(RevokedSerials::OfLists(serials)) => Ok(serials.contains(serial)),
+            Ok(RevokedSerials::OfIndex(index)) => {
+                Ok(index.status(serial) == Some(CertificateStatus::Revoked))
+            }
+            Err(ListFault::Encoding(error)) => Err(file::wrong_encoding(&self.path, *error)),
+            Err(ListFault::List) => {
+                Err(ProfileError::NoPem { path: path(), what: "whole revocation list" })
+            }
+            Err(ListFault::Index(source)) => {
+                Err(ProfileError::Index { path: path(), source: *source })
+            }
+        }
+    }
+}
+
+fn parse(bytes: &[u8]) -> Result<RevokedSerials, ListFault> {
+    let text = encoding::decode_pem(bytes).map_err(ListFault::Encoding)?;
+    let lists = lists(&text).ok_or(ListFault::List)?;
+    if lists.is_empty() {
+        // An index without its last line feed is truncated.
+        let text = encoding::decode(bytes).map_err(ListFault::Encoding)?;
+        let text = Some(text).filter(|text| !text.is_empty()).ok_or(ListFault::List)?;
+        return Index::parse(&text).map(RevokedSerials::OfIndex).map_err(ListFault::Index);
+    }
+    let revoked = lists.iter().filter_map(|list| list.revoked_certificates.as_ref()).flatten();
+    let serials = revoked.map(|one| Serial::from_bytes(one.serial_number.as_bytes()));
+    Ok(RevokedSerials::OfLists(serials.collect()))
 }
 
 /// Parses the lists in a text. Returns `None` if one is damaged or cut off, or if the text is empty,
@@ -63,7 +116,7 @@ mod tests {
     use std::fs;
     use std::time::Duration;
 
-    use x509_cert::crl::CertificateList;
+    use x509_cert::crl::{CertificateList, RevokedCert};
     use x509_cert::der::EncodePem as _;
     use x509_cert::der::asn1::{BitString, UtcTime};
     use x509_cert::der::pem::LineEnding;
@@ -72,6 +125,21 @@ mod tests {
     use x509_cert::time::Time;
 
     use super::*;
+
+    fn is_revoked(path: &Path, serial: &Serial) -> Result<bool, ProfileError> {
+        RevokedFile::new(path.to_owned()).has(serial)
+    }
+
+    #[test]
+    fn notices_a_new_version_of_the_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let revoked = RevokedFile::new(file.path().to_owned());
+        let one = list("CN=one", 5, 900);
+        for (text, expected) in [(one.clone(), false), (one + &list("CN=one", 6, 900), true)] {
+            fs::write(&file, format!("\u{feff}{text}")).unwrap();
+            assert_eq!(revoked.has(&Serial::from_bytes(&[6])).unwrap(), expected);
+        }
+    }
 
     /// Returns a list that has one certificate. Nothing here checks its signature.
     fn list(authority: &str, serial: u8, next_update: u64) -> String {

@@ -80,7 +80,7 @@ impl SharedFiles {
     /// Reads a template as installers write it (`client-template.txt` or `client-common.txt`).
     /// Rejects it if clients would reject every profile rendered from it.
     fn read_template(&self) -> Result<Zeroizing<String>, ProfileError> {
-        let text = file::read_text(&self.template)?;
+        let text = file::read_options(&self.template)?;
         lint(&text, Subject::Template)
             .deny_fatal()
             .map_err(|findings| ProfileError::Template { path: self.template.clone(), findings })?;

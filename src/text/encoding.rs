@@ -77,7 +77,8 @@ pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, EncodingError> {
 pub fn decode_options(bytes: &[u8]) -> Result<Zeroizing<String>, EncodingError> {
     decode_with(bytes, |before| {
         let mut words = before.split_ascii_whitespace();
-        words.any(|word| word.starts_with(['#', ';']))
+        // OpenVPN 3 shows the values of such comments.
+        words.any(|word| word.starts_with(['#', ';'])) && !before.starts_with("# OVPN_")
     })
 }
 

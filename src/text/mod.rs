@@ -11,5 +11,4 @@ pub(crate) mod percent;
 pub mod plain_text;
 #[cfg(feature = "server")]
 pub mod qr;
-#[cfg(feature = "server")]
 pub mod shell;

@@ -1,7 +1,6 @@
 //! Text from outside, made safe to show: in one line, without characters that steer a terminal or
 //! change the direction of the text around them.
 
-#[cfg(feature = "raft")]
 use std::borrow::Cow;
 #[cfg(feature = "raft")]
 use std::error::Error;
@@ -64,7 +63,6 @@ pub fn is_invisible(c: char) -> bool {
 }
 
 /// Returns `text` with each character that [`steers`] replaced.
-#[cfg(feature = "raft")]
 pub(crate) fn without_steering(text: &str) -> Cow<'_, str> {
     let is_printable = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     if is_printable { text.into() } else { text.replace(steers, "\u{fffd}").into() }

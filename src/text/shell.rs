@@ -36,7 +36,7 @@ pub fn option(name: &str, value: &str) -> String {
     format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, word(value))
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix, feature = "raft"))]
 mod tests {
     use std::process::Command;
 

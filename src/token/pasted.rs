@@ -166,7 +166,7 @@ fn link_of(before: &str, token: String) -> PastedLink {
     // The words on both sides of a break may not belong together.
     let origin = origin.filter(|origin| {
         let is_unbroken = format!("https://{link}").starts_with(&origin.to_string());
-        is_unbroken && (scheme.is_some() || !before.contains("://"))
+        is_unbroken && (scheme.is_some() || !before.replace(' ', "").contains("://"))
     });
     let outside = outside.rsplit(' ').next().unwrap_or_default();
     let outside = outside.strip_suffix(IMPORT_PREFIX).unwrap_or(outside);
@@ -201,4 +201,114 @@ fn damaged_token(layers: &[String]) -> Result<PastedLink, UrlError> {
         }
     }
     Err(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::token::{
+        Batch, Claims, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, UnixSeconds, UseLimit,
+        UserName, sign,
+    };
+
+    const ORIGIN: &str = "https://vpn.example.com";
+
+    /// Returns a token with `-` and `__`, which wrappers treat specially.
+    fn token(user: &str) -> String {
+        let claims = Claims {
+            purpose: Purpose::Profile(ProfileKind::UserLocked),
+            nonce: Nonce::new(Batch([0xff; 4]), [0xfb; 12]),
+            issued_at: UnixSeconds::new(1_800_000_000),
+            lifetime: Lifetime::HOUR,
+            uses: UseLimit::ONCE,
+            user: UserName::new(user).unwrap(),
+            network: None,
+        };
+        sign(&claims, &SigningKey::from_seed(&[7; 32])).unwrap().as_str().to_owned()
+    }
+
+    fn escaped(link: &str) -> String {
+        link.replace('%', "%25")
+            .replace(':', "%3A")
+            .replace('/', "%2F")
+            .replace('=', "%3D")
+            .replace('?', "%3F")
+            .replace('&', "%26")
+    }
+
+    #[test]
+    fn finds_the_link_in_what_mail_puts_around_it() {
+        let token = token("alice");
+        for path in ["/t/", "/rest/GetProfileViaToken?token="] {
+            let link = format!("{ORIGIN}{path}{token}");
+            let safe = |link: &str| {
+                format!(
+                    "https://eur05.safelinks.protection.outlook.com/?url={}&data=05%7C",
+                    escaped(link)
+                )
+            };
+            let version_2 = escaped(&link)
+                .replace('-', "%2D")
+                .replace('_', "%5F")
+                .replace("%2F", "_")
+                .replace('%', "-");
+            for text in [
+                format!("<{link}>"),
+                format!("\u{feff}\u{201c}{link}\u{201d}"),
+                format!("Your link: {link}. Thanks"),
+                format!("[VPN]({link}) or openvpn://import-profile/{link}"),
+                format!("<a href=\"{link}/\">"),
+                link.replace("https://", ""),
+                link.replace("https", "HTTPS"),
+                safe(&link),
+                safe(&safe(&link)),
+                format!("https://www.google.com/url?q={}&sa=D", link.replace('=', "%3D")),
+                format!("https://urldefense.proofpoint.com/v2/url?u={version_2}&d=DwM"),
+                format!("https://urldefense.com/v3/__{link}__;!!ab$"),
+            ] {
+                let found = find(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
+                assert_eq!(found.token, token, "{text}");
+                assert_eq!(found.origin, ORIGIN.parse().ok(), "{text}");
+                assert!(!found.is_disguised, "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn joins_a_link_that_is_broken_at_any_place_and_guesses_no_host() {
+        let token = token("alice");
+        let link = format!("{ORIGIN}/t/{token}");
+        for (at, end) in
+            (1..link.len()).flat_map(|at| ["\r\n", "\n> ", "=\n", " "].map(|end| (at, end)))
+        {
+            let text = format!("{}{end}{}\nThanks", &link[..at], &link[at..]);
+            let found = find(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
+            assert_eq!(found.token, token, "{text}");
+            assert!(found.origin.is_none_or(|origin| origin.to_string() == ORIGIN), "{text}");
+        }
+    }
+
+    #[test]
+    fn changes_no_token_and_chooses_between_none() {
+        let (one, other) = (token("alice"), token("bob"));
+        for (text, error) in [
+            (format!("{ORIGIN}/t/{one} {ORIGIN}/t/{other}"), UrlError::Repeated),
+            (format!("{one}=="), UrlError::Character),
+            (format!("{ORIGIN}/t/%41{}", &one[1..]), UrlError::Character),
+            (format!("see {ORIGIN}/"), UrlError::Missing),
+            ("a".repeat(PASTED_LEN_MAX + 1), UrlError::TooLong),
+        ] {
+            assert_eq!(find(&text).err(), Some(error), "{text}");
+        }
+        assert_eq!(find(&format!("<{ORIGIN}/t/{}>", &one[..90])).unwrap().token, one[..90]);
+    }
+
+    #[test]
+    fn notices_a_link_inside_of_one_to_an_unknown_host() {
+        for host in ["vpn.example.org", "noturldefense.com", "urldefense.com.example"] {
+            let text =
+                format!("https://{host}/?url={}{}", escaped(&format!("{ORIGIN}/t/")), token("a"));
+            assert!(find(&text).unwrap().is_disguised, "{host}");
+        }
+    }
 }

@@ -132,7 +132,8 @@ impl FromStr for PublicUrl {
     type Err = UrlError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let url = text.strip_prefix("https://").ok_or(UrlError::PublicScheme)?;
+        let url = text.split_once("://").filter(|(scheme, _)| scheme.eq_ignore_ascii_case("https"));
+        let (_scheme, url) = url.ok_or(UrlError::PublicScheme)?;
         let url = url.strip_suffix('/').unwrap_or(url);
         let (authority, path) = url.split_once('/').map_or((url, None), |(a, b)| (a, Some(b)));
         if !is_authority(authority) || !path.is_none_or(is_path) {
@@ -213,7 +214,8 @@ pub fn token_in_path<'a>(path: &'a str, prefix: &str) -> Result<&'a str, UrlErro
     token_text(segment.ok_or(UrlError::Missing)?)
 }
 
-/// Finds the token in a text that an operator pasted: a token, or a link that carries one.
+/// Finds the token in a token or a link with only white space around it.
+/// [`pasted::find`](super::pasted::find) also takes what mail adds.
 ///
 /// # Errors
 ///

@@ -17,6 +17,7 @@ use serde_json::Value;
 use super::body::RequestBody;
 use crate::admin::error::AdminError;
 use crate::admin::request_fault::{Part, RequestFault};
+use crate::text::encoding;
 use crate::text::percent::{self, Plus};
 
 /// The most items of one page of a list.
@@ -41,6 +42,14 @@ impl Fields {
 
     /// Reads one JSON object.
     pub(super) fn of_json(json: &[u8]) -> Result<Self, AdminError> {
+        // A parser may ignore a byte order mark (RFC 8259, section 8.1).
+        let json = json.strip_prefix(encoding::BOM).unwrap_or(json);
+        if encoding::is_utf16(json) {
+            return Err(RequestFault::BodyEncoding("is UTF-16").into());
+        }
+        if std::str::from_utf8(json).is_err() {
+            return Err(RequestFault::BodyEncoding("is not UTF-8").into());
+        }
         let Object(pairs) = serde_json::from_slice(json).map_err(|error| {
             RequestFault::NoObject { line: error.line(), column: error.column() }
         })?;

@@ -23,7 +23,7 @@ use crate::admin::{AdminDoor, AdminError};
 use crate::humanize::Moment;
 use crate::net::http_server::body::read_form;
 use crate::os::random;
-use crate::token::url::token_in_pasted;
+use crate::token::pasted;
 use crate::token::{TimeError, UnixSeconds};
 
 /// The fragment of redirects. Without one, a browser keeps the fragment of the address that was
@@ -124,7 +124,7 @@ pub(super) async fn submit(
         }
     };
     let next = own_address(&form.next).unwrap_or_default();
-    let (status, problem) = match door.sign_in(&request, token_in(&form.token)) {
+    let (status, problem) = match door.sign_in(&request, &token_in(&form.token)) {
         Ok((viewer, session)) => {
             let cookie = door.sessions.open(session, door.now(), random::bytes)?;
             viewer.did("signed in");
@@ -174,14 +174,9 @@ fn set_cookie(response: &mut HttpResponse, cookie: &Cookie<'static>) {
     }
 }
 
-/// Returns the token in the pasted text, which is a token or a whole link. Links of
-/// `jeton admin-link` have the token in the fragment.
-fn token_in(pasted: &str) -> &str {
-    let text = pasted.trim();
-    match text.rsplit_once('#') {
-        Some((_link, token)) => token,
-        None => token_in_pasted(text).unwrap_or(text),
-    }
+/// Returns the token in the pasted text, or else the text, which the sign-in refuses.
+fn token_in(text: &str) -> String {
+    pasted::find(text).map_or_else(|_| text.trim().to_owned(), |link| link.token)
 }
 
 impl Problem {

@@ -8,7 +8,6 @@ use crate::cli::pasted;
 use crate::cli::terminal::output;
 use crate::client::fetch::{fetch, file_name};
 use crate::failure::Failure;
-use crate::token::url::origin_in_pasted;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -35,12 +34,19 @@ pub(crate) struct FetchArgs {
 }
 
 pub(crate) fn run(args: &FetchArgs) -> Result<(), Failure> {
-    let link = pasted::read_verbatim(&args.link)?;
-    let token = pasted::token(&link)?;
-    let url = origin_in_pasted(&link).ok_or_else(|| {
-        let hint = "give the whole link, which begins with https:// or openvpn://";
+    let link = pasted::link(&pasted::read(&args.link)?)?;
+    let token = link.token.as_str();
+    let url = link.origin.ok_or_else(|| {
+        let hint = "give the whole link on one line; it begins with https:// or openvpn://";
         Failure::say("that is no link to a profile", hint)
     })?;
+    // The profile would come from another host than the one that the person sees.
+    if link.is_disguised {
+        return Err(Failure::say(
+            format!("that link only wraps one to {url}, and is not of a known mail filter"),
+            "if that is your VPN's address, open the link in a browser and copy it from there",
+        ));
+    }
     let out = match &args.out {
         Some(out) => out.clone(),
         None => PathBuf::from(format!("{}.ovpn", file_name(token))),

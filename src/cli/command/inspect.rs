@@ -77,7 +77,7 @@ enum Signature {
 
 pub(crate) fn run(args: InspectArgs, global: &Global) -> Result<(), Failure> {
     let text = pasted::read(&args.token)?;
-    let token = pasted::token(&text)?;
+    let token = &pasted::link(&text)?.token;
     let untrusted = UntrustedToken::parse(token)?;
     let inspection = Inspection {
         key_id: untrusted.untrusted_key_id(),

@@ -266,7 +266,7 @@ pub(crate) fn token(
     let keys = Keyring::load(trusted)?;
     // The ledger drops a revocation some time after the expiry of the token. So an early, forged
     // expiry would revive the token.
-    let token = verify(pasted::token(&text)?, &keys)?;
+    let token = verify(&pasted::link(&text)?.token, &keys)?;
     Ok((token.id().nonce, Some(token.claims().expires_at())))
 }
 

@@ -118,7 +118,14 @@ pub(super) fn parse<'a>(
     } else {
         (Spreadsheet::decode(bytes)?, None)
     };
-    let heading = Heading::of(&sheet, options)?;
+    let heading = Heading::of(&sheet, options);
+    // The lines of a private key would be shown as names.
+    if !heading.as_ref().is_ok_and(|found| found.line.is_some())
+        && sheet.text.contains("-----BEGIN")
+    {
+        return Err(TableError::Format("a key, a certificate or a profile"));
+    }
+    let heading = heading?;
     let columns = Columns::of(&heading, options.has_notes)?;
     let table = OrderTable { sheet, heading, columns, order_for: Box::new(order_for), now };
     let survey = table.survey(check)?;
@@ -222,7 +229,7 @@ impl OrderTable<'_> {
         if self.columns.is_disabled(line) {
             survey.disabled.add(|| format!("{} (line {})", order.user, line.number));
         }
-        if line.cells.iter().any(|cell| cell.contains('\n')) && !self.sheet.is_ragged {
+        if line.is_folded {
             survey.folded.add(|| line.number);
         }
         let unnamed = self.columns.unnamed.iter();

@@ -82,7 +82,7 @@ impl<'a> People<'a> {
             "is cut off"
         } else if name.split_once("E+").is_some_and(|(digits, _)| is_decimal(digits)) {
             "is a number that a spreadsheet has rounded"
-        } else if is_alone && !is_quoted && name.contains([';', '\t', '|']) {
+        } else if line.cells.len() == 1 && !is_quoted && name.contains([';', '\t', '|']) {
             "looks like several cells, with another separator than the first line's"
         } else if is_alone && !is_quoted && (is_sentence || name.contains(": ")) {
             "looks like a remark; if it is a user, put it in double quotes"
@@ -151,8 +151,11 @@ pub(super) fn is_comment(cell: &str) -> bool {
     ["#", "//", "-- ", ";"].iter().any(|start| cell.starts_with(start))
 }
 
-/// Returns `true` for a line that only draws a table, such as `+----+----+`.
+/// Returns `true` for a line that only draws a table, such as `+----+----+` or a fence of Markdown.
 pub(super) fn is_rule(line: &str) -> bool {
+    if line.starts_with("```") {
+        return true;
+    }
     let is_box = |c: char| matches!(c, '\u{2500}'..='\u{257f}');
     line.chars().all(|c| is_box(c) || "-=+|:,; \t".contains(c))
         && (line.contains("--") || line.contains("==") || line.contains('\u{2500}'))

@@ -22,6 +22,8 @@ pub(super) struct TableLine<'a> {
     pub(super) number: u64,
     /// The text of its first line.
     pub(super) text: &'a str,
+    /// Whether it has several lines.
+    pub(super) is_folded: bool,
     /// Its cells, without quotes and the blanks around them.
     pub(super) cells: Vec<Cow<'a, str>>,
 }
@@ -66,7 +68,7 @@ impl<'a> TableLines<'a> {
         if cells.len() > CELLS_MAX {
             return Err(TableError::TooManyCells { line: number });
         }
-        Ok(TableLine { number, text, cells })
+        Ok(TableLine { number, text, is_folded: self.number > number + 1, cells })
     }
 
     fn with_quotes(&mut self, separator: char) -> Result<Vec<Cow<'a, str>>, TableError> {

@@ -90,7 +90,7 @@ pub(super) struct LineError {
     pub(super) line: u64,
     pub(super) column: Option<String>,
     pub(super) what: String,
-    /// The hint, if the header is not the cause.
+    /// The hint, if the cell itself is not the cause.
     pub(super) hint: Option<String>,
 }
 
@@ -131,7 +131,8 @@ impl TableError {
                 "correct its name, or rename it if it means another thing"
             }
             Self::Lines(errors) => {
-                errors.named.first().and_then(|error| error.hint.as_deref()).unwrap_or(HINT)
+                let hint = errors.named.first().and_then(|error| error.hint.as_deref());
+                hint.unwrap_or("correct the cell; `jeton mint --help` describes the values")
             }
             Self::Empty | Self::RepeatedColumn { .. } | Self::NoOrder => HINT,
         };

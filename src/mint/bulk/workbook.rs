@@ -2,7 +2,6 @@
 
 use std::fmt::Display;
 use std::io::{self, Cursor, Read as _};
-use std::iter;
 
 use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx};
 use zip::ZipArchive;
@@ -133,8 +132,8 @@ fn text_of(
         if (row, column) <= end && !text.is_empty() {
             return Err(damaged("its cells are out of order"));
         }
-        text.extend(iter::repeat_n('\n', row - end.0));
-        text.extend(iter::repeat_n(',', if row == end.0 { column - end.1 } else { column }));
+        text += &"\n".repeat(row - end.0);
+        text += &",".repeat(if row == end.0 { column - end.1 } else { column });
         end = (row, column);
         if text.len() + value.len() > room {
             return Err(TableError::LargeWorkbook("its cells exceed the limit of 64 MiB"));

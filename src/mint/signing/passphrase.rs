@@ -3,7 +3,7 @@
 
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::{self, IsTerminal as _, Read as _};
+use std::io::{self, ErrorKind, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
 use clap::ValueHint;
@@ -11,13 +11,17 @@ use zeroize::Zeroizing;
 
 use crate::failure::Failure;
 use crate::keyring::{self, Encryption, KeyFileError, KeyringError};
-use crate::os::random;
+use crate::os::{input, random};
+use crate::text::encoding::{self, EncodingError};
+use crate::text::shell;
 
 /// The variable with the passphrase, if there is no passphrase file.
 const VARIABLE: &str = "JETON_PASSPHRASE";
 
 /// The maximum length of a passphrase file, in bytes.
 const LEN_MAX: usize = 4_096;
+
+const BOM: &str = "\u{feff}";
 
 /// The passphrase, if there is one. It is wiped when dropped.
 #[derive(Clone)]
@@ -29,8 +33,9 @@ impl Passphrase {
         Self(None)
     }
 
+    /// Returns it without the byte order mark of its file.
     pub(crate) fn as_str(&self) -> Option<&str> {
-        self.0.as_deref().map(String::as_str)
+        self.0.as_deref().map(|text| text.strip_prefix(BOM).unwrap_or(text))
     }
 
     /// Returns the passphrase that opens the private key in `path`, of any algorithm. If the key
@@ -70,6 +75,12 @@ impl Passphrase {
                         Err(KeyringError::File { path, source: KeyFileError::PassphraseNeeded })
                     }
                 }
+            }
+            // OpenSSL and jeton 0.1.0 make the mark a part of the passphrase.
+            Err(error @ KeyringError::File { source: KeyFileError::WrongPassphrase, .. }) => {
+                let marked = self.0.as_deref().filter(|text| text.starts_with(BOM));
+                let marked = marked.map(|text| Self(Some(Zeroizing::new([BOM, text].concat()))));
+                marked.map_or(Err(error), |marked| read(&marked))
             }
             result => result,
         }
@@ -115,18 +126,21 @@ fn from_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
     if metadata.is_file() && !keyring::is_private(&metadata) {
         return Err(Failure::say(
             format!("group or others can access the passphrase file {}", path.display()),
-            format!("chmod 600 {}", path.display()),
+            format!("chmod 600 {}", shell::path(path)),
         ));
     }
-    // The capacity is reserved first, because a growing buffer would leave copies.
-    let mut text = Zeroizing::new(String::with_capacity(LEN_MAX + 32));
-    file.take(LEN_MAX as u64 + 1).read_to_string(&mut text).map_err(failed)?;
-    if text.len() > LEN_MAX {
-        return Err(Failure::say(
-            format!("the passphrase file {} has more than {LEN_MAX} bytes", path.display()),
-            "write the passphrase, and nothing else, into a file of its own",
-        ));
-    }
+    let bytes = input::opened(&file, LEN_MAX).map_err(|error| {
+        match error.kind() == ErrorKind::FileTooLarge {
+            true => Failure::say(
+                format!("the passphrase file {} has more than {LEN_MAX} bytes", path.display()),
+                "write the passphrase, and nothing else, into a file of its own",
+            ),
+            false => failed(error),
+        }
+    })?;
+    let text = std::str::from_utf8(&bytes).map_err(|_| {
+        failed(encoding::decode(&bytes).err().unwrap_or(EncodingError::NotUtf8 { line: 1 }).into())
+    })?;
     let line = text.lines().next().unwrap_or_default();
     if line.is_empty() {
         return Err(Failure::say(

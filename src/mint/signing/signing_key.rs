@@ -101,6 +101,10 @@ fn hint(error: &KeyringError) -> String {
         KeyringError::Ambiguous { .. } => {
             "`--key ID` chooses one, `jeton key retire ID` retires one"
         }
+        KeyringError::File { source: KeyFileError::Pem, .. } => {
+            "the key itself may be whole: remove blanks at the ends of its lines and any text around \
+             the block, restore lost line ends, or copy the file again"
+        }
         KeyringError::File { .. }
         | KeyringError::NotAFile { .. }
         | KeyringError::TooLarge { .. }

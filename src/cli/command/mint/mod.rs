@@ -214,7 +214,7 @@ fn record(recorder: &Recorder, tokens: &[Token], notes: &[Option<Note>]) -> Resu
         );
     }
     let bar = progress::bar(tokens.len(), "recording");
-    let recorded = recorder.record_noted(tokens, notes, &bar);
+    let recorded = recorder.record(tokens, notes, &bar);
     bar.finish_and_clear();
     recorded
 }

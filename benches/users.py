@@ -1,0 +1,124 @@
+"""`make bench-users`: how the processor time of `config check`, `user list` and `mint --csv` grows
+with the number of users. Fails if ten times as many take more than twelve times as long.
+
+A tenth as many certificates as there are users are revoked. The users' certificates are copies of
+one, each with its own name and serial number, so their signatures do not hold.
+"""
+
+import argparse
+import os
+import resource
+import shutil
+import ssl
+import sys
+import tempfile
+from pathlib import Path
+
+from fixtures import World, directory_source, easy_rsa_source, vpn_directory
+from processes import must
+
+RATIO_MAX = 12
+SOURCES = ("easy-rsa", "directory", "directory with a CRL", "directory with index.txt")
+# Both have a fixed length, so a copy can replace them.
+NAME, SERIAL = "user{:06}", "7E57{:012X}"
+
+
+def write_users(root: Path, count: int) -> None:
+    """Writes a PKI, a directory of profiles and a table for `count` users."""
+    shutil.copytree(vpn_directory(), root, dirs_exist_ok=True)
+    pki, profiles = root / "pki", root / "profiles"
+    profiles.mkdir()
+    key = (pki / "private/alice.key").read_text()
+    request = ["-key", pki / "private/alice.key", "-subj", f"/CN={NAME.format(0)}"]
+    issuer = ["-CA", pki / "ca.crt", "-CAkey", pki / "private/ca.key"]
+    use = ["-addext", "basicConstraints=CA:FALSE", "-addext", "extendedKeyUsage=clientAuth"]
+    serial = ["-set_serial", f"0x{SERIAL.format(0)}"]
+    first = ssl.PEM_cert_to_DER_cert(
+        must(["openssl", "req", "-new", *request, *issuer, *use, *serial])
+    )
+    head = (
+        f"{(root / 'client-template.txt').read_text()}<ca>\n{(pki / 'ca.crt').read_text()}</ca>\n"
+    )
+    index = []
+    for number in range(count):
+        name, digits = NAME.format(number), SERIAL.format(number)
+        copy = first.replace(NAME.format(0).encode(), name.encode())
+        pem = ssl.DER_cert_to_PEM_cert(
+            copy.replace(bytes.fromhex(SERIAL.format(0)), bytes.fromhex(digits))
+        )
+        (pki / f"issued/{name}.crt").write_text(pem)
+        os.link(pki / "private/alice.key", pki / f"private/{name}.key")
+        (profiles / f"{name}.ovpn").write_text(f"{head}<cert>\n{pem}</cert>\n<key>\n{key}</key>\n")
+        index.append(f"V\t490101000000Z\t\t{digits}\tunknown\t/CN={name}\n")
+    for number in range(count, count + count // 10):
+        digits = SERIAL.format(number)
+        index.append(f"R\t490101000000Z\t250101000000Z\t{digits}\tunknown\t/CN=gone{number}\n")
+    with (pki / "index.txt").open("a") as file:
+        file.writelines(index)
+    (root / "ca.cnf").write_text(f"[ca]\ndefault_ca = own\n[own]\ndatabase = {pki}/index.txt\n")
+    signer = ["-cert", pki / "ca.crt", "-keyfile", pki / "private/ca.key", "-md", "sha256"]
+    result = ["-gencrl", "-crldays", "90", "-out", pki / "crl.pem"]
+    must(["openssl", "ca", "-config", root / "ca.cnf", *signer, *result])
+    names = (NAME.format(number) for number in range(count))
+    (root / "people.csv").write_text("\n".join(["user", *names]))
+
+
+def section(source: str, root: Path) -> str:
+    """Returns `[profiles]` for one of `SOURCES`."""
+    if source == "easy-rsa":
+        return str(easy_rsa_source(root))
+    crl = {SOURCES[2]: "crl.pem", SOURCES[3]: "index.txt"}.get(source)
+    return str(directory_source(root / "profiles")) + (f'crl = "{root}/pki/{crl}"\n' if crl else "")
+
+
+def processor_seconds(world: World) -> float:
+    """Returns the time of the commands that have ended, and of the node."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    ticks = Path(f"/proc/{world.node.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    return used.ru_utime + used.ru_stime + sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
+def measure(source: str, root: Path, count: int) -> dict[str, float]:
+    """Returns the seconds of each command."""
+    commands = {
+        "config check": ["config", "check"],
+        "user list": ["user", "list"],
+        "mint --csv": ["mint", "--csv", str(root / "people.csv")],
+    }
+    seconds = {}
+    with World(section(source, root)) as world:
+        world.serve()
+        for name, words in commands.items():
+            before = processor_seconds(world)
+            lines = world.must(*words, timeout=3_600).count("\n")
+            seconds[name] = processor_seconds(world) - before
+            assert name == "config check" or lines > count, f"{name} left users out"
+    return seconds
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--users", type=int, default=1_000, help="the smaller number")
+    parser.add_argument("--source", action="append", choices=SOURCES, help="by default, all")
+    options = parser.parse_args()
+    counts = options.users, 10 * options.users
+    worst = 0.0
+    with tempfile.TemporaryDirectory() as directory:
+        roots = {count: Path(directory, str(count)) for count in counts}
+        for count, root in roots.items():
+            write_users(root, count)
+        print(f"| source | command | {counts[0]:,} users | {counts[1]:,} users | ratio |")
+        print("|---|---|---|---|---|")
+        for source in options.source or SOURCES:
+            few, many = (measure(source, root, count) for count, root in roots.items())
+            for name in few:
+                ratio = many[name] / few[name]
+                worst = max(worst, ratio)
+                times = f"{few[name]:.2f} s | {many[name]:.2f} s | {ratio:.1f}"
+                print(f"| {source} | `{name}` | {times} |", flush=True)
+    if worst > RATIO_MAX:
+        sys.exit(f"error: a ratio is above {RATIO_MAX}")
+
+
+if __name__ == "__main__":
+    main()
