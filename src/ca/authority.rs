@@ -1,7 +1,6 @@
 //! An authority that is in use.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use rustls::pki_types::CertificateDer;
@@ -24,6 +23,7 @@ use super::revocation_list::{self, RevocationList};
 use super::signer::Signer;
 use super::{CaError, ClientPublicKey};
 use crate::ledger::{DownloadRecord, DownloadSerial, RevokedDates};
+use crate::os::input;
 use crate::profile::AuthorityId;
 use crate::token::UnixSeconds;
 
@@ -187,8 +187,9 @@ impl CertificateAuthority {
 
 /// Reads the first certificate in `path`. Text around it is ignored.
 pub(super) fn read_certificate(path: &Path) -> Result<Certificate, CaError> {
-    let text = fs::read(path).map_err(|source| CaError::Io { path: path.to_owned(), source })?;
-    let der = CertificateDer::pem_slice_iter(&text).next().and_then(Result::ok);
+    let text = input::pem(path, input::KEY_MAX)
+        .map_err(|source| CaError::Io { path: path.to_owned(), source })?;
+    let der = CertificateDer::pem_slice_iter(text.as_bytes()).next().and_then(Result::ok);
     let certificate = der.and_then(|der| Certificate::from_der(&der).ok());
     certificate.ok_or_else(|| CaError::NoCertificate(path.to_owned()))
 }
@@ -224,6 +225,8 @@ pub(super) fn seconds(time: &x509_cert::time::Time) -> UnixSeconds {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
     use std::sync::Arc;

@@ -1,6 +1,5 @@
 //! The certificates of an authority: its own, and those above it up to the root.
 
-use std::fs;
 use std::path::Path;
 
 use rustls::pki_types::CertificateDer;
@@ -15,6 +14,7 @@ use super::CaError;
 use super::authority::seconds;
 use super::client_key::is_signed;
 use super::revocation_list::{self, RevocationList};
+use crate::os::input;
 use crate::token::UnixSeconds;
 
 /// How long before its end to renew an authority, in seconds. A certificate of a download is valid
@@ -36,9 +36,9 @@ impl CertificateChain {
     ///
     /// [`CaError::Io`], or those of [`parse`](Self::parse).
     pub fn read(path: &Path) -> Result<Self, CaError> {
-        let text =
-            fs::read(path).map_err(|source| CaError::Io { path: path.to_owned(), source })?;
-        Self::parse(&text, path)
+        let text = input::pem(path, input::KEY_MAX)
+            .map_err(|source| CaError::Io { path: path.to_owned(), source })?;
+        Self::parse(text.as_bytes(), path)
     }
 
     /// Takes the certificates in `pem`, which is from `path`: the authority's own is the first, and

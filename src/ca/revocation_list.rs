@@ -19,6 +19,7 @@ use x509_cert::ext::Extension;
 
 use super::client_key::is_signed;
 use crate::ledger::DownloadSerial;
+use crate::text::encoding;
 use crate::token::UnixSeconds;
 
 /// The extension. It is a random UUID in the arc that Microsoft keeps for such identifiers. The arc
@@ -78,7 +79,8 @@ pub(super) fn signed_by(authority: &Certificate, text: &[u8]) -> Vec<RevocationL
         let content = list.tbs_cert_list.to_der();
         content.is_ok_and(|der| is_signed(&der, &list.signature_algorithm, &list.signature, key))
     };
-    let lists = CertificateRevocationListDer::pem_slice_iter(text).filter_map(Result::ok);
+    let lists = CertificateRevocationListDer::pem_slice_iter(encoding::without_bom(text))
+        .filter_map(Result::ok);
     let lists = lists.filter_map(|der| CertificateList::from_der(&der).ok());
     lists.filter(is_own).map(|list| RevocationList::of(&list)).collect()
 }

@@ -31,7 +31,7 @@ use super::name;
 use crate::ca::params::certificate_params;
 use crate::ledger::NodeId;
 use crate::ledger::log::FileDisk;
-use crate::os::{durable, file_access};
+use crate::os::{durable, file_access, input};
 use crate::token::UnixSeconds;
 
 /// The directory within the ledger's.
@@ -147,8 +147,8 @@ impl Authority {
         if !file_access::is_private(&key, &data) {
             return Err(AuthorityError::Exposed(key));
         }
-        let pem = fs::read_to_string(&certificate).map_err(io_error(&certificate))?;
-        let key = Zeroizing::new(fs::read_to_string(&key).map_err(io_error(&key))?);
+        let pem = input::text(&certificate, input::KEY_MAX).map_err(io_error(&certificate))?;
+        let key = input::secret(&key, input::KEY_MAX).map_err(io_error(&key))?;
         Self::from_pem(ledger_id, &pem, &key).map(Some)
     }
 

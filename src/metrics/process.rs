@@ -9,6 +9,7 @@ use rustix::param::page_size;
 use rustix::process::{Resource, getrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
+use crate::os::input;
 use crate::token::UnixSeconds;
 
 /// Returns what the system says about this process, which began at `started_at`. What it does not
@@ -45,7 +46,7 @@ pub(super) fn registry(started_at: UnixSeconds) -> Registry {
 ///
 /// Source: proc(5), `/proc/pid/statm`.
 fn memory() -> Option<(u64, u64)> {
-    let pages = fs::read_to_string("/proc/self/statm").ok()?;
+    let pages = input::text("/proc/self/statm".as_ref(), input::KEY_MAX).ok()?;
     let mut pages = pages.split(' ').map(|pages| pages.parse::<u64>().ok());
     let bytes = |pages: u64| pages * page_size() as u64;
     Some((bytes(pages.next()??), bytes(pages.next()??)))

@@ -5,15 +5,14 @@
 //! would spend a use, no key log, and no application protocol but HTTP/1.1.
 
 use std::fmt;
-use std::fs::{self, File};
-use std::io::{self, Read as _};
+use std::fs::File;
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use memchr::memmem;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::client::verify_server_name;
@@ -25,11 +24,12 @@ use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
 use thiserror::Error;
 use x509_cert::der::Decode as _;
-use zeroize::Zeroizing;
 
 use crate::keyring;
 use crate::os::clock::Clock;
 use crate::os::file_version::FileVersion;
+use crate::os::input;
+use crate::text::encoding;
 use crate::token::UnixSeconds;
 
 /// How often [`ReloadingCertificate::watch`] checks the files.
@@ -410,46 +410,39 @@ fn read_leaf(
 
 /// Reads the certificates in a file, at least one. The file may have the key, too.
 pub(crate) fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let text = Zeroizing::new(fs::read(path).map_err(|source| io_error(path, source))?);
-    let error = match CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>() {
+    let text = input::pem(path, input::KEY_MAX).map_err(|source| io_error(path, source))?;
+    let error = match CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>()
+    {
         Ok(chain) if !chain.is_empty() => return Ok(chain),
         Ok(_) => pem::Error::NoItemsFound,
         Err(error) => error,
     };
     let none = || TlsError::NoCertificate { path: path.to_owned() };
-    Err(damage(path, &text, &error).unwrap_or_else(none))
+    Err(damage(path, &error).unwrap_or_else(none))
 }
 
 fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
     let error = |source| io_error(path, source);
-    let mut file = File::open(path).map_err(error)?;
+    let file = File::open(path).map_err(error)?;
     let metadata = file.metadata().map_err(error)?;
     if !keyring::is_private(&metadata) {
         return Err(TlsError::KeyMode { path: path.to_owned(), mode: metadata.mode() & 0o777 });
     }
-    let mut pem = Zeroizing::new(Vec::new());
-    file.read_to_end(&mut pem).map_err(error)?;
-    parse_key(path, &pem)
+    parse_key(path, &input::opened(&file, input::KEY_MAX).map_err(error)?)
 }
 
 /// Returns the private key in `text`, which is from `path`.
 pub(crate) fn parse_key(path: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, TlsError> {
     let none = || TlsError::NoKey { path: path.to_owned() };
-    PrivateKeyDer::from_pem_slice(text)
-        .map_err(|error| damage(path, text, &error).unwrap_or_else(none))
+    let text = encoding::decode_pem(text).map_err(|error| io_error(path, error.into()))?;
+    PrivateKeyDer::from_pem_slice(text.as_bytes())
+        .map_err(|error| damage(path, &error).unwrap_or_else(none))
 }
 
 /// Names the cause of the parser's `error`, which itself quotes the file and must not be shown.
 /// Returns `None` if the file only lacks what was looked for.
-fn damage(path: &Path, text: &[u8], error: &pem::Error) -> Option<TlsError> {
-    let has_both_markers = |line: &[u8]| {
-        ["-----BEGIN ", "-----END "]
-            .iter()
-            .all(|part| memmem::find(line, part.as_bytes()).is_some())
-    };
-    let cause = if text.split(|byte| b"\r\n".contains(byte)).any(has_both_markers) {
-        "the PEM is on one line: restore its line ends"
-    } else if matches!(error, pem::Error::NoItemsFound) {
+fn damage(path: &Path, error: &pem::Error) -> Option<TlsError> {
+    let cause = if matches!(error, pem::Error::NoItemsFound) {
         return None;
     } else if matches!(error, pem::Error::Base64Decode(_)) {
         "a PEM block is not plain base64, or has a passphrase"

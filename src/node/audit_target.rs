@@ -10,6 +10,7 @@ use crate::activity::{self, AuditError};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::os::durable;
+use crate::text::shell;
 
 /// The first byte of every line of an audit log.
 const LINE_BEGIN: u8 = b'{';
@@ -97,7 +98,7 @@ fn check_file(path: &Path) -> Result<(), Failure> {
 pub(super) fn explain(path: &Path, error: &AuditError) -> Failure {
     let hint = match error {
         AuditError::Exposed { .. } => {
-            format!("it contains user names and IP addresses: chmod go= {}", path.display())
+            format!("it contains user names and IP addresses: chmod go= {}", shell::path(path))
         }
         AuditError::Io { path: dir, source } if source.kind() == io::ErrorKind::NotFound => {
             format!(

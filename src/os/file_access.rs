@@ -15,6 +15,7 @@ use thiserror::Error;
 
 use super::acl::{Acl, ENTER, Grantee, READ, WRITE};
 use super::input;
+use crate::text::shell;
 
 /// In a directory with this bit, only the owner of an entry can move or remove it.
 pub(crate) const STICKY: u32 = 0o1000;
@@ -40,7 +41,7 @@ pub enum OpenToOthers {
         owner: u32,
     },
     /// Its permissions let them write to it.
-    #[error("other users can write to {0}: chmod go-w {0}")]
+    #[error("other users can write to {0}: chmod go-w {word}", word = shell::path(.0))]
     Writable(PathBuf),
     /// The path cannot be followed.
     #[error("cannot check who can write to {place}")]
@@ -207,7 +208,8 @@ fn is_outside(user: u32) -> bool {
         })
     };
     user == OVERFLOW_USER
-        && fs::read_to_string("/proc/self/uid_map").is_ok_and(|map| !map.lines().any(is_inside))
+        && input::text(Path::new("/proc/self/uid_map"), input::KEY_MAX)
+            .is_ok_and(|map| !map.lines().any(is_inside))
 }
 
 fn is_read_only(path: &Path) -> bool {

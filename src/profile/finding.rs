@@ -239,9 +239,7 @@ impl Rule {
                 "the block is not closed: its closing tag must be alone at the start of a line"
             }
             Self::NestedBlock => "a tag inside a block: close the outer block first",
-            Self::RepeatedBlock => {
-                "the block occurs twice, and clients differ in which one they use"
-            }
+            Self::RepeatedBlock => "the block occurs twice, and clients differ in which they use",
             Self::UnknownBlock => "no client accepts a block of this name: remove it",
             Self::UnclosedMeta => "the metadata block is not closed: add its _STOP line",
             Self::MetaInBlock => "move the metadata out of the block",
@@ -251,9 +249,7 @@ impl Rule {
             Self::ServerOnly => "this is for servers, and clients reject it: remove it",
             Self::PushOnly => "only the server may set this: push it instead",
             Self::Script => "this starts a program on the user's device: remove it",
-            Self::Unsupported => {
-                "not all clients know this: remove it, or write `setenv opt` before it"
-            }
+            Self::Unsupported => "not all clients know this: remove it, or put `setenv opt` first",
             Self::Windows => "this is for Windows: write `setenv opt` before it",
             Self::Arguments => "this has too many or too few words: correct it",
             Self::Value => "clients do not know this value: correct it",
@@ -272,9 +268,7 @@ impl Rule {
             Self::NoCa => "both <ca> and peer-fingerprint are missing: add one",
             Self::NoCertificate => "this kind of profile requires both <cert> and <key>",
             Self::NoAuthUserPass => "this kind of profile requires the line `auth-user-pass`",
-            Self::NoClientCertZero => {
-                "a server-locked profile requires the line `setenv CLIENT_CERT 0`"
-            }
+            Self::NoClientCertZero => "a server-locked profile requires `setenv CLIENT_CERT 0`",
             Self::KindForbids => "this is not allowed in this kind of profile: remove it",
             Self::OtherUser => "this names another user than the one the profile is for",
             Self::NoPem => "the block does not contain the expected PEM",
@@ -290,9 +284,7 @@ impl Rule {
                 "nothing locks the profile to its user: add # OVPN_ACCESS_SERVER_USERNAME=NAME"
             }
             Self::Address => "no client can reach this: write `remote HOST PORT`, with a blank",
-            Self::Typography => {
-                "this has a curly quote, long dash or invisible character: retype it"
-            }
+            Self::Typography => "retype this line: it has a curly quote or an invisible character",
             Self::Tap => "phones do not support `dev tap`",
             Self::NetworkManager => {
                 "NetworkManager cannot import a profile with this, so Linux users must run \

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
 
+use crate::text::shell;
+
 /// The directory of the ledger.
 pub(super) const LEDGER: &str = "ledger";
 
@@ -61,7 +63,7 @@ impl Layout {
         if self.service || self.dir == Path::new(".") {
             return String::new();
         }
-        format!(" --config {}", self.dir.join("jeton.toml").display())
+        format!(" --config {}", shell::path(&self.dir.join("jeton.toml")))
     }
 
     /// Returns the command that starts the node.

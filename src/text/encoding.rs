@@ -7,7 +7,7 @@ use thiserror::Error;
 use zeroize::Zeroizing;
 
 /// The byte order mark of UTF-8.
-pub(crate) const BOM: &[u8] = b"\xef\xbb\xbf";
+const BOM: &[u8] = b"\xef\xbb\xbf";
 
 /// Why bytes are not the text that was expected.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
@@ -103,6 +103,12 @@ pub fn decode_pem(bytes: &[u8]) -> Result<Zeroizing<String>, EncodingError> {
         trimmed.extend([line.trim_start_matches('\u{feff}').trim_end(), "\n"]);
     }
     Ok(trimmed)
+}
+
+/// Returns `bytes` without a byte order mark.
+#[must_use]
+pub fn without_bom(bytes: &[u8]) -> &[u8] {
+    bytes.strip_prefix(BOM).unwrap_or(bytes)
 }
 
 /// Returns `true` if `bytes` begin like UTF-16, with a byte order mark or with two ASCII characters.

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::activity::Activity;
 use crate::ledger::Ledger;
-use crate::os::durable;
+use crate::os::{durable, input};
 use crate::token::UnixSeconds;
 
 /// How often to read the file. By default, OpenVPN writes it every 60 seconds.
@@ -34,7 +34,7 @@ pub(crate) async fn watch(
         tracing::info!(target: "jeton::node::vpn_status", "the status file names users, not downloads: a user with several has no last connection");
     }
     // Without the file, the times are unknown until the next connection.
-    activity.last_seen.restore(&fs::read_to_string(saved_in(dir)).unwrap_or_default());
+    activity.last_seen.restore(&input::text(&saved_in(dir), input::LIST_MAX).unwrap_or_default());
     let (mut noted, mut saved_at, mut is_failing) = (None, Instant::now(), false);
     loop {
         let path = status.to_owned();
@@ -88,7 +88,7 @@ pub(crate) async fn save(activity: &Arc<Activity>, ledger: &dyn Ledger, dir: &Pa
 /// in version 1 without its time zone.
 fn read(path: &Path) -> io::Result<(String, UnixSeconds)> {
     let written_at = fs::metadata(path)?.mtime();
-    let text = String::from_utf8_lossy(&fs::read(path)?).into_owned();
+    let text = String::from_utf8_lossy(&input::bytes(path, input::LIST_MAX)?).into_owned();
     Ok((text, UnixSeconds::new(written_at.try_into().unwrap_or_default())))
 }
 

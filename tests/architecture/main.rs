@@ -10,6 +10,7 @@ mod banned_calls;
 mod imports;
 mod layers;
 mod purity;
+mod readers;
 mod sizes;
 mod source;
 mod texts;

@@ -43,7 +43,7 @@ impl Fields {
     /// Reads one JSON object.
     pub(super) fn of_json(json: &[u8]) -> Result<Self, AdminError> {
         // A parser may ignore a byte order mark (RFC 8259, section 8.1).
-        let json = json.strip_prefix(encoding::BOM).unwrap_or(json);
+        let json = encoding::without_bom(json);
         if encoding::is_utf16(json) {
             return Err(RequestFault::BodyEncoding("is UTF-16").into());
         }

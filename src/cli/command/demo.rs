@@ -16,6 +16,7 @@ use crate::os::clock::SystemClock;
 use crate::setup::demo::{PORT, address, free, link_for_alice, load_config, public_url, temp_dir};
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{self, Plan, Vpn};
+use crate::text::shell;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -81,7 +82,7 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
 
 fn welcome(dir: &Path, minted: &Minted) -> String {
     let links = &minted.links;
-    let dir = dir.display();
+    let dir = shell::path(dir);
     format!(
         "\
 A link for alice, good for one download within an hour:

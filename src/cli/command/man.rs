@@ -11,7 +11,7 @@ use clap_mangen::Man;
 use crate::cli::terminal::output;
 use crate::config::EXAMPLE;
 use crate::failure::Failure;
-use crate::os::durable;
+use crate::os::{durable, input};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -88,7 +88,8 @@ These are all settings with their defaults, as `jeton config example` prints the
 /// Writes a page to `path` in `dir`. Replaces an older page, and nothing else: another file or a
 /// symlink stays, and what a symlink leads to.
 fn replace(path: &Path, dir: &Path, page: &str) -> io::Result<()> {
-    let is_ours = || fs::read_to_string(path).is_ok_and(|old| old.contains("\n.TH jeton"));
+    let is_ours =
+        || input::text(path, input::SETTINGS_MAX).is_ok_and(|old| old.contains("\n.TH jeton"));
     let replaces = match path.symlink_metadata() {
         Ok(found) => found.is_file() && is_ours(),
         Err(error) => error.kind() == io::ErrorKind::NotFound,

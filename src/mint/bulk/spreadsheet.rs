@@ -3,7 +3,7 @@
 use std::mem;
 
 use super::table_error::{LEN_MAX, LINE_LEN_MAX, LINES_MAX, TableError};
-use crate::text::encoding::{self, BOM, EncodingError};
+use crate::text::encoding::{self, EncodingError};
 
 /// The first bytes of files that people take for tables, and what they are.
 const OTHER_FORMATS: [(&[u8], &str); 5] = [
@@ -28,7 +28,7 @@ impl Spreadsheet {
     /// Reads UTF-8, or UTF-16, which spreadsheets call `Unicode text`. `bytes` may be the start of
     /// a file that is longer than [`LEN_MAX`].
     pub(super) fn decode(mut bytes: Vec<u8>) -> Result<Self, TableError> {
-        let start = bytes.strip_prefix(BOM).unwrap_or(&bytes);
+        let start = encoding::without_bom(&bytes);
         if let Some((_, format)) = OTHER_FORMATS.iter().find(|(magic, _)| start.starts_with(magic))
         {
             return Err(TableError::Format(format));

@@ -1,11 +1,12 @@
 //! The PKI whose authority signs the one of jeton.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use crate::ca::{CaError, CertificateAuthority, CertificateChain};
 use crate::failure::Failure;
 use crate::mint::signing::passphrase::Passphrase;
+use crate::os::input;
 use crate::setup::authority::files::CERTIFICATE;
 use crate::token::UnixSeconds;
 
@@ -87,9 +88,9 @@ impl Parent {
 
     /// Returns `pem`, which this authority signed, with all certificates of its PKI's `ca.crt`.
     pub(crate) fn complete(&self, pem: &str) -> Result<String, Failure> {
-        let above = fs::read_to_string(&self.certificate)
+        let above = input::pem(&self.certificate, input::KEY_MAX)
             .map_err(|source| CaError::Io { path: self.certificate.clone(), source })?;
-        let chain = format!("{pem}\n{above}");
+        let chain = format!("{pem}\n{}", *above);
         let parse = |chain: &str| CertificateChain::parse(chain.as_bytes(), &self.certificate);
         let chain = parse(&chain).or_else(|_| parse(&format!("{chain}\n{}", self.above)));
         Ok(chain?.to_pem()?)

@@ -8,7 +8,7 @@ use super::parent::Parent;
 use crate::ca::{self, CaError, CertificateChain};
 use crate::failure::Failure;
 use crate::mint::signing::passphrase::Passphrase;
-use crate::os::durable;
+use crate::os::{durable, input};
 use crate::token::UnixSeconds;
 
 /// Has the PKI `parent`, or a root itself, sign a certificate in place of `old`. Returns it, and the
@@ -58,7 +58,7 @@ pub(crate) fn install(
 ) -> Result<String, Failure> {
     let mut pem = String::new();
     for path in answers {
-        let text = fs::read_to_string(path)
+        let text = input::pem(path, input::KEY_MAX)
             .map_err(|source| CaError::Io { path: path.clone(), source })?;
         pem.push_str(&text);
         pem.push('\n');

@@ -13,7 +13,6 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use rustix::fs::{Access, access};
-use zeroize::Zeroizing;
 
 use crate::ca::{CaError, CertificateAuthority};
 use crate::cluster::Authority;
@@ -22,10 +21,11 @@ use crate::keyring::{self, KeyFileError, Keyring, KeyringError, SigningKeys};
 use crate::ledger::raft::{self, Identity, OpenError};
 use crate::node::{audit_target, opening};
 use crate::os::clock::Clock;
-use crate::os::file_access;
+use crate::os::{file_access, input};
 use crate::profile::ProfileError;
 use crate::setup::openvpn_server;
 use crate::text::plain_text::error_chain;
+use crate::text::shell;
 use crate::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
 use crate::vpn::findings::FindingName;
 
@@ -231,7 +231,7 @@ fn tls_key(config: &Config) -> Option<String> {
     if !config.openvpn.config.is_empty() {
         return None;
     }
-    let text = Zeroizing::new(fs::read_to_string(template).ok()?);
+    let text = input::secret(template, input::SETTINGS_MAX).ok()?;
     if ["<tls-auth>", "<tls-crypt>", "<tls-crypt-v2>"].iter().any(|tag| text.contains(tag)) {
         return None;
     }
@@ -302,7 +302,9 @@ fn audit(config: &Config) -> Option<String> {
 /// creates it.
 fn status(config: &Config) -> Option<String> {
     let path = config.gate_status.as_deref()?;
-    let error = fs::read(path).err().filter(|error| error.kind() != ErrorKind::NotFound)?;
+    let error = input::bytes(path, input::LIST_MAX)
+        .err()
+        .filter(|error| error.kind() != ErrorKind::NotFound)?;
     let path = path.display();
     Some(format!(
         "`gate.status`: {path}: {error}: OpenVPN creates the file for its own user, and keeps the mode \
@@ -321,7 +323,7 @@ fn exposed(key: &str, path: &Path, users: &[u32]) -> Option<String> {
         file_access::is_private_among(path, &metadata, users)
     };
     (!is_private).then(|| {
-        let path = path.display();
-        format!("`{key}`: other users can access {path} (mode {mode:03o}): chmod go= {path}")
+        let (word, path) = (shell::path(path), path.display());
+        format!("`{key}`: other users can access {path} (mode {mode:03o}): chmod go= {word}")
     })
 }

@@ -1,13 +1,12 @@
 //! Checks a certificate and its private key.
 
-use std::fs;
 use std::path::Path;
 
 use rustls::crypto::aws_lc_rs;
 use rustls::sign::CertifiedKey;
-use zeroize::Zeroizing;
 
 use crate::net::tls::{fault_of_file, parse_key, read_chain};
+use crate::os::input;
 use crate::text::plain_text::error_chain;
 use crate::token::UnixSeconds;
 
@@ -28,8 +27,9 @@ pub(super) fn faults(cert: &Path, key: &Path, host: Option<&str>, now: UnixSecon
 
 /// Checks the key, and that it matches the certificate if that can be read.
 fn check_key(cert: &Path, key: &Path) -> Result<(), String> {
-    let text = fs::read(key).map_err(|error| format!("cannot read {}: {error}", key.display()))?;
-    let private = parse_key(key, &Zeroizing::new(text)).map_err(|error| error.to_string())?;
+    let text = input::bytes(key, input::KEY_MAX)
+        .map_err(|error| format!("cannot read {}: {error}", key.display()))?;
+    let private = parse_key(key, &text).map_err(|error| error_chain(&error))?;
     let Ok(chain) = read_chain(cert) else { return Ok(()) };
     let (cert, key) = (cert.display(), key.display());
     let pair = CertifiedKey::from_der(chain, private, &aws_lc_rs::default_provider());

@@ -13,6 +13,7 @@ use x509_cert::ext::pkix::name::DirectoryString;
 use x509_cert::ext::pkix::{ExtendedKeyUsage, KeyUsage};
 
 use crate::os::input;
+use crate::text::encoding;
 use crate::vpn::server::{Located, PemSource, VpnServer};
 
 pub(super) fn certificates_in(path: &Path) -> Vec<Certificate> {
@@ -29,7 +30,7 @@ pub(super) fn certificates_of(source: Option<&Located<PemSource>>) -> Vec<Certif
 }
 
 fn parse(pem: &[u8]) -> Vec<Certificate> {
-    let all = CertificateDer::pem_slice_iter(pem).flatten();
+    let all = CertificateDer::pem_slice_iter(encoding::without_bom(pem)).flatten();
     all.filter_map(|der| Certificate::from_der(&der).ok()).collect()
 }
 

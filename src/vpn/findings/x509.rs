@@ -23,6 +23,7 @@ use x509_cert::{Certificate, TbsCertificate};
 
 use crate::ca::check_signature;
 use crate::profile::crl_content;
+use crate::text::encoding;
 use crate::token::UnixSeconds;
 
 pub(super) const SERVER_AUTH: &str = "1.3.6.1.5.5.7.3.1";
@@ -45,13 +46,14 @@ const NAME_PARTS: [(&str, &str); 8] = [
 
 /// Returns the certificates in `pem`, each in base64, and nothing else of it.
 pub(super) fn certificates_in(pem: &[u8]) -> Vec<String> {
-    let all = CertificateDer::pem_slice_iter(pem).filter_map(Result::ok);
+    let all = CertificateDer::pem_slice_iter(encoding::without_bom(pem)).filter_map(Result::ok);
     all.map(|der| BASE64_STANDARD.encode(der)).collect()
 }
 
 /// Returns the lists in `pem`, each in base64. OpenVPN stops at one that is damaged.
 pub(super) fn lists_in(pem: &[u8]) -> Vec<String> {
-    let all = CertificateRevocationListDer::pem_slice_iter(pem).map_while(Result::ok);
+    let all = CertificateRevocationListDer::pem_slice_iter(encoding::without_bom(pem))
+        .map_while(Result::ok);
     all.map(|der| BASE64_STANDARD.encode(der)).collect()
 }
 

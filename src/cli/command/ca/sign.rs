@@ -1,6 +1,5 @@
 //! `jeton ca sign`: signs the request of an authority, on the machine with the key of its parent.
 
-use std::fs;
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
@@ -12,6 +11,7 @@ use crate::failure::Failure;
 use crate::humanize::local_time;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::input;
 use crate::setup::authority::parent::Parent;
 
 const EXAMPLES: &str = "\
@@ -42,7 +42,7 @@ pub(super) struct SignArgs {
 
 pub(super) fn run(args: &SignArgs, passphrase: &PassphraseArgs) -> Result<(), Failure> {
     let now = SystemClock.now();
-    let request = fs::read_to_string(&args.request).map_err(Failure::cannot(
+    let request = input::pem(&args.request, input::KEY_MAX).map_err(Failure::cannot(
         "read",
         &args.request,
         "name the ca.csr that `jeton ca new --request` wrote",

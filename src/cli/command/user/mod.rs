@@ -14,6 +14,7 @@ use crate::cli::terminal::table::Table;
 use crate::client::typos::alike_warning;
 use crate::failure::Failure;
 use crate::mint::users_file;
+use crate::text::shell;
 use crate::token::{NewUserName, UserName};
 
 const EXAMPLES: &str = "\
@@ -127,8 +128,9 @@ pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
             if !any_user && !has_profile(&users, user) {
                 output::remark(&format!(
                     "warning: there is no profile for {user}; autologin is allowed anyway\n\
-                     hint: if the name was mistyped: `jeton user deny-autologin {user}`; `jeton user \
-                     list` lists the users"
+                     hint: if the name was mistyped: `jeton user deny-autologin {}`; `jeton user \
+                     list` lists the users",
+                    shell::operand(user.as_str())
                 ));
             }
             Ok(())
