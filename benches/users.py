@@ -19,6 +19,7 @@ from processes import must
 
 RATIO_MAX = 12
 SOURCES = ("easy-rsa", "directory", "directory with a CRL", "directory with index.txt")
+COMMANDS = ["config check", "user list", "mint --csv"]
 # Both have a fixed length, so a copy can replace them.
 NAME, SERIAL = "user{:06}", "7E57{:012X}"
 
@@ -73,22 +74,19 @@ def section(source: str, root: Path) -> str:
 
 def processor_seconds(world: World) -> float:
     """Returns the time of the commands that have ended, and of the node."""
+    assert world.node
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     ticks = Path(f"/proc/{world.node.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
     return used.ru_utime + used.ru_stime + sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
 
-def measure(source: str, root: Path, count: int) -> dict[str, float]:
+def measure(source: str, commands: list[str], root: Path, count: int) -> dict[str, float]:
     """Returns the seconds of each command."""
-    commands = {
-        "config check": ["config", "check"],
-        "user list": ["user", "list"],
-        "mint --csv": ["mint", "--csv", str(root / "people.csv")],
-    }
     seconds = {}
     with World(section(source, root)) as world:
         world.serve()
-        for name, words in commands.items():
+        for name in commands:
+            words = name.split() + ([str(root / "people.csv")] if "--csv" in name else [])
             before = processor_seconds(world)
             lines = world.must(*words, timeout=3_600).count("\n")
             seconds[name] = processor_seconds(world) - before
@@ -100,7 +98,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--users", type=int, default=1_000, help="the smaller number")
     parser.add_argument("--source", action="append", choices=SOURCES, help="by default, all")
+    parser.add_argument("--command", action="append", choices=COMMANDS, help="by default, all")
     options = parser.parse_args()
+    commands = options.command or COMMANDS
     counts = options.users, 10 * options.users
     worst = 0.0
     with tempfile.TemporaryDirectory() as directory:
@@ -110,7 +110,7 @@ def main() -> None:
         print(f"| source | command | {counts[0]:,} users | {counts[1]:,} users | ratio |")
         print("|---|---|---|---|---|")
         for source in options.source or SOURCES:
-            few, many = (measure(source, root, count) for count, root in roots.items())
+            few, many = (measure(source, commands, root, count) for count, root in roots.items())
             for name in few:
                 ratio = many[name] / few[name]
                 worst = max(worst, ratio)
