@@ -30,7 +30,7 @@ use std::io::ErrorKind::PermissionDenied;
 use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
-use std::{fs, iter, thread};
+use std::{iter, thread};
 
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
@@ -52,7 +52,7 @@ use crate::mint::signing::signing_key;
 use crate::mint::{self, MintError};
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::file_access::{OpenToOthers, check_writers};
-use crate::os::random;
+use crate::os::{input, random};
 use crate::text::percent;
 use crate::token::{
     AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UnixSeconds, UserName,
@@ -111,8 +111,9 @@ impl AdminClient {
     /// Creates a client of the node at `url`, with the admin token in `file`.
     pub(crate) fn with_token_file(url: NodeUrl, file: &Path) -> Result<Self, Failure> {
         let hint = "make it with `jeton admin-link --role viewer --format token`";
-        let text = fs::read_to_string(file).map_err(Failure::cannot("read", file, hint));
-        let token = Zeroizing::new(Zeroizing::new(text?).trim().to_owned());
+        let text =
+            input::secret(file, input::KEY_MAX).map_err(Failure::cannot("read", file, hint))?;
+        let token = Zeroizing::new(text.trim().to_owned());
         let (endpoint, credential) = (Endpoint::Url(url), Credential::Token(token));
         Ok(Self { agent: endpoint.agent(), endpoint, credential })
     }

@@ -7,6 +7,7 @@ use std::path::Path;
 use crate::failure::Failure;
 use crate::ledger::DownloadRules;
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::input;
 use crate::profile::KeyMetadata;
 
 /// How the gate decides.
@@ -55,7 +56,7 @@ impl Gate<'_> {
 /// Returns the rules, and what is wrong if they are out of date.
 fn read(path: &Path, max_age: u64) -> Result<(DownloadRules, Option<String>), String> {
     let fault = |error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let text = fs::read_to_string(path).map_err(|error| fault(&error))?;
+    let text = input::text(path, input::LIST_MAX).map_err(|error| fault(&error))?;
     let rules = text.parse().map_err(|error| fault(&error))?;
     let written_at = fs::metadata(path).map_err(|error| fault(&error))?.mtime();
     // A file from the future says nothing about its age.

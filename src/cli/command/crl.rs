@@ -1,6 +1,5 @@
 //! `jeton crl`: the certificates of ended downloads, for the VPN server.
 
-use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use crate::cli::terminal::output;
 use crate::client::public::PublicClient;
 use crate::failure::Failure;
 use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::input;
 use crate::token::url::PublicUrl;
 use crate::vpn::enforce::ListKeeper;
 
@@ -74,7 +74,7 @@ pub(crate) fn run(args: CrlArgs, global: &Global) -> Result<(), Failure> {
         && let Some(from) = &follow.from
     {
         return follow.keep(global, || {
-            fs::read_to_string(from).map_err(Failure::cannot(
+            input::text(from, input::LIST_MAX).map_err(Failure::cannot(
                 "read",
                 from,
                 "start the node that writes it; `gate.crl` names it there",

@@ -1,6 +1,6 @@
 //! `jeton man`: prints or writes the manual pages.
 
-use std::fs::{self, Permissions};
+use std::fs::Permissions;
 use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -128,6 +128,8 @@ fn page(man: &Man) -> io::Result<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use clap::Subcommand as _;
 
     use super::*;

@@ -228,8 +228,9 @@ class Pasted(Case):
             connection.request("POST", "/api/v1/revocations", body, headers)
             return json.load(connection.getresponse())
 
-        self.assertIn("is not the user bob", revoke(BOM + b'{"user": "Bob"}')["warning"])
-        self.assertIn("mistyped", revoke(b'{"user": "nobody"}')["warning"])
-        self.assertNotIn("warning", revoke(b'{"user": "bob"}'))
+        self.world.must("mint", "--user", "bob", "--record")
+        mistyped = revoke(BOM + b'{"user": "Bob"}')
+        self.assertEqual((mistyped["matched"], mistyped["did_you_mean"]), (False, "bob"))
+        self.assertTrue(revoke(b'{"user": "bob"}')["matched"])
         self.assertIn("is UTF-16", revoke("{}".encode("utf-16"))["error"]["message"])
         self.assertIn("is not UTF-8", revoke(b'{"user": "j\xfcrgen"}')["error"]["message"])

@@ -2,8 +2,8 @@
 
 mod follow;
 
+use std::env;
 use std::path::PathBuf;
-use std::{env, fs};
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 
@@ -11,6 +11,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
+use crate::os::input;
 use crate::profile::KeyMetadata;
 use crate::vpn::gate::Gate;
 
@@ -78,7 +79,7 @@ pub(crate) fn run(args: GateArgs, global: &Global) -> Result<(), Failure> {
             "OpenVPN sets it when it runs this command; `jeton gate --help` says how",
         ));
     };
-    let metadata = fs::read(&file).map_err(|error| {
+    let metadata = input::bytes(file.as_ref(), input::KEY_MAX).map_err(|error| {
         let what = format!("cannot read the metadata of the key, {}: {error}", file.display());
         Failure::say(what, "let the user that runs OpenVPN read its `tmp-dir`")
     })?;
@@ -103,7 +104,7 @@ impl GateArgs {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::write;
+    use std::fs::{self, write};
     use std::path::Path;
 
     use clap::Parser;
