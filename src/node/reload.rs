@@ -95,12 +95,13 @@ impl Services {
     }
 
     /// Returns the configuration with what can change while the node runs: the places of keys and
-    /// profiles. Warns of other changes.
+    /// profiles, and `[mail]`. Warns of other changes.
     fn reloaded(&self, new: &Config) -> Config {
         let mut config = self.config.clone();
         config.keys = new.keys.clone();
         config.profiles = new.profiles.clone();
         config.openvpn = new.openvpn.clone();
+        config.mail = new.mail.clone();
         config.admin.signing_key = new.admin.signing_key.clone();
         let sections = [
             ("public_url", config.public_url != new.public_url),
