@@ -23,18 +23,28 @@ def running(site, *init):
     site.serve()
 
 
+def enforced(site, *init):
+    """As in the packages, `jeton enforce` writes the list and cuts tunnels, and the node does not."""
+    site.add(f"management {site.dir}/management.sock unix")
+    site.start_vpn()
+    site.init(*init)
+    site.edit("crl = ", "", of=site.config)
+    site.serve()
+    site.start("enforce", site.program, "enforce", "--config", site.config)
+
+
 def assert_results(diagnosis, **expected):
     found = {name: " ".join(diagnosis.results(name)) for name in expected}
     assert found == expected, f"{found}\n{diagnosis}"
 
 
-def beside_a_user(site, protocol, *init):
+def beside_a_user(site, protocol, *init, start=running):
     """mira is connected with the keys that the doctor tries, unless it downloads its own."""
     for file in "server.conf", "client-common.txt":
         site.edit("proto ", f"proto {protocol}", of=file)
     site.write("note.sh", '#!/bin/sh\necho "$common_name" >>/var/cache/admitted\n', 0o755)
     site.add("script-security 2", "client-connect note.sh")
-    running(site, *init)
+    start(site, *init)
     pings = site.dial(site.download("mira")).keep_pinging()
     diagnosis = site.doctor()
     # A tunnel that was dropped answers no more.
@@ -61,7 +71,7 @@ def disturbs_no_user_over_tcp(site):
 
 @story
 def leaves_nothing_that_works(site):
-    diagnosis = beside_a_user(site, "udp", "--issue")
+    diagnosis = beside_a_user(site, "udp", "--issue", start=enforced)
     assert_results(diagnosis, links="warning", download="ok", handshake="ok", revocation="ok")
     assert "self-signed" in str(diagnosis)
     assert re.search("(?m)^ok +revocation: ", said(site.jeton("doctor"), 0))

@@ -160,14 +160,13 @@ def with_directory(site, profile):
 # Servers whose profiles connect.
 
 for name, change in {
-    "as_installed": lines(template=()),
     "later_port": lines("port 21195"),
     "lport": lines("lport 21195", without=["port"]),
     "named_device": lines("dev office1", "dev-type tun", "lport 21194", without=["dev", "port"]),
     "tls_auth_direction_1": lines("tls-auth tc.key 1", "auth SHA512", without=["tls-crypt"]),
     "tcp_on_ipv6": lines("proto tcp6-server"),
     "tap_with_old_cipher": lines("dev tap", "data-ciphers AES-256-CBC", "auth SHA256"),
-    "compression": lines("comp-lzo no"),
+    "pushed_compression": lines("compress lz4-v2", 'push "compress lz4-v2"', template=()),
     "fragments": lines("fragment 1300"),
     "chroot": lines("chroot .", "tmp-dir /"),
 }.items():
