@@ -208,7 +208,7 @@ fn path_length(certificate: &Certificate) -> Option<u8> {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::Permissions;
+    use std::fs::{self, Permissions};
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
