@@ -17,7 +17,8 @@ pub(crate) const WAIT_MAX_S: u32 = 30;
 
 /// What is in effect at the VPN servers.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, ToSchema)]
-pub(crate) struct Confirmation {
+#[schema(as = Confirmation)]
+pub(crate) struct ServerConfirmation {
     /// Each server that is configured or has reported, sorted by name. If there is none, nothing
     /// confirms that a download is refused.
     pub(crate) servers: Vec<ServerInfo>,
@@ -82,7 +83,7 @@ impl ServerState {
     }
 }
 
-impl Confirmation {
+impl ServerConfirmation {
     /// Returns the servers and the files.
     pub(crate) fn all(&self) -> impl Iterator<Item = &ServerInfo> {
         self.servers.iter().chain(&self.files)

@@ -47,7 +47,7 @@ pub(crate) struct ListChoice {
     pub(crate) shortfall: Option<Shortfall>,
 }
 
-type Candidate<'a> = (ListSource, &'a RevocationList);
+type SourcedList<'a> = (ListSource, &'a RevocationList);
 
 /// Chooses among the `held` lists, those of the file first, and the `offered` one. `now` is the time
 /// at the VPN server.
@@ -56,7 +56,7 @@ pub(crate) fn choose(
     offered: Option<&RevocationList>,
     now: UnixSeconds,
 ) -> ListChoice {
-    let held: Vec<Candidate<'_>> =
+    let held: Vec<SourcedList<'_>> =
         held.iter().enumerate().map(|(at, list)| (ListSource::Held(at), list)).collect();
     // A serial leaves only when both clocks say that its certificate has expired.
     let horizon = offered.map_or(now, |offered| offered.date.min(now));
@@ -66,7 +66,7 @@ pub(crate) fn choose(
         (!has_all(list, now), list.date > now, list.date.get().abs_diff(now.get()))
     });
     let is_better = |offered: &&RevocationList| {
-        let is_as_good = |(_, best): Candidate<'_>| {
+        let is_as_good = |(_, best): SourcedList<'_>| {
             (offered.date..=now).contains(&best.date) && includes(best, offered, now)
         };
         offered.date <= now && !best.is_some_and(is_as_good)
@@ -103,17 +103,17 @@ pub(crate) fn choose(
 
 /// Returns the written list, and each held one with a serial or a date that no other kept one has.
 fn keep<'a>(
-    written: Option<Candidate<'a>>,
-    held: &[Candidate<'a>],
+    written: Option<SourcedList<'a>>,
+    held: &[SourcedList<'a>],
     horizon: UnixSeconds,
     now: UnixSeconds,
-) -> Vec<Candidate<'a>> {
+) -> Vec<SourcedList<'a>> {
     let mut held = held.to_vec();
     held.sort_by_key(|(_, list)| Reverse(list.date));
     let mut kept: Vec<_> = written.into_iter().collect();
     for (source, list) in held {
         // A server ignores a list from the future until its date, so that one replaces no valid one.
-        let replaces = |(_, other): &Candidate<'_>| {
+        let replaces = |(_, other): &SourcedList<'_>| {
             list.date <= other.date
                 && (other.date <= now || list.date > now)
                 && includes(other, list, horizon)

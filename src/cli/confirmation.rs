@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::terminal::output;
-use crate::api::servers::{Confirmation, ServerInfo, ServerState};
+use crate::api::servers::{ServerConfirmation, ServerInfo, ServerState};
 use crate::client::{self, AdminClient};
 use crate::failure::Failure;
 use crate::humanize::counted;
@@ -33,10 +33,10 @@ impl WaitArgs {
         self,
         node: &AdminClient,
         positions: impl Iterator<Item = u64> + Clone,
-    ) -> Result<Confirmation, Failure> {
+    ) -> Result<ServerConfirmation, Failure> {
         // While a node with an older jeton is a member, the position stays 0.
         let Some((first, last)) = positions.clone().min().zip(positions.last()) else {
-            return Ok(Confirmation::default());
+            return Ok(ServerConfirmation::default());
         };
         client::confirmation::wait(node, first, last, self.wait).map_err(|error| {
             let why = Failure::from(error);
@@ -51,7 +51,7 @@ impl WaitArgs {
 }
 
 /// Returns a line for each server. `what` was ended, such as `2 downloads of alice`.
-pub(crate) fn lines(confirmation: &Confirmation, what: &str) -> String {
+pub(crate) fn lines(confirmation: &ServerConfirmation, what: &str) -> String {
     let lines: String = confirmation.all().map(|server| line(server, what) + "\n").collect();
     if !lines.is_empty() {
         return lines;
@@ -74,7 +74,7 @@ fn line(server: &ServerInfo, what: &str) -> String {
 }
 
 /// Fails unless each server has confirmed. Says how to add one if there is none.
-pub(crate) fn conclude(confirmation: &Confirmation) -> Result<(), Failure> {
+pub(crate) fn conclude(confirmation: &ServerConfirmation) -> Result<(), Failure> {
     let mut failed = confirmation.all().filter(|server| server.state != ServerState::Confirmed);
     if let Some(first) = failed.next() {
         let labels: Vec<_> =

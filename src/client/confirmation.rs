@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::{AdminClient, ClientError};
-use crate::api::servers::{Confirmation, WAIT_MAX_S};
+use crate::api::servers::{ServerConfirmation, WAIT_MAX_S};
 
 /// Returns what is in effect of the revocations from the position `first` to `last`, once waiting
 /// would change nothing, or after `time`.
@@ -12,12 +12,12 @@ pub(crate) fn wait(
     first: u64,
     last: u64,
     time: Duration,
-) -> Result<Confirmation, ClientError> {
+) -> Result<ServerConfirmation, ClientError> {
     let began = Instant::now();
     loop {
         let left = time.saturating_sub(began.elapsed()).as_millis().div_ceil(1_000);
         let wait = left.min(WAIT_MAX_S.into());
-        let confirmation: Confirmation =
+        let confirmation: ServerConfirmation =
             node.get(&format!("servers?since={first}&position={last}&wait={wait}"))?;
         if confirmation.is_settled() || wait == left {
             return Ok(confirmation);

@@ -7,7 +7,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use crate::admin::AdminError;
 use crate::admin::door::AdminDoor;
 use crate::admin::membership::is_reachable;
-use crate::api::servers::{Confirmation, ServerState};
+use crate::api::servers::{ServerConfirmation, ServerState};
 use crate::ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
 use crate::metrics::{CONTENT_TYPE, ClusterReadings, MemberReading, Readings};
 use crate::token::KeyPurpose;
@@ -43,7 +43,7 @@ impl AdminDoor {
             |purpose| (purpose, keys.iter().filter(|(_path, key)| key.purpose == purpose).count());
         let (certificates, expiring) = self.count_downloads();
         let loss = self.ledger.copy().state.endings().loss();
-        let Confirmation { servers, files } = self.confirmation(None);
+        let ServerConfirmation { servers, files } = self.confirmation(None);
         let servers = |state: ServerState| {
             (state.as_str(), servers.iter().filter(|server| server.state == state).count())
         };

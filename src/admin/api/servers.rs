@@ -11,7 +11,7 @@ use super::error_responses::{ReadErrors, ServerErrors};
 use super::fields::Fields;
 use crate::admin::{AdminDoor, AdminError};
 use crate::api::servers::{
-    Confirmation, NewServer, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
+    NewServer, ServerConfirmation, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
 };
 use crate::ledger::EndedPosition;
 use crate::token::AdminRole;
@@ -31,12 +31,12 @@ use crate::token::AdminRole;
         ("wait" = Option<u32>, Query, minimum = 0, maximum = 30,
             description = "How many seconds to wait until every server is settled; the default is 0."),
     ),
-    responses((status = 200, description = "The servers", body = Confirmation), ReadErrors),
+    responses((status = 200, description = "The servers", body = ServerConfirmation), ReadErrors),
 )]
 pub(super) async fn list(
     request: HttpRequest,
     door: Data<AdminDoor>,
-) -> Result<Json<Confirmation>, AdminError> {
+) -> Result<Json<ServerConfirmation>, AdminError> {
     door.enter(&request, AdminRole::Viewer)?;
     let (last, first, wait) = Fields::of_query(&request)?.read(|fields| {
         let (last, first) = (position(fields, "position")?, position(fields, "since")?);

@@ -9,7 +9,7 @@ use super::machines::machine_and_file;
 use crate::admin::door::AdminDoor;
 use crate::admin::enforcement_state::GateFile;
 use crate::api::enforcement::{ServerFacts, ServerFaultKind};
-use crate::api::servers::{Confirmation, ServerInfo, ServerState};
+use crate::api::servers::{ServerConfirmation, ServerInfo, ServerState};
 use crate::ledger::{EndedPosition, ServerName, ServerReport, State, StateVersion};
 use crate::token::UnixSeconds;
 
@@ -135,7 +135,7 @@ impl AdminDoor {
     }
 
     /// Returns what is in effect of the endings in a range, or else of all so far.
-    pub(in crate::admin) fn confirmation(&self, range: Option<EndedRange>) -> Confirmation {
+    pub(in crate::admin) fn confirmation(&self, range: Option<EndedRange>) -> ServerConfirmation {
         let (state, now) = (self.ledger.copy().state, self.now());
         let position = state.endings().position();
         let range = range.unwrap_or((position, position));
@@ -153,7 +153,7 @@ impl AdminDoor {
         let files = files
             .iter()
             .filter_map(|(at, file)| judge_file(at.display().to_string(), file, range.1));
-        Confirmation { servers, files: files.collect() }
+        ServerConfirmation { servers, files: files.collect() }
     }
 
     /// Does the same once waiting would change nothing, or after `wait`.
@@ -161,7 +161,7 @@ impl AdminDoor {
         &self,
         range: Option<EndedRange>,
         wait: Duration,
-    ) -> Confirmation {
+    ) -> ServerConfirmation {
         let deadline = Instant::now() + wait;
         loop {
             let confirmation = self.confirmation(range);

@@ -10,7 +10,7 @@ use super::user::block::unendable;
 use crate::api::revocations::{
     NewRevocation, RevocationInfo, RevokeDownload, RevokeToken, RevokeUser,
 };
-use crate::api::servers::Confirmation;
+use crate::api::servers::ServerConfirmation;
 use crate::cli::confirmation::{self, WaitArgs};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
@@ -173,12 +173,12 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
 }
 
 /// A revocation that the node has recorded.
-type Recorded<'a> = (&'a NewRevocation, RevocationInfo);
+type DoneRevocation<'a> = (&'a NewRevocation, RevocationInfo);
 
 /// Shows what is in effect or, for programs, all that was done.
 fn show(
-    done: &[Recorded<'_>],
-    confirmation: Option<&Confirmation>,
+    done: &[DoneRevocation<'_>],
+    confirmation: Option<&ServerConfirmation>,
     format: ChangeFormat,
 ) -> Result<(), Failure> {
     match (format, confirmation) {
@@ -193,7 +193,7 @@ fn show(
 }
 
 /// Returns what was ended, such as `2 downloads of alice`.
-fn ended(done: &[Recorded<'_>]) -> String {
+fn ended(done: &[DoneRevocation<'_>]) -> String {
     let count: Option<usize> = done.iter().map(|(_, info)| info.downloads).sum();
     let downloads =
         count.map_or_else(|| "the downloads".to_owned(), |count| counted(count, "download"));
@@ -290,7 +290,7 @@ fn describe(target: &NewRevocation, issued_until: Option<UnixSeconds>) -> String
 fn for_programs(
     target: &NewRevocation,
     info: &RevocationInfo,
-    confirmation: Option<&Confirmation>,
+    confirmation: Option<&ServerConfirmation>,
 ) -> Result<String, Failure> {
     #[derive(Serialize)]
     struct RevokedLine<'a> {
@@ -306,7 +306,7 @@ fn for_programs(
         #[serde(skip_serializing_if = "Option::is_none")]
         unendable: Option<&'a str>,
         #[serde(flatten)]
-        confirmation: Option<&'a Confirmation>,
+        confirmation: Option<&'a ServerConfirmation>,
     }
     let (revoked, id) = kind_and_id(target, |user| user.as_str().to_owned());
     let RevocationInfo { issued_until, matched, downloads, .. } = *info;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::api::servers::Confirmation;
+use crate::api::servers::ServerConfirmation;
 use crate::api::users::{BlockInfo, UserList};
 use crate::cli::confirmation::{self, WaitArgs};
 use crate::cli::terminal::format::ChangeFormat;
@@ -81,7 +81,7 @@ pub(super) fn block(args: &BlockArgs, node: &AdminClient, config: &Config) -> Re
         let is_valid = matches!(pki, PkiCertificate::Valid(_));
         let is_known = !matches!(pki, PkiCertificate::Unknown(_));
         facts.insert("pki_certificate".to_owned(), is_known.then_some(is_valid).into());
-        if let Some(Confirmation { servers, files }) = &confirmation {
+        if let Some(ServerConfirmation { servers, files }) = &confirmation {
             facts.extend([
                 ("servers".to_owned(), json!(servers)),
                 ("files".to_owned(), json!(files)),
