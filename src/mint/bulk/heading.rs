@@ -44,7 +44,7 @@ pub(super) struct Heading {
 }
 
 /// One of the first lines, read as if it were the header.
-struct Candidate<'a> {
+struct HeadLine<'a> {
     /// The text from its start on.
     rest: &'a str,
     number: u64,
@@ -101,7 +101,7 @@ fn below<'a>(text: &'a str, place: (usize, u64), separator: &'a Separator) -> Ta
 fn candidates<'a>(
     table: &'a Spreadsheet,
     wanted: Option<&str>,
-) -> Result<Vec<Candidate<'a>>, TableError> {
+) -> Result<Vec<HeadLine<'a>>, TableError> {
     let (mut rest, mut number, mut separator) = (table.text.as_str(), 1, table.separator);
     let mut found = Vec::new();
     while !rest.is_empty() && found.len() < HEAD_LINES_MAX {
@@ -111,7 +111,7 @@ fn candidates<'a>(
         if let Some((_, told)) = told.filter(|(start, _)| start.eq_ignore_ascii_case("sep=")) {
             separator = separator.or_else(|| told.chars().next());
         } else if !line.trim().is_empty() && !is_rule(line) {
-            match Candidate::best(rest, number, separator, wanted) {
+            match HeadLine::best(rest, number, separator, wanted) {
                 Ok(line) if line.filled() == 0 => {}
                 Ok(line) => {
                     // No title has many columns, so the lines below this one are not needed.
@@ -132,7 +132,7 @@ fn candidates<'a>(
 }
 
 /// Returns the first line that has a column of users, and that is no title and no person.
-fn header<'a, 'b>(lines: &'a [Candidate<'b>], wanted: Option<&str>) -> Option<&'a Candidate<'b>> {
+fn header<'a, 'b>(lines: &'a [HeadLine<'b>], wanted: Option<&str>) -> Option<&'a HeadLine<'b>> {
     let plain: Vec<_> = lines.iter().filter(|line| !line.is_comment()).collect();
     let found = plain.iter().enumerate().find(|(at, line)| {
         let (above, from_here) = plain.split_at(*at);
@@ -158,8 +158,8 @@ fn header<'a, 'b>(lines: &'a [Candidate<'b>], wanted: Option<&str>) -> Option<&'
 }
 
 /// Rejects a list without a header unless its first line looks like the next ones.
-fn check_first_name(first: &Candidate<'_>, others: &[&Candidate<'_>]) -> Result<(), TableError> {
-    let shape = |line: &Candidate<'_>| {
+fn check_first_name(first: &HeadLine<'_>, others: &[&HeadLine<'_>]) -> Result<(), TableError> {
+    let shape = |line: &HeadLine<'_>| {
         let name = line.names.concat();
         let is_capital = name.starts_with(char::is_uppercase) && !name.contains('@');
         (name.contains('@'), name.contains(' '), is_capital)
@@ -176,7 +176,7 @@ fn check_first_name(first: &Candidate<'_>, others: &[&Candidate<'_>]) -> Result<
     Err(TableError::HeaderOrUser { line: first.number, text: first.names.concat() })
 }
 
-impl<'a> Candidate<'a> {
+impl<'a> HeadLine<'a> {
     /// Reads the first line of `rest` with the separator that gives a column of users, or else the
     /// most cells.
     fn best(

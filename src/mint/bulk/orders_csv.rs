@@ -50,7 +50,7 @@ struct OrderTable<'a> {
 
 /// What the first reading of a table finds.
 #[derive(Default)]
-struct Survey {
+struct TableSurvey {
     count: usize,
     addresses: usize,
     errors: FirstFew<LineError>,
@@ -178,8 +178,8 @@ impl OrderTable<'_> {
     }
 
     /// Checks each line.
-    fn survey(&self, check: &OrderCheck) -> Result<Survey, TableError> {
-        let mut survey = Survey::default();
+    fn survey(&self, check: &OrderCheck) -> Result<TableSurvey, TableError> {
+        let mut survey = TableSurvey::default();
         for (number, title) in &self.heading.titles {
             survey.passed_over.add(|| format!("line {number} (`{}`)", excerpt(title)));
         }
@@ -207,7 +207,7 @@ impl OrderTable<'_> {
         Ok(survey)
     }
 
-    fn survey_person(&self, line: &TableLine<'_>, check: &OrderCheck, survey: &mut Survey) {
+    fn survey_person(&self, line: &TableLine<'_>, check: &OrderCheck, survey: &mut TableSurvey) {
         let OrderRow { order, recipient, .. } =
             match self.columns.row(line, &self.order_for, self.now) {
                 Ok(row) => row,
@@ -255,7 +255,7 @@ impl OrderTable<'_> {
     }
 }
 
-impl Survey {
+impl TableSurvey {
     fn remarks(self) -> impl Iterator<Item = String> {
         let mut unnamed = FirstFew::default();
         self.unnamed.iter().for_each(|at| unnamed.add(|| format!("column {}", at + 1)));

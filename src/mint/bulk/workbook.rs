@@ -138,7 +138,7 @@ fn text_of(
         if text.len() + value.len() > room {
             return Err(TableError::LargeWorkbook("its cells exceed the limit of 64 MiB"));
         }
-        if value.contains([',', '"', '\n', '\r']) {
+        if [',', '"', '\n', '\r'].into_iter().any(|mark| value.contains(mark)) {
             let value = value.replace('"', "\"\"").replace("\r\n", "\r").replace('\n', "\r");
             text.extend(["\"", &value, "\""]);
         } else {
