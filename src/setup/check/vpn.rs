@@ -1,6 +1,9 @@
 //! The findings about the VPN servers, for a command on their machine.
 
 use std::path::PathBuf;
+use std::sync::mpsc;
+use std::thread;
+use std::time::Duration;
 
 use rustix::process::geteuid;
 
@@ -16,6 +19,9 @@ use crate::vpn::findings::{FindingLevel, FindingName, Sampling, VpnFinding, publ
 
 /// The profiles of how many users are compared with the servers.
 const USERS_MAX: usize = 2_000;
+
+/// How long to wait for the node. One that hangs must not hold up the check of its files.
+const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// What `config check` says of a configuration that names no VPN server.
 pub(crate) const NO_SERVER: &str = "no VPN server is named, so nothing shows that profiles connect \
@@ -45,7 +51,11 @@ pub(crate) fn of_node(config: &Config) -> Option<Vec<VpnFinding>> {
     let has_socket = config.admin.socket.exists();
     SigningKeys::load(config.keys.signing.as_deref().filter(|_| has_socket)?, None).ok()?;
     let node = AdminClient::open(config, None, &PassphraseArgs::default()).ok()?;
-    let NodeFindings { findings } = node.get("status").ok()?;
+    let (answer, answered) = mpsc::channel();
+    thread::Builder::new()
+        .spawn(move || answer.send(node.get::<NodeFindings>("status").ok()).is_ok())
+        .ok()?;
+    let NodeFindings { findings } = answered.recv_timeout(ANSWER_WITHIN).ok()??;
     let known = findings.into_iter().filter_map(|finding| {
         Some(VpnFinding {
             name: FindingName::of(&finding.name)?,

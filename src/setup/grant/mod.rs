@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use self::needs::{Needs, ServerSecrets};
-use self::reach::{Held, Unreachable, reach};
+use self::reach::{OpenEntry, Unreachable, reach};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::humanize::counted;
@@ -83,7 +83,7 @@ fn plan(
     user: u32,
     needs: &Needs,
     secrets: &ServerSecrets,
-) -> Result<(Vec<Held>, Held), String> {
+) -> Result<(Vec<OpenEntry>, OpenEntry), String> {
     let (dirs, file) = reach(path, user).map_err(|error| error.to_string())?;
     if !needs.own.contains(path) && secrets.has_key_in(&file.path()) {
         return Err(SERVERS_KEY.to_owned());
@@ -146,7 +146,7 @@ fn grant_to(
     Ok((remarks, files.cloned().chain(dirs).collect()))
 }
 
-fn allow(account: &Account, held: &Held, bits: u16) -> io::Result<()> {
+fn allow(account: &Account, held: &OpenEntry, bits: u16) -> io::Result<()> {
     let acl = held.acl();
     if acl.allows(account.user, &account.groups, bits) {
         return Ok(());

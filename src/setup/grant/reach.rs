@@ -32,12 +32,12 @@ pub(super) enum Unreachable {
 }
 
 /// A file or directory that is held open.
-pub(super) struct Held {
+pub(super) struct OpenEntry {
     file: File,
     pub(super) data: Metadata,
 }
 
-impl Held {
+impl OpenEntry {
     fn open(dir: Option<&Self>, name: &Path) -> io::Result<Self> {
         let flags = OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let file = File::from(match dir {
@@ -67,13 +67,13 @@ fn parts(path: &Path) -> impl Iterator<Item = OsString> {
 /// The path must then end at a file of that user, who could give the access anyway, or at one that
 /// root has put there, as easy-rsa does: with one name, and behind no link of that user. The user
 /// `node` gets no file of root in this way.
-pub(super) fn reach(path: &Path, node: u32) -> Result<(Vec<Held>, Held), Unreachable> {
+pub(super) fn reach(path: &Path, node: u32) -> Result<(Vec<OpenEntry>, OpenEntry), Unreachable> {
     let is_admin = |user: u32| user == 0 || user == geteuid().as_raw();
     let mut todo: Vec<_> = parts(&absolute(path)?).collect();
-    let (mut dirs, mut here) = (Vec::new(), Held::open(None, Path::new("/"))?);
+    let (mut dirs, mut here) = (Vec::new(), OpenEntry::open(None, Path::new("/"))?);
     let (mut keeper, mut is_diverted, mut links) = (None, false, 0);
     while let Some(name) = todo.pop() {
-        let next = Held::open(Some(&here), Path::new(&name))?;
+        let next = OpenEntry::open(Some(&here), Path::new(&name))?;
         let is_sticky = here.data.mode() & STICKY != 0;
         let owners = [Some(here.data.uid()), is_sticky.then(|| next.data.uid())];
         for owner in owners.into_iter().flatten().filter(|owner| !is_admin(*owner)) {

@@ -6,7 +6,7 @@ use super::template::ClientTemplate;
 use crate::profile::server::syntax::ConfigOption;
 use crate::vpn::server::{
     Compression, ControlChannelKey, ControlChannelKind, DeviceType, VpnProtocol, VpnServer,
-    key_digest,
+    compresses, key_digest,
 };
 
 /// The groups that every client offers, in each of their spellings.
@@ -132,20 +132,17 @@ fn fit_compression(template: &mut ClientTemplate, server: &VpnServer) {
         None => None,
     };
     let own = template.last(&names).map(|own| (own.name(), own.arg(0)));
-    let fits = if options.pushes_compression {
-        // A client takes a pushed algorithm only if its own lines allow compression.
-        let compresses = |line: (&str, Option<&str>)| {
-            !matches!(line, ("compress", None) | (_, Some("no" | "stub" | "stub-v2")))
-        };
-        !needed.is_some_and(compresses)
-            || own.is_some_and(compresses)
+    let fits = if options.pushed_compression.is_some() {
+        options.pushed_algorithm().is_none()
+            || own.is_some_and(|(name, argument)| compresses(name, argument))
             || template.last(&["allow-compression"]).is_some()
     } else {
         let [own, needed] = [own, needed].map(|line| framing(line?.0, line?.1));
         own == needed
     };
     if !fits {
-        template.set(&names, compression(server), "both sides must frame packets alike");
+        let line = options.pushed_algorithm().map(str::to_owned).or_else(|| compression(server));
+        template.set(&names, line, "both sides must frame packets alike");
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;
-use super::x509::{Cert, RevocationList, SERVER_AUTH};
+use super::x509::{Cert, SERVER_AUTH, ServerCrl};
 use crate::os::{durable, input};
 use crate::token::UnixSeconds;
 
@@ -39,7 +39,7 @@ pub(super) fn signs_servers(authority: &Cert, file: &Path, now: UnixSeconds) -> 
 pub(super) fn of_others(side: &ServerSide<'_>, authority: &Cert) -> Vec<VpnFinding> {
     let own = authority.common_name();
     let others = side.lists.iter().filter(|list| !list.may_be_of(authority));
-    let names = others.filter_map(RevocationList::issuer_name);
+    let names = others.filter_map(ServerCrl::issuer_name);
     let names = names.filter(|name| name.starts_with("jeton CA") || own.as_ref() == Some(name));
     let finding = |name: String| {
         let cause = format!(

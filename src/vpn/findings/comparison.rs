@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::finding::{FindingName, VpnFinding};
-use super::pair::{Calendar, ClientSide, Pair, ServerSide};
+use super::pair::{Calendar, ClientSide, Pairing, ServerSide};
 use super::survey::Survey;
 use super::transport::Fit;
 use super::{ending, login, negotiation, transport, trust};
@@ -50,7 +50,7 @@ fn with_server(
     side: &ServerSide<'_>,
     calendar: &Calendar,
 ) -> Vec<VpnFinding> {
-    let pair = Pair { client, side, server: side.server, calendar };
+    let pair = Pairing { client, side, server: side.server, calendar };
     let found = transport::findings(&pair)
         .chain(negotiation::findings(&pair))
         .chain(trust::findings(&pair))

@@ -4,13 +4,13 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use super::finding::{FindingName, VpnFinding};
-use super::pair::{Calendar, Pair, ServerSide};
-use super::survey::{CrlObstacle, FileStamp, Survey};
-use super::x509::{Cert, RevocationList, lists_in};
-use crate::os::acl::{ENTER, READ};
+use super::pair::{Calendar, Pairing, ServerSide};
+use super::survey::{FileObstacle, FileStamp, Survey};
+use super::x509::{Cert, ServerCrl, lists_in};
+use crate::os::acl::READ;
 use crate::os::input;
 use crate::text::shell;
-use crate::vpn::server::{ControlChannelKind, CrlVerify, VpnServer};
+use crate::vpn::server::{ConfigLine, ControlChannelKind, CrlVerify, VpnServer};
 
 /// Where `jeton gate` looks for its rules.
 pub(crate) const GATE_RULES: &str = "/var/cache/jeton/gate.rules";
@@ -36,7 +36,7 @@ pub(crate) enum Ending<'a> {
 pub(crate) fn of_ending(survey: &Survey, ending: Ending<'_>) -> Vec<VpnFinding> {
     let found = match ending {
         Ending::Certificates => crl_verify(&survey.server).or_else(|| unreadable(survey)),
-        Ending::Keys { rules } => gate(&survey.server, rules),
+        Ending::Keys { rules } => gate(survey, rules),
     };
     found.map(|finding| finding.at(&survey.server.file)).into_iter().collect()
 }
@@ -81,14 +81,14 @@ pub(super) fn open_up(server: &VpnServer, place: &Path) -> String {
 pub(super) fn unreadable(survey: &Survey) -> Option<VpnFinding> {
     let (server, file) = (&survey.server, survey.server.crl_file()?.display());
     let (cause, remedy) = match survey.crl_obstacle.as_ref()? {
-        CrlObstacle::Missing => (
+        FileObstacle::Missing => (
             format!(
                 "{file} does not exist, so the server learns of no revocation, and does not \
                  start again"
             ),
             format!("run {}", ServerSide::of(survey).new_list()),
         ),
-        CrlObstacle::Closed(place) => {
+        FileObstacle::Closed(place) => {
             let user = &server.user.as_ref()?.value;
             let effect = if place.is_dir() {
                 "learns of no revocation"
@@ -104,60 +104,51 @@ pub(super) fn unreadable(survey: &Survey) -> Option<VpnFinding> {
     Some(VpnFinding::fault(FindingName::CrlUnreadable, cause, remedy))
 }
 
-/// Returns a path of the running server as this machine sees it.
-fn outside(server: &VpnServer, path: &str) -> PathBuf {
-    match &server.chroot {
-        Some(jail) => jail.value.join(path.trim_start_matches('/')),
-        None => server.directory.join(path),
-    }
+/// Returns why the server cannot run the program of the line at `place`, as a finding of this
+/// `name`.
+pub(super) fn cannot_run(
+    survey: &Survey,
+    place: &ConfigLine,
+    name: FindingName,
+) -> Option<VpnFinding> {
+    let server = &survey.server;
+    let (why, remedy) = if server.gate.script_security.as_ref().is_none_or(|level| level.value < 2)
+    {
+        let file = server.file.display();
+        let remedy = format!("add `script-security 2` to {file}, and restart the server");
+        ("`script-security` is below 2".to_owned(), remedy)
+    } else {
+        match survey.program_obstacles.iter().find(|(line, ..)| line == place)? {
+            (_, program, FileObstacle::Missing) => (
+                format!("{} does not exist", program.display()),
+                "correct the path there, and restart the server".to_owned(),
+            ),
+            (_, _, FileObstacle::Closed(closed)) => {
+                let of_file = || format!("run `chmod 755 {}`", shell::path(closed));
+                let remedy = if closed.is_dir() { open_up(server, closed) } else { of_file() };
+                (format!("its user has no access to {}", closed.display()), remedy)
+            }
+        }
+    };
+    let cause =
+        format!("the server cannot run the command at {place}, so it refuses clients: {why}");
+    Some(VpnFinding::stop(name, cause, remedy))
 }
 
-/// Returns why the server cannot run the command of `tls-crypt-v2-verify`. It then refuses every
-/// key.
-fn cannot_run(server: &VpnServer) -> Option<VpnFinding> {
-    let command = server.gate.command.as_ref()?;
-    let stop = |why: String, remedy: String| {
-        let cause = format!(
-            "the server cannot run the command at {}, so it refuses every client: {why}",
-            command.place
-        );
-        Some(VpnFinding::stop(FindingName::GateCannotRun, cause, remedy))
-    };
-    if server.gate.script_security.as_ref().is_none_or(|level| level.value < 2) {
-        let remedy =
-            format!("add `script-security 2` to {}, and restart the server", server.file.display());
-        return stop("`script-security` is below 2".to_owned(), remedy);
-    }
-    // A server in a container has programs of its own.
-    let named = command.value.first().filter(|_| server.mounted_at.is_none())?;
-    let program = outside(server, named);
-    if matches!(program.try_exists(), Ok(false)) {
-        let why = format!("{} does not exist", program.display());
-        return stop(why, "correct the path there, and restart the server".to_owned());
-    }
-    let start = if named.starts_with('/') || server.chroot.is_some() {
-        Survey::root(server)
-    } else {
-        &server.directory
-    };
-    let place = Survey::account(server)?.obstacle(&program, start, ENTER)?;
-    let remedy = if place.is_dir() {
-        open_up(server, &place)
-    } else {
-        format!("run `chmod 755 {}`", shell::path(&place))
-    };
-    stop(format!("its user has no access to {}", place.display()), remedy)
+fn cannot_verify(survey: &Survey) -> Option<VpnFinding> {
+    cannot_run(survey, &survey.server.gate.command.as_ref()?.place, FindingName::GateCannotRun)
 }
 
 /// Returns the finding of a profile with a tls-crypt-v2 key, whatever the command is for.
-pub(super) fn of_verify_command(pair: &Pair<'_>) -> Option<VpnFinding> {
+pub(super) fn of_verify_command(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let has_key = pair.client.wrapping_key.is_some() || pair.client.options.has("tls-crypt-v2");
-    cannot_run(pair.server).filter(|_| has_key)
+    cannot_verify(pair.side.survey).filter(|_| has_key)
 }
 
-fn gate(server: &VpnServer, written: Option<&Path>) -> Option<VpnFinding> {
+fn gate(survey: &Survey, written: Option<&Path>) -> Option<VpnFinding> {
+    let server = &survey.server;
     server.control_key(ControlChannelKind::CryptV2)?;
-    if let Some(finding) = cannot_run(server) {
+    if let Some(finding) = cannot_verify(survey) {
         return Some(finding);
     }
     let Some(command) = server.gate.command.as_ref().filter(|_| server.asks_gate()) else {
@@ -192,7 +183,7 @@ pub(crate) fn gate_rules(server: &VpnServer) -> Option<PathBuf> {
         Some(inside) => {
             Some(server.file.parent()?.join(Path::new(named).strip_prefix(inside).ok()?))
         }
-        None => Some(outside(server, named)),
+        None => Some(Survey::outside(server, named)),
     }
 }
 
@@ -233,9 +224,9 @@ pub(super) fn of_other_file(
 ) -> Option<VpnFinding> {
     let read = side.server.crl_file().filter(|_| side.survey.lists.is_some())?;
     let stamp = FileStamp::of(written);
-    let lists = RevocationList::decode(&lists_in(&input::bytes(written, input::LIST_MAX).ok()?));
-    let newest = RevocationList::of(&lists, authority, calendar.now)?;
-    let known = RevocationList::of(&side.lists, authority, calendar.now);
+    let lists = ServerCrl::decode(&lists_in(&input::bytes(written, input::LIST_MAX).ok()?));
+    let newest = ServerCrl::of(&lists, authority, calendar.now)?;
+    let known = ServerCrl::of(&side.lists, authority, calendar.now);
     let serials: Option<HashSet<_>> = known.map(|list| list.serials().collect());
     if serials.as_ref().is_some_and(|known| newest.serials().all(|serial| known.contains(serial))) {
         return None;

@@ -117,6 +117,10 @@ impl Examiner<'_> {
             Ok(source) => {
                 let samples = self.samples(source, &sides, issued.as_ref(), &calendar, &mut result);
                 result.add_samples(&samples);
+                let is_plain = issued.as_ref().is_some_and(|issued| issued.has_plain_name);
+                result.findings.extend(
+                    surveys.iter().filter(|_| is_plain).filter_map(|survey| self.shut_out(survey)),
+                );
                 self.endings(source, &sides, issued.as_ref(), &calendar, &mut result);
             }
             Err(error) => result.findings.push(unreadable_profiles(error)),
@@ -211,6 +215,21 @@ impl Examiner<'_> {
         let watched = survey.stamps.iter().map(|stamp| stamp.path.as_path());
         result.stamps.extend(watched.chain(survey.older_process.as_deref()).map(FileStamp::of));
         Some((survey, is_current))
+    }
+
+    /// Returns the warning that `client-config-dir` keeps out the user, or users without a file.
+    fn shut_out(&self, survey: &Survey) -> Option<VpnFinding> {
+        let finding = match self.sampling {
+            Sampling::Only(user) => login::disabled(survey, user.as_str())?,
+            Sampling::First(_) => {
+                let admission = login::admission(survey, true);
+                admission.names.filter(BTreeSet::is_empty)?;
+                let cause = "`ccd-exclusive` or `verify-x509-name` admits no user";
+                let remedy = "give each user a file in `client-config-dir`; it may be empty";
+                VpnFinding::warning(FindingName::UserNotAdmitted, cause, remedy)
+            }
+        };
+        Some(finding.into_warning().at(&survey.server.file))
     }
 
     fn users(&self, source: &dyn ProfileSource) -> Result<Vec<UserName>, ProfileError> {

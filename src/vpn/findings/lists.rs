@@ -4,17 +4,17 @@
 //! Source: OpenVPN 2.6, `verify_callback`, `tls_verify_crl_missing` and `tls_ctx_reload_crl`.
 
 use super::finding::{FindingName, VpnFinding};
-use super::pair::Pair;
-use super::survey::CrlObstacle;
-use super::x509::{Cert, RevocationList};
+use super::pair::Pairing;
+use super::survey::FileObstacle;
+use super::x509::{Cert, ServerCrl};
 use super::{authority, ending};
 use crate::vpn::server::CrlVerify;
 
 /// Returns why the server has no list at all, with which it refuses every client.
-pub(super) fn missing(pair: &Pair<'_>) -> Option<VpnFinding> {
+pub(super) fn missing(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let survey = pair.side.survey;
     let crl = pair.server.crl.as_ref()?;
-    if let Some(CrlObstacle::Closed(place)) = &survey.crl_obstacle {
+    if let Some(FileObstacle::Closed(place)) = &survey.crl_obstacle {
         // It has dropped its lists if it could see that the file changed.
         let is_dropped = survey.is_crl_newer && !place.is_dir();
         let finding = ending::unreadable(survey)?;
@@ -31,13 +31,13 @@ pub(super) fn missing(pair: &Pair<'_>) -> Option<VpnFinding> {
 }
 
 /// Returns the findings of the lists of the authorities in a client's chain.
-pub(super) fn of_chain(pair: &Pair<'_>, chain: &[&Cert]) -> Vec<VpnFinding> {
+pub(super) fn of_chain(pair: &Pairing<'_>, chain: &[&Cert]) -> Vec<VpnFinding> {
     let (client, side) = (pair.client, pair.side);
     let mut found = Vec::new();
     for (depth, certificate) in chain.iter().enumerate() {
         let is_leaf = client.leaf.as_ref() == Some(*certificate);
         let issuer = chain.get(depth + 1).unwrap_or(certificate);
-        let list = RevocationList::of(&side.lists, issuer, pair.calendar.now);
+        let list = ServerCrl::of(&side.lists, issuer, pair.calendar.now);
         if list.is_some_and(|list| list.has(certificate))
             || side.survey.revoked_serials.contains(&certificate.decimal_serial())
         {
@@ -65,9 +65,9 @@ pub(super) fn of_chain(pair: &Pair<'_>, chain: &[&Cert]) -> Vec<VpnFinding> {
     found
 }
 
-fn list_of(pair: &Pair<'_>, authority: &Cert) -> Option<VpnFinding> {
+fn list_of(pair: &Pairing<'_>, authority: &Cert) -> Option<VpnFinding> {
     let (side, calendar) = (pair.side, pair.calendar);
-    let list = RevocationList::of(&side.lists, authority, calendar.now)?;
+    let list = ServerCrl::of(&side.lists, authority, calendar.now)?;
     let is_own = pair.client.issued.is_some_and(|issued| issued.authority == *authority);
     let remedy = if is_own {
         "start `jeton enforce`, which writes that list anew".to_owned()

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::ending::open_up;
+use super::ending::{cannot_run, open_up};
 use super::finding::{FindingName, VpnFinding};
-use super::pair::{Pair, some_of};
+use super::pair::{Pairing, some_of};
 use super::survey::Survey;
 use crate::redeem::NameAdmission;
 
@@ -21,7 +21,7 @@ const SCRIPTS: [&str; 7] = [
     "tls-verify",
 ];
 
-pub(super) fn findings(pair: &Pair<'_>) -> impl Iterator<Item = VpnFinding> {
+pub(super) fn findings(pair: &Pairing<'_>) -> impl Iterator<Item = VpnFinding> {
     [
         password(pair),
         certificate(pair),
@@ -34,7 +34,7 @@ pub(super) fn findings(pair: &Pair<'_>) -> impl Iterator<Item = VpnFinding> {
     .flatten()
 }
 
-fn password(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn password(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (login, asks) = (&pair.server.login, pair.client.options.has("auth-user-pass"));
     match &login.checker {
         Some(checker) if !asks && login.password_optional.is_none() => Some(VpnFinding::stop(
@@ -54,7 +54,7 @@ fn password(pair: &Pair<'_>) -> Option<VpnFinding> {
     }
 }
 
-fn certificate(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn certificate(pair: &Pairing<'_>) -> Option<VpnFinding> {
     (!pair.client.has_certificate() && pair.server.login.certificate_optional.is_none()).then(
         || {
             VpnFinding::stop(
@@ -67,26 +67,19 @@ fn certificate(pair: &Pair<'_>) -> Option<VpnFinding> {
 }
 
 /// Returns the finding of a script that has to admit each client, and that the server may not run.
-fn script(pair: &Pair<'_>) -> Option<VpnFinding> {
-    const DECIDING: [&str; 3] = ["auth-user-pass-verify", "client-connect", "tls-verify"];
-    let server = pair.server;
-    if server.gate.script_security.as_ref().is_some_and(|level| level.value >= 2) {
-        return None;
-    }
-    let rule = server.name_rules.iter().find(|rule| DECIDING.contains(&rule.option.as_str()))?;
-    let finding = VpnFinding::stop(
-        FindingName::ScriptCannotRun,
-        format!("the server may not run `{}` ({}), so it refuses clients", rule.option, rule.place),
-        format!("add `script-security 2` to {}, and restart the server", server.file.display()),
-    );
-    // The unit that will start it may allow scripts.
-    let is_certain =
-        pair.side.survey.started_at.is_some() && server.login.password_optional.is_none();
+fn script(pair: &Pairing<'_>) -> Option<VpnFinding> {
+    let (survey, server) = (pair.side.survey, pair.server);
+    let mut scripts = server.name_rules.iter().filter(|rule| rule.program.is_some());
+    let finding =
+        scripts.find_map(|rule| cannot_run(survey, &rule.place, FindingName::ScriptCannotRun))?;
+    // The unit that will start it may allow scripts, and no script checks a password that is not
+    // sent.
+    let is_certain = survey.started_at.is_some() && server.login.password_optional.is_none();
     Some(if is_certain { finding } else { finding.into_warning() })
 }
 
 /// Returns the finding of files in `client-config-dir` that the server takes for missing.
-fn closed_file(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn closed_file(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let place = pair.side.survey.closed_client_file.as_ref()?;
     let is_exclusive = pair.server.ccd_exclusive.is_some();
     let effect = if is_exclusive { "refuses those users" } else { "ignores those rules" };
@@ -115,7 +108,7 @@ fn is_of_user(name: &str) -> bool {
 }
 
 /// Returns the rules that a name such as `alice.4f3c2a10` escapes.
-fn per_download(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn per_download(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (survey, server) = (pair.side.survey, pair.server);
     pair.client.issued.filter(|issued| !issued.has_plain_name && is_by_certificate(survey))?;
     let name = FindingName::NameRulesBypassed;
@@ -149,7 +142,7 @@ fn per_download(pair: &Pair<'_>) -> Option<VpnFinding> {
 }
 
 /// Returns why `client-config-dir` keeps out the certificate that is in a profile.
-fn own_file(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn own_file(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (survey, server) = (pair.side.survey, pair.server);
     let name = pair.client.leaf.as_ref().filter(|_| is_by_certificate(survey))?.common_name()?;
     let files = survey.client_files.as_ref()?;
@@ -165,15 +158,7 @@ fn own_file(pair: &Pair<'_>) -> Option<VpnFinding> {
             "create that file, so that the server can read it; it may be empty",
         ));
     }
-    // The profile is good, and connects as soon as the line is gone.
-    (*own.or_else(|| files.get("DEFAULT"))?).then(|| {
-        let cause = format!("the user's file in {dir} says `disable`");
-        VpnFinding::fault(
-            FindingName::UserNotAdmitted,
-            cause,
-            "remove that line to let the user in",
-        )
-    })
+    disabled(survey, &name.replace('/', "_"))
 }
 
 /// Returns the users whose issued certificates the server takes.
@@ -210,4 +195,19 @@ pub(super) fn admission(survey: &Survey, has_plain_name: bool) -> NameAdmission 
         cause: format!("{name}: the server takes only users {}", causes.join(" and ")),
         ..admission
     }
+}
+
+/// Returns the finding of a user whose file says `disable`.
+pub(super) fn disabled(survey: &Survey, user: &str) -> Option<VpnFinding> {
+    let files = survey.client_files.as_ref().filter(|_| is_by_certificate(survey))?;
+    let dir = survey.server.client_config_dir.as_ref()?.value.display();
+    // The profile is good, and connects as soon as the line is gone.
+    (*files.get(user).or_else(|| files.get("DEFAULT"))?).then(|| {
+        let cause = format!("the user's file in {dir}, or else `DEFAULT` there, says `disable`");
+        VpnFinding::fault(
+            FindingName::UserNotAdmitted,
+            cause,
+            "remove that line to let the user in",
+        )
+    })
 }

@@ -4,7 +4,7 @@
 //! Source: OpenVPN 2.6, `ssl_ncp.c`, `ssl_openssl.c` and `tls_crypt.c`.
 
 use super::finding::{FindingName, VpnFinding};
-use super::pair::{Pair, ServerSide};
+use super::pair::{Pairing, ServerSide};
 use super::x509::Cert;
 use crate::ca::KeyCurve;
 use crate::os::input;
@@ -17,9 +17,11 @@ const SUITES: &str = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AE
 /// The minor version of TLS 1.3.
 const TLS_1_3: u8 = 3;
 
-pub(super) fn findings(pair: &Pair<'_>) -> impl Iterator<Item = VpnFinding> {
+pub(super) fn findings(pair: &Pairing<'_>) -> impl Iterator<Item = VpnFinding> {
     let tls = match tls_version(pair) {
-        Ok(version) => [suites(pair, version), groups(pair, version)],
+        Ok(version) => {
+            [suites(pair, version).or_else(|| suites_of_key(pair, version)), groups(pair, version)]
+        }
         Err(finding) => [Some(finding), None],
     };
     [control_key(pair), ciphers(pair)].into_iter().chain(tls).flatten()
@@ -41,7 +43,7 @@ fn digest_name(name: &str) -> String {
     name.to_ascii_uppercase().replace("RSA-", "").replace("SHA2-", "SHA").replace('-', "")
 }
 
-fn ciphers(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn ciphers(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (client, wanted) = (pair.client, pair.server.data_ciphers());
     let own = offered(&client.options);
     let Some(cipher) = wanted.iter().find(|cipher| own.contains(cipher)) else {
@@ -69,7 +71,7 @@ fn highest_tls(server: &VpnServer) -> u8 {
 }
 
 /// Returns the minor version of TLS that both agree on.
-fn tls_version(pair: &Pair<'_>) -> Result<u8, VpnFinding> {
+fn tls_version(pair: &Pairing<'_>) -> Result<u8, VpnFinding> {
     let own = |name| pair.client.options.value(&[name])?.strip_prefix("1.")?.parse::<u8>().ok();
     let (own_min, own_max) =
         (own("tls-version-min").unwrap_or(2), own("tls-version-max").unwrap_or(TLS_1_3));
@@ -91,7 +93,7 @@ fn tls_version(pair: &Pair<'_>) -> Result<u8, VpnFinding> {
     Err(VpnFinding::stop(FindingName::TlsDiffers, cause, pair.client.write(&line)))
 }
 
-fn suites(pair: &Pair<'_>, version: u8) -> Option<VpnFinding> {
+fn suites(pair: &Pairing<'_>, version: u8) -> Option<VpnFinding> {
     let (client, negotiation) = (pair.client, &pair.server.negotiation);
     let (option, wanted, default) = if version == TLS_1_3 {
         ("tls-ciphersuites", &negotiation.tls_suites, Some(SUITES))
@@ -116,6 +118,28 @@ fn suites(pair: &Pair<'_>, version: u8) -> Option<VpnFinding> {
             client.write(&format!("{option} {wanted}")),
         )
     })
+}
+
+/// Returns the finding of suites that are all for another kind of key than the server has. Up to
+/// TLS 1.2, a suite names that kind.
+fn suites_of_key(pair: &Pairing<'_>, version: u8) -> Option<VpnFinding> {
+    let own = pair.side.certificates.as_ref()?.first().filter(|_| version < TLS_1_3)?;
+    let (kind, other) = match (own.curve(), own.has_rsa_key()) {
+        (Some(_), _) => ("ECDSA", "RSA"),
+        (None, true) => ("RSA", "ECDSA"),
+        (None, false) => return None,
+    };
+    let is_unfit = |list: &str| list.split(':').all(|suite| suite.contains(&format!("-{other}-")));
+    let of_server = pair.server.negotiation.tls_ciphers.as_ref();
+    let remedy = match of_server.filter(|list| is_unfit(&list.value.join(":"))) {
+        Some(list) => format!("remove `tls-cipher` at {}, and restart the server", list.place),
+        None if is_unfit(pair.client.options.value(&["tls-cipher"])?) => {
+            pair.client.remove("tls-cipher")
+        }
+        None => return None,
+    };
+    let cause = format!("`tls-cipher` has only suites for {other}, but the server's key is {kind}");
+    Some(VpnFinding::stop(FindingName::TlsDiffers, cause, remedy))
 }
 
 /// Returns one spelling for the names of a group.
@@ -157,7 +181,7 @@ pub(super) fn curve_for(servers: &[ServerSide<'_>]) -> KeyCurve {
     find(false).or_else(|| find(true)).unwrap_or(KeyCurve::Ed25519)
 }
 
-fn groups(pair: &Pair<'_>, version: u8) -> Option<VpnFinding> {
+fn groups(pair: &Pairing<'_>, version: u8) -> Option<VpnFinding> {
     let client = pair.client;
     let wanted = groups_of(pair.server);
     let own: Option<Vec<_>> =
@@ -199,7 +223,7 @@ fn groups(pair: &Pair<'_>, version: u8) -> Option<VpnFinding> {
 }
 
 /// Returns how to give profiles the server's key.
-fn key_remedy(pair: &Pair<'_>, key: &ControlChannelKey) -> String {
+fn key_remedy(pair: &Pairing<'_>, key: &ControlChannelKey) -> String {
     let setting = match key.kind {
         ControlChannelKind::Auth => "tls_auth",
         ControlChannelKind::Crypt => "tls_crypt",
@@ -215,7 +239,7 @@ fn key_remedy(pair: &Pair<'_>, key: &ControlChannelKey) -> String {
     )
 }
 
-fn control_key(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn control_key(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (client, server) = (pair.client, pair.server);
     if client.options.varies(&["tls-auth", "tls-crypt", "tls-crypt-v2"]) {
         return None;
@@ -257,7 +281,7 @@ fn control_key(pair: &Pair<'_>) -> Option<VpnFinding> {
     direction(pair, key)
 }
 
-fn direction(pair: &Pair<'_>, key: &ControlChannelKey) -> Option<VpnFinding> {
+fn direction(pair: &Pairing<'_>, key: &ControlChannelKey) -> Option<VpnFinding> {
     let client = pair.client;
     if key.kind != ControlChannelKind::Auth || client.options.varies(&["key-direction"]) {
         return None;

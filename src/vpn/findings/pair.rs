@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::path::Path;
 
 use super::survey::Survey;
-use super::x509::{Cert, RevocationList};
+use super::x509::{Cert, ServerCrl};
 use crate::profile::{ClientOptions, ClientRemote};
 use crate::text::shell;
 use crate::token::UnixSeconds;
@@ -50,7 +50,7 @@ pub(super) struct ServerSide<'a> {
     pub(super) authorities: Option<Vec<Cert>>,
     /// Its own certificate first.
     pub(super) certificates: Option<Vec<Cert>>,
-    pub(super) lists: Vec<RevocationList>,
+    pub(super) lists: Vec<ServerCrl>,
 }
 
 impl<'a> ServerSide<'a> {
@@ -60,7 +60,7 @@ impl<'a> ServerSide<'a> {
             server: &survey.server,
             authorities: survey.authorities.as_deref().and_then(Cert::decode),
             certificates: survey.certificates.as_deref().and_then(Cert::decode),
-            lists: RevocationList::decode(survey.lists.as_deref().unwrap_or_default()),
+            lists: ServerCrl::decode(survey.lists.as_deref().unwrap_or_default()),
         }
     }
 
@@ -150,7 +150,7 @@ impl ClientSide<'_> {
 }
 
 /// What a check gets.
-pub(super) struct Pair<'a> {
+pub(super) struct Pairing<'a> {
     pub(super) client: &'a ClientSide<'a>,
     pub(super) side: &'a ServerSide<'a>,
     pub(super) server: &'a VpnServer,

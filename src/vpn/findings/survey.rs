@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::running::ServerProcess;
 use super::x509::{certificates_in, lists_in};
 use crate::os::account::Account;
-use crate::os::acl::READ;
+use crate::os::acl::{ENTER, READ};
 use crate::os::input;
 use crate::profile::revoked_users;
 use crate::token::UnixSeconds;
@@ -51,9 +51,9 @@ impl FileStamp {
     }
 }
 
-/// Why a server cannot read a file of lists.
+/// Why a running server cannot use a file.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) enum CrlObstacle {
+pub(super) enum FileObstacle {
     Missing,
     /// Its user may not open this file, or enter this directory.
     Closed(PathBuf),
@@ -81,7 +81,7 @@ pub(crate) struct Survey {
     /// Its own certificate, and those that it sends with it.
     pub(super) certificates: Option<Vec<String>>,
     pub(super) lists: Option<Vec<String>>,
-    pub(super) crl_obstacle: Option<CrlObstacle>,
+    pub(super) crl_obstacle: Option<FileObstacle>,
     /// Whether the file of lists was written after its process started.
     pub(super) is_crl_newer: bool,
     /// The names in the directory of `crl-verify DIR dir`.
@@ -93,6 +93,10 @@ pub(crate) struct Survey {
     /// The first file or directory there that the server's user cannot open. Such files count as
     /// missing.
     pub(super) closed_client_file: Option<PathBuf>,
+    /// The same for `capath`, which the server reads when a client connects.
+    pub(super) closed_authority_file: Option<PathBuf>,
+    /// The lines whose programs it cannot run, each with the program.
+    pub(super) program_obstacles: Vec<(ConfigLine, PathBuf, FileObstacle)>,
     /// The PKI of its authority, if that is in a usual place.
     pub(crate) pki: Option<PathBuf>,
     /// The names all of whose certificates are revoked there.
@@ -133,6 +137,7 @@ impl Survey {
         survey.read_lists(&server);
         survey.read_authority_directory(&server);
         survey.read_client_files(&server);
+        survey.check_programs(&server);
         survey.read_pki(&server);
         Self { server, ..survey }
     }
@@ -146,6 +151,39 @@ impl Survey {
     /// Returns the directory that is `/` for the running server.
     pub(super) fn root(server: &VpnServer) -> &Path {
         server.chroot.as_ref().map_or_else(|| Path::new("/"), |jail| &jail.value)
+    }
+
+    /// Returns a path of the running server as this machine sees it.
+    pub(super) fn outside(server: &VpnServer, path: &str) -> PathBuf {
+        match &server.chroot {
+            Some(jail) => jail.value.join(path.trim_start_matches('/')),
+            None => server.directory.join(path),
+        }
+    }
+
+    /// Returns the place that keeps the server's user from the access `bits` to `path`. A path
+    /// below the working directory counts as relative.
+    fn closed(&mut self, server: &VpnServer, path: &Path, bits: u16) -> Option<PathBuf> {
+        let is_below = server.chroot.is_none() && path.starts_with(&server.directory);
+        let start = if is_below { &server.directory } else { Self::root(server) };
+        let closed = Self::account(server)?.obstacle(path, start, bits)?;
+        self.stamps.push(FileStamp::of(&closed));
+        Some(closed)
+    }
+
+    /// Looks at the programs that have to admit each client. A server in a container has its own.
+    fn check_programs(&mut self, server: &VpnServer) {
+        let scripts = server.name_rules.iter().map(|rule| (&rule.place, rule.program.as_ref()));
+        let gate = server.gate.command.iter().map(|line| (&line.place, line.value.first()));
+        for (place, named) in scripts.chain(gate).filter(|_| server.mounted_at.is_none()) {
+            let Some(program) = named.map(|named| Self::outside(server, named)) else { continue };
+            self.stamps.push(FileStamp::of(&program));
+            let obstacle = match program.try_exists() {
+                Ok(false) => Some(FileObstacle::Missing),
+                Ok(true) | Err(_) => self.closed(server, &program, ENTER).map(FileObstacle::Closed),
+            };
+            self.program_obstacles.extend(obstacle.map(|why| (place.clone(), program, why)));
+        }
     }
 
     fn note<T>(&mut self, path: &Path, read: impl FnOnce() -> io::Result<T>) -> Option<T> {
@@ -195,6 +233,10 @@ impl Survey {
                 .is_some_and(|(hash, _)| hash.len() == 8 && u32::from_str_radix(hash, 16).is_ok())
         };
         for name in names.iter().filter(is_hashed) {
+            if let Some(closed) = self.closed(server, &dir.join(name), READ) {
+                self.closed_authority_file.get_or_insert(closed);
+                continue;
+            }
             let Some(pem) = self.read(&dir.join(name)) else {
                 self.authorities = None;
                 continue;
@@ -216,7 +258,7 @@ impl Survey {
             }
             Some(CrlVerify::File(file)) if matches!(file.try_exists(), Ok(false)) => {
                 self.stamps.push(FileStamp::of(file));
-                self.crl_obstacle = Some(CrlObstacle::Missing);
+                self.crl_obstacle = Some(FileObstacle::Missing);
             }
             Some(CrlVerify::File(file)) => {
                 self.lists = self.read(file).map(|pem| lists_in(&pem));
@@ -225,7 +267,7 @@ impl Survey {
                 let closed =
                     Self::account(server).and_then(|user| user.obstacle(file, start, READ));
                 self.stamps.extend(closed.as_deref().map(FileStamp::of));
-                self.crl_obstacle = closed.map(CrlObstacle::Closed);
+                self.crl_obstacle = closed.map(FileObstacle::Closed);
             }
         }
     }
@@ -238,14 +280,11 @@ impl Survey {
             return;
         }
         let Some(names) = self.names(dir) else { return };
-        let (mut files, account) = (BTreeMap::new(), Self::account(server));
-        let is_below = server.chroot.is_none() && dir.starts_with(&server.directory);
-        let start = if is_below { &server.directory } else { Self::root(server) };
+        let mut files = BTreeMap::new();
         for (at, name) in names.into_iter().enumerate() {
-            let user = account.as_ref().filter(|_| at < CLIENT_FILES_MAX);
-            if let Some(closed) = user.and_then(|user| user.obstacle(&dir.join(&name), start, READ))
+            if at < CLIENT_FILES_MAX
+                && let Some(closed) = self.closed(server, &dir.join(&name), READ)
             {
-                self.stamps.push(FileStamp::of(&closed));
                 self.closed_client_file.get_or_insert(closed);
                 continue;
             }

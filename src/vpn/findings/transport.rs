@@ -4,9 +4,11 @@
 use std::net::IpAddr;
 
 use super::finding::{FindingName, VpnFinding};
-use super::pair::{ClientSide, Pair};
+use super::pair::{ClientSide, Pairing};
 use crate::profile::ClientRemote;
-use crate::vpn::server::{Compression, DeviceType, IpFamily, VpnListener, VpnProtocol, VpnServer};
+use crate::vpn::server::{
+    Compression, DeviceType, IpFamily, VpnListener, VpnProtocol, VpnServer, compresses,
+};
 
 /// How well the remotes of a profile fit a server; the best is last.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -97,13 +99,13 @@ pub(super) fn hosts(client: &ClientSide<'_>) -> Option<VpnFinding> {
     })
 }
 
-pub(super) fn findings(pair: &Pair<'_>) -> impl Iterator<Item = VpnFinding> {
-    [route(pair), address(pair), device(pair), fragment(pair), compression(pair)]
+pub(super) fn findings(pair: &Pairing<'_>) -> impl Iterator<Item = VpnFinding> {
+    [route(pair), address(pair), device(pair), fragment(pair), mtu(pair), compression(pair)]
         .into_iter()
         .flatten()
 }
 
-fn route(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn route(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (remote, listener) =
         routes(pair.client, pair.server).max_by_key(|(remote, one)| fit_of(remote, one))?;
     let VpnListener { port, protocol, .. } = listener;
@@ -160,23 +162,29 @@ fn misses(remote: &ClientRemote, listener: &VpnListener) -> Option<String> {
     differs.then(|| local.to_string())
 }
 
-fn address(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn address(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let usable =
         routes(pair.client, pair.server).filter(|(remote, one)| fit_of(remote, one) > Fit::None);
     let missed: Option<Vec<_>> =
         usable.map(|(remote, one)| Some((remote, misses(remote, one)?))).collect();
-    let (remote, local) = missed?.into_iter().next()?;
-    Some(VpnFinding::warning(
+    let missed = missed?;
+    // No router forwards these. Over TCP, a program on the client's machine may, as stunnel does.
+    let is_lost = missed.iter().all(|(remote, _)| {
+        !remote.is_tcp() && remote.host.parse::<IpAddr>().is_ok_and(|host| host.is_loopback())
+    });
+    let (remote, local) = missed.first()?;
+    let finding = VpnFinding::stop(
         FindingName::AddressDiffers,
         format!(
             "the server listens only on {local}, but profiles connect to {} by {}",
             remote.host, remote.protocol
         ),
         format!("correct `remote` in {}, or `local` and `proto` of the server", pair.client.origin),
-    ))
+    );
+    Some(if is_lost { finding } else { finding.into_warning() })
 }
 
-fn device(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn device(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let wanted = pair
         .server
         .device
@@ -195,7 +203,7 @@ fn device(pair: &Pair<'_>) -> Option<VpnFinding> {
     })
 }
 
-fn fragment(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn fragment(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let client = pair.client;
     if client.options.varies(&["fragment"]) {
         return None;
@@ -229,10 +237,34 @@ fn framing(option: &str, argument: Option<&str>) -> Framing {
     }
 }
 
-fn compression(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn pushed_compression(pair: &Pairing<'_>) -> Option<VpnFinding> {
+    let (options, line) = (&pair.client.options, pair.server.negotiation.pushed_algorithm()?);
+    let own = options.all(&["comp-lzo", "compress"]).pop();
+    let is_taken = own.is_some_and(|(option, args)| compresses(option, args.first().copied()))
+        || options.value(&["allow-compression"]).is_some_and(|word| word != "no")
+        || options.has("compat-mode");
+    (!is_taken).then(|| {
+        let cause = format!("the server pushes `{line}`, which these profiles do not allow");
+        VpnFinding::stop(FindingName::FramingDiffers, cause, pair.client.write(line))
+    })
+}
+
+fn mtu(pair: &Pairing<'_>) -> Option<VpnFinding> {
+    const DEFAULT: u32 = 1_500;
+    let (options, negotiation) = (&pair.client.options, &pair.server.negotiation);
+    let wanted = negotiation.tun_mtu.as_ref().map_or(DEFAULT, |mtu| mtu.value);
+    let own = options.value(&["tun-mtu"]).map_or(Some(DEFAULT), |mtu| mtu.parse().ok())?;
+    (negotiation.verifies_options && own != wanted && !options.varies(&["tun-mtu"])).then(|| {
+        let cause = format!("the server has `opt-verify` and an MTU of {wanted}, profiles {own}");
+        let remedy = pair.client.write(&format!("tun-mtu {wanted}"));
+        VpnFinding::stop(FindingName::FramingDiffers, cause, remedy)
+    })
+}
+
+fn compression(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (client, negotiation) = (pair.client, &pair.server.negotiation);
     let wanted = match negotiation.compression.as_ref().map(|line| &line.value) {
-        _ if negotiation.pushes_compression => return None,
+        _ if negotiation.pushed_compression.is_some() => return pushed_compression(pair),
         Some(Compression::Migrate) => return None,
         Some(Compression::CompLzo(argument)) => Some(("comp-lzo", argument.as_deref())),
         Some(Compression::Compress(argument)) => Some(("compress", argument.as_deref())),

@@ -3,9 +3,9 @@
 //! Source: OpenVPN 2.6, `ssl_verify.c` and `ssl_verify_openssl.c`.
 
 use super::finding::{FindingName, VpnFinding};
-use super::lists;
-use super::pair::{Calendar, ClientSide, Pair};
+use super::pair::{Calendar, ClientSide, Pairing};
 use super::x509::{CLIENT_AUTH, Cert, SERVER_AUTH};
+use super::{ending, lists};
 use crate::text::shell;
 use crate::vpn::server::PemSource;
 
@@ -15,7 +15,7 @@ const ISSUED_USAGE: u32 = 0x80;
 const RENEW_AUTHORITY: &str =
     "renew that authority, and then give the server and the profiles its new certificate";
 
-pub(super) fn findings(pair: &Pair<'_>) -> Vec<VpnFinding> {
+pub(super) fn findings(pair: &Pairing<'_>) -> Vec<VpnFinding> {
     let mut found = Vec::new();
     of_server(pair, &mut found);
     if pair.client.has_certificate() && !pair.server.login.ignores_certificates {
@@ -142,7 +142,7 @@ fn fingerprints(client: &ClientSide<'_>) -> Vec<String> {
 }
 
 /// Adds why the client does not accept the server.
-fn of_server(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
+fn of_server(pair: &Pairing<'_>, found: &mut Vec<VpnFinding>) {
     let (client, side, calendar) = (pair.client, pair.side, pair.calendar);
     let Some((own, extra)) = side.certificates.as_ref().and_then(|all| all.split_first()) else {
         return;
@@ -191,11 +191,7 @@ fn of_server(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
         ),
         Some(Ok(chain)) => {
             if let Some(cause) = unfit(&chain, SERVER_AUTH, true) {
-                refuse(
-                    cause,
-                    "give the server a certificate for servers, from an authority of the PKI"
-                        .to_owned(),
-                );
+                refuse(cause, "give the server a certificate for servers from the PKI".to_owned());
             }
             let name = shell::word(&own.common_name().unwrap_or_default());
             let remedy = format!(
@@ -203,14 +199,14 @@ fn of_server(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
                 side.easyrsa()
             );
             found.extend(dates("the server's certificate", own, &remedy, calendar));
-            found.extend(
-                chain
-                    .iter()
-                    .skip(1)
-                    .filter_map(|one| authority_dates(one, RENEW_AUTHORITY, calendar)),
-            );
+            let above = chain.iter().skip(1);
+            found.extend(above.filter_map(|one| authority_dates(one, RENEW_AUTHORITY, calendar)));
         }
     }
+    of_server_name(client, own, found);
+}
+
+fn of_server_name(client: &ClientSide<'_>, own: &Cert, found: &mut Vec<VpnFinding>) {
     if let Some(args) = client.options.last(&["verify-x509-name"])
         && let Some(name) = args.first()
         && !client.options.has("x509-username-field")
@@ -226,7 +222,7 @@ fn of_server(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
 }
 
 /// Adds why the server does not accept the client.
-fn of_client(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
+fn of_client(pair: &Pairing<'_>, found: &mut Vec<VpnFinding>) {
     let (client, server) = (pair.client, pair.server);
     let leaf = client.leaf.as_ref();
     let Some(start) = leaf.or_else(|| Some(&client.issued?.authority)) else { return };
@@ -258,6 +254,11 @@ fn of_client(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
         pair.calendar.now,
     ) {
         Ok(chain) => chain,
+        Err(_) if let Some(closed) = &pair.side.survey.closed_authority_file => {
+            let cause = format!("the server's user cannot open {}", closed.display());
+            found.push(refuse(cause, ending::open_up(server, closed)));
+            return;
+        }
         Err(last) => {
             let file = match server.ca.as_ref().map(|ca| &ca.value) {
                 Some(PemSource::File(file)) => file.display().to_string(),
@@ -300,7 +301,7 @@ fn of_client(pair: &Pair<'_>, found: &mut Vec<VpnFinding>) {
 }
 
 /// Returns which line of the server asks for a key usage that the client's certificate lacks.
-fn usage(pair: &Pair<'_>) -> Option<String> {
+fn usage(pair: &Pairing<'_>) -> Option<String> {
     let (leaf, peer) = (pair.client.leaf.as_ref(), &pair.server.peer);
     let extended = peer.extended_key_usage.as_ref().filter(|wanted| {
         purpose(&wanted.value).is_some_and(|wanted| {
@@ -319,7 +320,7 @@ fn usage(pair: &Pair<'_>) -> Option<String> {
 
 /// Returns why the server refuses the name in the client's certificate. `login` has the names of
 /// certificates that are not issued yet.
-fn name(pair: &Pair<'_>) -> Option<VpnFinding> {
+fn name(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let (leaf, peer) = (pair.client.leaf.as_ref(), &pair.server.peer);
     let stop = |cause: String, remedy: &str| {
         VpnFinding::stop(FindingName::ClientNameRefused, cause, remedy)

@@ -11,6 +11,7 @@ use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
 use x509_cert::crl::TbsCertList;
 use x509_cert::der::asn1::{AnyRef, BitString, ObjectIdentifier};
 use x509_cert::der::oid::AssociatedOid as _;
+use x509_cert::der::oid::db::rfc5912::RSA_ENCRYPTION;
 use x509_cert::der::{Decode as _, Encode as _};
 use x509_cert::ext::pkix::name::DirectoryString;
 use x509_cert::ext::pkix::{
@@ -238,6 +239,10 @@ impl Cert {
         verdict().unwrap_or(true)
     }
 
+    pub(super) fn has_rsa_key(&self) -> bool {
+        self.content().subject_public_key_info().algorithm.oid == RSA_ENCRYPTION
+    }
+
     pub(super) fn has_key_of(&self, other: &Self) -> bool {
         self.content().subject_public_key_info() == other.content().subject_public_key_info()
     }
@@ -279,12 +284,12 @@ impl Cert {
 
 /// A list of revoked certificates.
 #[derive(Debug)]
-pub(super) struct RevocationList {
+pub(super) struct ServerCrl {
     der: Vec<u8>,
     content: TbsCertList,
 }
 
-impl RevocationList {
+impl ServerCrl {
     /// Decodes what [`lists_in`] returns, and leaves out what cannot be decoded.
     pub(super) fn decode(encoded: &[String]) -> Vec<Self> {
         let one = |text: &String| {

@@ -103,7 +103,14 @@ pub(super) fn name_rules(list: &OptionList) -> Vec<NameRule> {
         "x509-username-field" => !is_common_name(option),
         name => may_key_on_name(name),
     };
+    let program = |option: &ConfigOption| {
+        let admits =
+            ["auth-user-pass-verify", "client-connect", "tls-verify"].contains(&option.name());
+        let words = admits.then(|| split_words(option.value().as_bytes()).unwrap_or_default())?;
+        words.first().map(|word| word.as_str().to_owned())
+    };
     let rule = |option: &ConfigOption| NameRule {
+        program: program(option),
         option: option.name().to_owned(),
         place: option.place.clone(),
     };

@@ -18,7 +18,7 @@ mod transport;
 mod value;
 
 pub(crate) use key_digest::key_digest;
-pub(crate) use transport::port_number;
+pub(crate) use transport::{compresses, port_number};
 pub(crate) use value::{
     Compression, ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, GateLines, IpFamily,
     Located, LoginRules, ManagementAddress, ManagementInterface, ManagementPassword, NameRule,

@@ -79,6 +79,24 @@ pub(super) fn device(list: &OptionList) -> Result<Option<Located<DeviceType>>, R
     Ok(Some(located(option, kind)))
 }
 
+/// Returns `true` if `comp-lzo` or `compress` with `argument` does more than frame packets. Since
+/// 2.6, a client takes such a line from the server only if it has one, or `allow-compression`.
+pub(crate) fn compresses(option: &str, argument: Option<&str>) -> bool {
+    match option {
+        "comp-lzo" => argument != Some("no"),
+        _ => matches!(argument, Some("lzo" | "lz4" | "lz4-v2")),
+    }
+}
+
+impl Negotiation {
+    /// Returns the line that the server pushes, if it [`compresses`].
+    pub(crate) fn pushed_algorithm(&self) -> Option<&str> {
+        let line = self.pushed_compression.as_deref()?;
+        let mut words = line.split_whitespace();
+        compresses(words.next()?, words.next()).then_some(line)
+    }
+}
+
 pub(super) fn negotiation(list: &OptionList) -> Result<Negotiation, RefusedLine> {
     let names = |options: &[&str]| {
         let option = list.last(options)?;
@@ -94,9 +112,9 @@ pub(super) fn negotiation(list: &OptionList) -> Result<Negotiation, RefusedLine>
         };
         located(option, compression)
     });
-    let is_compression = |push: &ConfigOption| {
-        matches!(push.value().split_whitespace().next(), Some("comp-lzo" | "compress"))
-    };
+    let is_compression =
+        |line: &&str| matches!(line.split_whitespace().next(), Some("comp-lzo" | "compress"));
+    let pushed = list.all(&["push"]).map(ConfigOption::value);
     Ok(Negotiation {
         data_ciphers: names(&["data-ciphers", "ncp-ciphers"]),
         fallback_cipher: text(list, "data-ciphers-fallback"),
@@ -110,7 +128,8 @@ pub(super) fn negotiation(list: &OptionList) -> Result<Negotiation, RefusedLine>
         tls_suites: names(&["tls-ciphersuites"]),
         cert_profile: text(list, "tls-cert-profile"),
         compression,
-        pushes_compression: list.all(&["push"]).any(is_compression),
+        pushed_compression: pushed.filter(is_compression).last().map(str::to_owned),
+        verifies_options: list.last(&["opt-verify"]).is_some(),
         fragment: number(list, "fragment").filter(|size| size.value > 0),
         tun_mtu: number(list, "tun-mtu"),
     })

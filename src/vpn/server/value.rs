@@ -218,8 +218,10 @@ pub(crate) struct Negotiation {
     pub(crate) cert_profile: Option<Located<String>>,
     /// The later one of `comp-lzo` and `compress`.
     pub(crate) compression: Option<Located<Compression>>,
-    /// Whether it pushes `comp-lzo` or `compress`, so that clients need no line of their own.
-    pub(crate) pushes_compression: bool,
+    /// The last `comp-lzo` or `compress` that it pushes, which replaces the line of a client.
+    pub(crate) pushed_compression: Option<String>,
+    /// `opt-verify` of 2.6: it refuses a client whose options differ from its own.
+    pub(crate) verifies_options: bool,
     /// `fragment`, which both sides must have or lack.
     pub(crate) fragment: Option<Located<u32>>,
     /// `tun-mtu`.
@@ -393,6 +395,8 @@ pub(crate) struct PeerChecks {
 pub(crate) struct NameRule {
     /// Such as `client-config-dir`.
     pub(crate) option: String,
+    /// For a script that has to admit each client: its program, as the line spells it.
+    pub(crate) program: Option<String>,
     pub(crate) place: ConfigLine,
 }
 

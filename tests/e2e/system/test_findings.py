@@ -16,6 +16,7 @@ from sites import Site, said
 
 TEMPLATE = "client-common.txt"
 METRICS = "127.0.0.1:21900"
+PUSHED = "compress lz4-v2", 'push "compress lz4-v2"'
 
 # A refused client waits for this long. Load only makes it fail sooner.
 SILENCE_S = 2
@@ -47,7 +48,9 @@ def begin(site: Site, *options: str, under: tuple[str, ...] = ()) -> None:
 
 def metric(site: Site, level: str, name: str) -> int:
     page = site.run("curl", "--noproxy", "*", "-s", f"http://{METRICS}/metrics").stdout
-    return int(re.findall(rf'jeton_vpn_{level}s{{finding="{name}"}} (\d+)', page)[0])
+    counts = re.findall(rf'jeton_vpn_{level}s{{finding="{name}"}} (\d+)', page)
+    assert counts, page
+    return sum(map(int, counts))
 
 
 def checked(site: Site) -> dict[str, Any]:
@@ -55,6 +58,11 @@ def checked(site: Site) -> dict[str, Any]:
     result: dict[str, Any] = json.loads(done.stdout)
     assert done.returncode == bool(result["faults"]), done
     return result
+
+
+def is_clean(site: Site) -> bool:
+    result = checked(site)
+    return not result["faults"] and not result["warnings"]
 
 
 def noticed(site: Site, name: str, level: str = "fault") -> str:
@@ -67,10 +75,7 @@ def noticed(site: Site, name: str, level: str = "fault") -> str:
 
 
 def gone(site: Site, name: str) -> None:
-    wait_until(
-        f"the end of {name}",
-        lambda: metric(site, "fault", name) + metric(site, "warning", name) == 0,
-    )
+    wait_until(f"the end of {name}", lambda: metric(site, "(?:fault|warning)", name) == 0)
     result = checked(site)
     assert not any(name in line for line in result["faults"] + result["warnings"]), result
 
@@ -141,6 +146,17 @@ def rules_by_name(site: Site) -> None:
     site.add("client-config-dir ccd", "ccd-exclusive")
 
 
+def closed_script(site: Site) -> None:
+    site.write("admit", "#!/bin/sh\n", 0o700)
+    site.add("script-security 2", "client-connect admit")
+
+
+def closed_authorities(site: Site) -> None:
+    name = site.run("openssl", "x509", "-hash", "-noout", "-in", site.vpn / "ca.crt").stdout.strip()
+    site.write(f"trusted/{name}.0", (site.vpn / "ca.crt").read_text(), 0o600)
+    site.edit("ca ", "capath trusted")
+
+
 def closed_rules(site: Site) -> None:
     rules_by_name(site)
     (site.vpn / "ccd").chmod(0o700)
@@ -157,7 +173,7 @@ def tls_auth_story(name: str, change: Callable[[Site], object]) -> Callable[[Sit
 def every_place_says_it(site: Site) -> None:
     begin(site, "--issue")
     link = site.mint("mira")
-    assert checked(site)["faults"] + checked(site)["warnings"] == []
+    assert is_clean(site)
     site.edit("proto ", "proto tcp")
     # The running server is still the old one.
     noticed(site, "protocol-differs")
@@ -187,7 +203,7 @@ def one_good_instance_is_enough(site: Site) -> None:
     second = site.write("tcp.conf", sites.SERVER.replace("udp", "tcp").replace("10.77", "10.78"))
     configure(site, "openvpn", f'config = ["{site.vpn}/server.conf", "{second}"]')
     site.node.process.send_signal(signal.SIGHUP)
-    assert checked(site)["faults"] + checked(site)["warnings"] == []
+    assert is_clean(site)
     site.add("remote 127.0.0.1 21194 tcp", to=template(site))
     site.add("data-ciphers AES-256-CBC", to="tcp.conf")
     noticed(site, "cipher-differs", "warning")
@@ -238,7 +254,7 @@ def keys_follow_the_groups(groups: str) -> Callable[[Site], None]:
         site.copy("issued/rsa.crt", "private/rsa.key")
         site.edit("cert ", "cert rsa.crt")
         site.edit("key ", "key rsa.key")
-        site.add(f"tls-groups {groups}", "tls-version-max 1.2")
+        site.add(f"tls-groups {groups}", "tls-version-max 1.2", *PUSHED)
         begin(site, "--issue")
         assert checked(site)["faults"] == []
         assert site.connects(site.download("mira"))
@@ -308,6 +324,8 @@ def one_users_trouble(site: Site) -> None:
     site.write("ccd/noor", "")
     gone(site, "user-not-admitted")
     assert site.get(link) == 200
+    site.write("ccd/noor", "disable\n")
+    assert "`disable`" in said(site.jeton("mint", "--user", "noor"), 0)
 
 
 AS_NODE = ("setpriv", "--reuid", "games", "--regid", "games", "--clear-groups")
@@ -399,17 +417,16 @@ def advice_keeps_the_service_working(site: Site) -> None:
 class Findings(unittest.TestCase):
     def test_a_fault_spends_no_use_and_its_advice_mends_it(self) -> None:
         stories = {
-            "protocol-differs": story("protocol-differs", lambda s: s.edit("proto ", "proto tcp")),
             "cipher-differs": story("cipher-differs", adding("data-ciphers AES-256-CBC")),
-            "fragment": story("framing-differs", adding("fragment 1300")),
-            "compression": story("framing-differs", adding("comp-lzo no")),
-            "suites": story("tls-differs", adding("tls-ciphersuites TLS_AES_128_CCM_SHA256")),
+            "pushed": story("framing-differs", adding(*PUSHED)),
+            "opt-verify": story("framing-differs", adding("opt-verify", "tun-mtu 1400")),
+            "capath": story("client-not-trusted", closed_authorities),
             "control-key-differs": story("control-key-differs", new_key),
             "digest-differs": tls_auth_story("digest-differs", adding("auth SHA256")),
             "key-direction-differs": tls_auth_story(
                 "key-direction-differs", lambda site: site.edit("tls-auth ", "tls-auth tc.key")
             ),
-            "script-cannot-run": story("script-cannot-run", adding("client-connect /bin/true")),
+            "script-cannot-run": story("script-cannot-run", closed_script),
             "client-config-unreadable": story("client-config-unreadable", closed_rules),
             "crl-expired": story("crl-expired", expired_list, "--issue"),
             "crl-invalid": story("crl-invalid", lambda site: site.write("crl.pem", "text\n")),

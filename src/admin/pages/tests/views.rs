@@ -85,6 +85,19 @@ async fn the_nodes_page_shows_members_and_alarms() {
 }
 
 #[actix_web::test]
+async fn the_nodes_page_shows_faults_and_warnings_about_the_vpn_server() {
+    use crate::vpn::findings::{FindingLevel, FindingName, VpnFinding};
+    let world = world();
+    let warning = VpnFinding::warning(FindingName::PortDiffers, "<port>", "mend it");
+    let fault = VpnFinding::warning(FindingName::CrlExpired, "too old", "renew it");
+    let fault = VpnFinding { level: FindingLevel::Fault, ..fault };
+    world.door.findings.store(vec![fault, warning].into());
+    let nodes = world.page("/nodes", &world.signed_in(AdminRole::Viewer).await).await.body;
+    assert!(nodes.contains("too old: renew it") && nodes.contains("port-differs"), "{nodes}");
+    assert!(!nodes.contains("<port>"), "{nodes}");
+}
+
+#[actix_web::test]
 async fn an_unknown_address_gives_browsers_a_page_and_programs_none() {
     let world = world();
     let browser = [("Accept", "text/html,*/*;q=0.8")];

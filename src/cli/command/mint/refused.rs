@@ -5,7 +5,7 @@ use crate::cli::terminal::output;
 use crate::node::vpn_watch::examine;
 use crate::text::plain_text::one_line;
 use crate::token::{NewUserName, ProfileKind, UnixSeconds};
-use crate::vpn::findings::Sampling;
+use crate::vpn::findings::{Examination, FindingName, Sampling};
 
 /// The profiles of how many users are compared with the servers.
 const USERS_MAX: usize = 16;
@@ -22,15 +22,18 @@ pub(super) fn warn(users: &[NewUserName], kind: ProfileKind, global: &Global, no
     };
     let table = (users.is_empty() && !config.openvpn.config.is_empty()).then_some(None);
     for user in users.iter().take(USERS_MAX).map(|user| Some(user.name())).chain(table) {
-        let stops =
-            examine(config, user.map_or(Sampling::First(USERS_MAX), Sampling::Only), now).stops;
+        let sampling = user.map_or(Sampling::First(USERS_MAX), Sampling::Only);
+        let Examination { stops, findings, .. } = examine(config, sampling, now);
         if let Some(cause) = stops.cause_for_all(kind) {
             return say("the profile would not connect, so the link gives none", cause);
         }
-        if let Some((user, cause)) =
-            user.and_then(|user| Some((user, stops.cause_for(user, kind)?)))
-        {
+        let Some(user) = user else { continue };
+        if let Some(cause) = stops.cause_for(user, kind) {
             say(&format!("the profile of {user} would not connect, so the link gives none"), cause);
+        } else if let Some(own) =
+            findings.iter().find(|one| one.name == FindingName::UserNotAdmitted)
+        {
+            output::remark(&one_line(&format!("warning: {user} cannot connect for now: {own}")));
         }
     }
 }
