@@ -20,9 +20,8 @@ mod value;
 pub(crate) use key_digest::key_digest;
 pub(crate) use transport::{compresses, port_number};
 pub(crate) use value::{
-    Compression, ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, GateLines, IpFamily,
-    Located, LoginRules, ManagementAddress, ManagementInterface, ManagementPassword, NameRule,
-    Negotiation, PeerChecks, PemSource, StatusOutput, VpnListener, VpnProtocol, VpnServer,
+    Compression, ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, Located,
+    ManagementAddress, ManagementInterface, PemSource, VpnListener, VpnProtocol, VpnServer,
 };
 
 pub(crate) use crate::profile::server::option_list::ServerError;

@@ -98,7 +98,8 @@ class Under(Directory):
         other.easy_rsa("build-ca", "nopass", "subca")
         server.easy_rsa("import-req", other.pki / "reqs/ca.req", "theirs")
         server.easy_rsa("sign-req", "ca", "theirs")
-        expected = self.extensions(server.pki / "issued/theirs.crt")
+        # jeton also limits its own to clients.
+        expected = self.extensions(server.pki / "issued/theirs.crt") | {"Extended Key Usage"}
         self.assertEqual(self.extensions(self.dir / "new/ca.crt"), expected)
         shown = json.loads(self.must("show", "--dir", "new", "--format", "json").stdout)
         self.assertEqual((shown["name"], shown["key_matches"]), ("CN=jeton CA vpn", True))
