@@ -254,27 +254,7 @@ fn of_client(pair: &Pairing<'_>, found: &mut Vec<VpnFinding>) {
         pair.calendar.now,
     ) {
         Ok(chain) => chain,
-        Err(_) if let Some(closed) = &pair.side.survey.closed_authority_file => {
-            let cause = format!("the server's user cannot open {}", closed.display());
-            found.push(refuse(cause, ending::open_up(server, closed)));
-            return;
-        }
-        Err(last) => {
-            let file = match server.ca.as_ref().map(|ca| &ca.value) {
-                Some(PemSource::File(file)) => file.display().to_string(),
-                Some(PemSource::Inline(_)) | None => "the server's `ca`".to_owned(),
-            };
-            let cause = format!(
-                "the server does not trust the authority {}, which the certificates of \
-                 profiles lead to",
-                last.issuer_label()
-            );
-            found.push(refuse(
-                cause,
-                format!("add its certificate to {file}, and restart the server"),
-            ));
-            return;
-        }
+        Err(last) => return found.push(untrusted(pair, last)),
     };
     let remedy = "issue the certificates of clients from an authority that is for clients";
     found.extend(
@@ -298,6 +278,24 @@ fn of_client(pair: &Pairing<'_>, found: &mut Vec<VpnFinding>) {
     found.extend(client_dates(client, &chain, pair.calendar));
     found.extend(lists::missing(pair));
     found.extend(lists::of_chain(pair, &chain));
+}
+
+/// Returns why the server finds no trusted authority above `last`.
+fn untrusted(pair: &Pairing<'_>, last: &Cert) -> VpnFinding {
+    let name = FindingName::ClientNotTrusted;
+    if let Some(closed) = &pair.side.survey.closed_authority_file {
+        let cause = format!("the server's user cannot open {}", closed.display());
+        return VpnFinding::stop(name, cause, ending::open_up(pair.server, closed));
+    }
+    let file = match pair.server.ca.as_ref().map(|ca| &ca.value) {
+        Some(PemSource::File(file)) => file.display().to_string(),
+        Some(PemSource::Inline(_)) | None => "the server's `ca`".to_owned(),
+    };
+    let cause = format!(
+        "the server does not trust the authority {}, which the certificates of profiles lead to",
+        last.issuer_label()
+    );
+    VpnFinding::stop(name, cause, format!("add its certificate to {file}, and restart the server"))
 }
 
 /// Returns which line of the server asks for a key usage that the client's certificate lacks.
