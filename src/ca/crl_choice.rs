@@ -13,6 +13,10 @@ use std::cmp::Reverse;
 use super::revocation_list::RevocationList;
 use crate::token::UnixSeconds;
 
+/// A list that is dated this much later than the one before may come from a clock that has leapt, in
+/// seconds. Issuers renew their list every minute.
+const LEAP_S: u64 = 600;
+
 /// Names one of the lists that [`choose`] was given.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum ListSource {
@@ -111,6 +115,13 @@ fn keep<'a>(
     let mut held = held.to_vec();
     held.sort_by_key(|(_, list)| Reverse(list.date));
     let mut kept: Vec<_> = written.into_iter().collect();
+    // A clock that has leapt ahead may come back, and the date of the last list before the leap
+    // then counts again. One without expiries would keep its serials for ever.
+    let before_leap = held.iter().find(|(_, list)| {
+        written.is_some_and(|(_, written)| list.date.plus(LEAP_S) < written.date)
+            && list.serials.values().all(Option::is_some)
+    });
+    let before_leap = before_leap.map(|(source, _)| *source);
     for (source, list) in held {
         // A server ignores a list from the future until its date, so that one replaces no valid one.
         let replaces = |(_, other): &SourcedList<'_>| {
@@ -120,7 +131,7 @@ fn keep<'a>(
                 // With the same date, a server may go on using the list that lacks a serial.
                 && (list.date < other.date || includes(list, other, horizon))
         };
-        if !kept.iter().any(replaces) {
+        if before_leap == Some(source) || !kept.iter().any(replaces) {
             kept.push((source, list));
         }
     }
