@@ -296,6 +296,7 @@ async fn open(
     };
     let ledger = Arc::new(RaftLedger::open(&ledger_dir, clock, options).await.unwrap());
     let door = Arc::new(ClusterDoor {
+        acme: None,
         identity,
         receiver: Arc::clone(&ledger) as _,
         membership: Arc::clone(&ledger) as _,

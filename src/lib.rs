@@ -71,6 +71,9 @@ pub mod token;
 // Public only for jeton's own program, tests and benchmarks. `make doc` shows them.
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]
+pub mod acme;
+#[cfg(feature = "server")]
+#[cfg_attr(not(internals), doc(hidden))]
 pub mod activity;
 #[cfg(feature = "server")]
 #[cfg_attr(not(internals), doc(hidden))]

@@ -34,6 +34,7 @@ impl AdminDoor {
         alarms.extend(self.enforcement_alarms());
         let fault = self.certificate.as_ref().and_then(|certificate| certificate.fault());
         alarms.extend(fault.map(|fault| format!("the certificate of the public listener {fault}")));
+        alarms.extend(self.renewal().and_then(|renewal| renewal.trouble()));
         alarms.extend(audit_alarm(self.activity.audit_loss(), self.now()));
         let info = |member| MemberInfo::of(member, &list, status.node_id);
         let staleness = self.ledger.status().staleness;

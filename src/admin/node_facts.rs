@@ -1,6 +1,7 @@
 //! The state of this node, for programs, people and the monitoring.
 
 use super::door::AdminDoor;
+use crate::acme::AcmeStatus;
 use crate::api::node::{FindingInfo, KeyInfo, StatusReport};
 use crate::token::{TrustedKey, UnixSeconds};
 use crate::vpn::findings::VpnFinding;
@@ -10,6 +11,7 @@ impl AdminDoor {
     pub(super) fn status(&self) -> StatusReport {
         let ledger = self.ledger.status();
         let info = |key: &TrustedKey| KeyInfo { key_id: key.key.id(), purpose: key.purpose };
+        let renewal = self.renewal();
         StatusReport {
             version: env!("CARGO_PKG_VERSION"),
             ready: ledger.ready.is_ok(),
@@ -24,10 +26,17 @@ impl AdminDoor {
             applied: ledger.applied,
             keys: self.redeemer.keys().iter().map(|(_path, key)| info(key)).collect(),
             certificate_expires_at: self.certificate_expires_at(),
+            acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
+            acme_last_error: renewal.and_then(|renewal| renewal.last_error),
             can_mint: self.mints_with().is_some(),
             now: self.now(),
             findings: self.findings.load().iter().map(finding_info).collect(),
         }
+    }
+
+    /// Returns how getting the certificate goes, if this node has `[acme]`.
+    pub(super) fn renewal(&self) -> Option<AcmeStatus> {
+        self.certificate.as_ref()?.renewal()
     }
 
     /// Returns when the public listener's certificate expires, if it has one.

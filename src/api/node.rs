@@ -55,6 +55,12 @@ pub(crate) struct StatusReport {
     /// When the certificate of the public listener expires; `null` if it has none.
     #[schema(required = true)]
     pub(crate) certificate_expires_at: Option<UnixSeconds>,
+    /// When the next certificate is ordered; `null` without `[acme]`.
+    #[schema(required = true)]
+    pub(crate) acme_next_attempt: Option<UnixSeconds>,
+    /// Why the last order of a certificate has failed; `null` if it has not.
+    #[schema(required = true)]
+    pub(crate) acme_last_error: Option<String>,
     /// Whether this node mints.
     pub(crate) can_mint: bool,
     /// The time by which this node judges tokens.

@@ -26,6 +26,7 @@ mod crl_file;
 mod error;
 pub(crate) mod params;
 mod revocation_list;
+pub(crate) mod self_signed;
 mod signer;
 
 pub use authority::CertificateAuthority;

@@ -1,4 +1,4 @@
-//! The requests at the cluster door: `POST /raft` and `POST /issuing` from nodes with a
+//! The requests at the cluster door: `POST /raft`, `/issuing` and `/acme` from nodes with a
 //! certificate, and `POST /join` from invited nodes.
 //!
 //! The door only authenticates the sender of a message. The ledger knows who is a member.
@@ -23,6 +23,7 @@ use super::address::NodeAddress;
 use super::authority::Authority;
 use super::invite::{Invites, Secret};
 use super::welcome::{self, JoinRefusal, JoinRequest, TrustedKeyFile, Welcome};
+use crate::acme::Acme;
 use crate::issuing::IssuingPeers;
 use crate::ledger::raft::{Identity, MESSAGE_FORMATS, MESSAGE_LEN_MAX, RaftLedger};
 use crate::ledger::{Membership, MembershipError, NodeId};
@@ -33,6 +34,9 @@ pub(super) const MESSAGE_PATH: &str = "/raft";
 
 /// The path to which nodes send questions about certificates.
 pub(super) const ISSUING_PATH: &str = "/issuing";
+
+/// The path to which nodes send news about the certificate of the links.
+pub(super) const ACME_PATH: &str = "/acme";
 
 /// The most bytes of a question from a node that is no member.
 const QUESTION_LEN_MAX: usize = 16 * 1024;
@@ -86,6 +90,8 @@ pub struct ClusterDoor {
     pub membership: Arc<dyn Membership>,
     /// Answers questions about certificates.
     pub issuing: Arc<dyn IssuingPeers>,
+    /// Gets the certificate of the links, if this node does.
+    pub acme: Option<Arc<Acme>>,
     /// The open invitations of this node.
     pub invites: Arc<Invites>,
     /// The authority of all members.
@@ -108,8 +114,11 @@ impl ClusterDoor {
         let response = match (request.method(), path, caller) {
             (&Method::POST, MESSAGE_PATH, Some(caller)) => self.receive(caller, request).await,
             (&Method::POST, ISSUING_PATH, Some(caller)) => self.answer(caller, request).await,
+            (&Method::POST, ACME_PATH, Some(caller)) => self.share_news(caller, request).await,
             // Answered without reading the body.
-            (&Method::POST, MESSAGE_PATH | ISSUING_PATH, None) => Err(StatusCode::FORBIDDEN),
+            (&Method::POST, MESSAGE_PATH | ISSUING_PATH | ACME_PATH, None) => {
+                Err(StatusCode::FORBIDDEN)
+            }
             (&Method::POST, welcome::JOIN_PATH, _) => self.join(request, slot).await,
             _ => Err(StatusCode::NOT_FOUND),
         };
@@ -143,6 +152,20 @@ impl ClusterDoor {
         let answer = self.issuing.ask(None, question).await.unwrap_or_else(Into::into);
         let answer = postcard::to_stdvec(&answer).map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
         Ok(Response::new(whole(answer)))
+    }
+
+    /// Exchanges news about the certificate of the links. A node that gets none has no news.
+    async fn share_news(self: Arc<Self>, caller: NodeId, request: Request<Incoming>) -> Handled {
+        let members = self.membership.members_known_here().members;
+        if !members.iter().any(|member| member.node_id == caller) {
+            return Err(StatusCode::FORBIDDEN);
+        }
+        let news = read(request.into_body(), MESSAGE_LEN_MAX, MESSAGE_TIME).await?;
+        let answer = match &self.acme {
+            Some(acme) => acme.answer(&news).await,
+            None => None,
+        };
+        Ok(Response::new(whole(answer.map_or_else(|| vec![0], |answer| answer.to_vec()))))
     }
 
     async fn join(self: Arc<Self>, request: Request<Incoming>, slot: Arc<Slot>) -> Handled {

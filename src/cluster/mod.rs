@@ -19,6 +19,7 @@
 //! This room carries bytes and authenticates their senders. The ledger decides what the bytes mean
 //! and who is a member. `docs/node-protocol.md` specifies both.
 
+mod acme_nodes;
 mod address;
 mod authority;
 mod callers;
@@ -35,6 +36,7 @@ mod peers;
 mod tests;
 mod welcome;
 
+pub(crate) use acme_nodes::AcmeNodes;
 pub use address::{AddressError, NodeAddress};
 pub use authority::{Authority, AuthorityError, AuthorityFingerprint};
 pub use certificate::NodeCertificate;

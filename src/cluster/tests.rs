@@ -160,6 +160,7 @@ impl TestNode {
         let (echo, members) = (Arc::new(Echo::default()), Arc::new(Members::default()));
         let invites = Arc::new(Invites::default());
         let door = Arc::new(ClusterDoor {
+            acme: None,
             identity: Identity {
                 ledger_id: LEDGER,
                 node_id: NodeId(1),

@@ -7,6 +7,7 @@
 //! `keys.signing`. So a setting without a default is an `Option`, and each command rejects a
 //! configuration that lacks what it needs.
 
+mod acme;
 mod cluster;
 mod document;
 mod error;
@@ -29,6 +30,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
 
+use crate::acme::AcmeSettings;
 use crate::failure::Failure;
 use crate::mail::{MailConfig, Mailer};
 use crate::os::{file_access, input};
@@ -72,6 +74,8 @@ pub struct Config {
     pub public: Public,
     /// What recipients see of the sender.
     pub(crate) share: ShareConfig,
+    /// Where its certificate comes from, unless from files.
+    pub acme: Option<AcmeSettings>,
     /// The admin door.
     pub admin: Admin,
     /// Where to listen for monitoring systems, besides the admin door.
@@ -171,6 +175,13 @@ impl Config {
         Mailer::open(mail, self.share.open()?, public_url.host())
     }
 
+    /// Returns the file of the certificate that the public listener presents, if it has TLS.
+    pub(crate) fn certificate_file(&self) -> Option<PathBuf> {
+        let ordered = self.acme.as_ref().map(AcmeSettings::certificate_file);
+        let ordered = ordered.filter(|file| file.try_exists().unwrap_or(true));
+        ordered.or_else(|| self.public.tls_cert.clone()).filter(|_| !self.public.plain_http)
+    }
+
     /// Returns the users who, like root, may change what the node trusts: the one that runs this
     /// program, and the one that runs the node, who owns its ledger.
     pub(crate) fn users(&self) -> Vec<u32> {
@@ -251,10 +262,14 @@ impl Config {
     fn read(settings: &mut Settings<'_>, path: &Path) -> Self {
         let (public, ledger) = (Public::read(settings), LedgerConfig::read(settings));
         let Switchable(metrics) = settings.take("metrics.listen").unwrap_or(Switchable(None));
+        let public_url = settings.take("public_url");
+        let acme = acme::read(settings, public_url.as_ref(), &public, &ledger);
+        let has_tls = public.tls_cert.is_some() || acme.is_some();
         Self {
             file: Some(path.to_owned()),
-            public_url: settings.take("public_url"),
-            admin: Admin::read(settings, &public, &ledger),
+            public_url,
+            acme,
+            admin: Admin::read(settings, has_tls, &ledger),
             metrics,
             public,
             share: share::read(settings),
@@ -301,7 +316,7 @@ impl Public {
 }
 
 impl Admin {
-    fn read(settings: &mut Settings<'_>, public: &Public, ledger: &LedgerConfig) -> Self {
+    fn read(settings: &mut Settings<'_>, has_tls: bool, ledger: &LedgerConfig) -> Self {
         let origin = settings.origin("admin.listen");
         let Switchable(listen) =
             settings.take("admin.listen").unwrap_or(Switchable(Some(ADMIN_LISTEN)));
@@ -313,9 +328,9 @@ impl Admin {
             socket: socket.unwrap_or_else(|| ledger.dir.join("admin.sock")),
             signing_key: settings.take_path("admin.signing_key"),
         };
-        if admin.is_exposed() && public.tls_cert.is_none() {
+        if admin.is_exposed() && !has_tls {
             let what = "`admin.listen` must be a loopback address, unless `public.tls_cert` and \
-                        `public.tls_key` are set, which the admin listener then uses, too";
+                        `public.tls_key` are set, or [acme], which the admin listener then uses, too";
             settings.fault("admin.listen", origin, what);
         }
         admin

@@ -75,6 +75,10 @@ pub struct Readings {
     pub certificate_expires_at: Option<UnixSeconds>,
     /// Whether clients refuse that certificate; `None` without TLS.
     pub certificate_refused: Option<bool>,
+    /// When the next certificate is ordered; `None` without `[acme]`.
+    pub acme_next_attempt: Option<UnixSeconds>,
+    /// Whether the last order has failed; `None` without `[acme]`.
+    pub acme_failed: Option<bool>,
     /// The number of trusted keys for each purpose.
     pub trusted_keys: Vec<(KeyPurpose, usize)>,
     /// Whether the ledger could grant a use now.
@@ -233,6 +237,18 @@ impl Readings {
         if let Some(is_refused) = self.certificate_refused {
             let help = "Whether clients refuse the public listener's certificate: 1 or 0";
             show("certificate_refused", help, is_refused.into());
+        }
+        if let Some(has_failed) = self.acme_failed {
+            show(
+                "acme_failed",
+                "Whether the last order of a certificate has failed: 1 or 0",
+                has_failed.into(),
+            );
+        }
+        if let Some(at) = self.acme_next_attempt {
+            let (help, at) =
+                ("When the next certificate is ordered, in Unix time", ConstGauge::new(at.get()));
+            registry.register_with_unit("acme_next_attempt_timestamp", help, Unit::Seconds, at);
         }
         if let Some(expires_at) = self.certificate_expires_at {
             let help = "When the public listener's certificate expires, in Unix time";

@@ -32,6 +32,9 @@ use crate::os::input;
 use crate::text::encoding;
 use crate::token::UnixSeconds;
 
+/// The only application protocol that an ACME directory offers when it validates a host.
+pub(crate) const TLS_ALPN_PROTOCOL: &[u8] = b"acme-tls/1";
+
 /// How often [`ReloadingCertificate::watch`] checks the files.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -396,6 +399,21 @@ pub(crate) fn fault_of_file(
     now: UnixSeconds,
 ) -> Result<Option<CertificateFault>, TlsError> {
     Ok(read_leaf(path, &read_chain(path)?, host)?.fault(now))
+}
+
+/// Returns the first certificate in `pem`, and what is wrong with it at `now` for clients of `host`.
+/// Returns `None` unless `pem` also has its key.
+pub(crate) fn examine_pair(
+    pem: &str,
+    host: Option<&str>,
+    now: UnixSeconds,
+) -> Option<(CertificateDer<'static>, Option<CertificateFault>)> {
+    let chain: Vec<_> =
+        CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().ok()?;
+    let (leaf, key) = (chain.first()?.clone(), PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?);
+    CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).ok()?;
+    let fault = Leaf::parse(&leaf, host).ok()?.fault(now);
+    Some((leaf, fault))
 }
 
 fn read_leaf(

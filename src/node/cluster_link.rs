@@ -8,9 +8,10 @@ use std::time::Duration;
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
+use crate::acme::{Acme, AcmePeers};
 use crate::admin::{Inviter, NoInvitation, Operator};
 use crate::cluster::{
-    Authority, AuthorityError, ClusterDoor, Invites, Issuers, JoinLine, NodeAddress,
+    AcmeNodes, Authority, AuthorityError, ClusterDoor, Invites, Issuers, JoinLine, NodeAddress,
     NodeCertificate, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
 use crate::config::{ClusterConfig, Config};
@@ -97,6 +98,7 @@ impl ClusterLink {
         &self,
         ledger: &Arc<RaftLedger>,
         redeemer: &Arc<Redeemer>,
+        acme: Option<Arc<Acme>>,
         public_url: &PublicUrl,
     ) -> Arc<ClusterDoor> {
         let keys = Arc::clone(redeemer);
@@ -105,11 +107,18 @@ impl ClusterLink {
             receiver: Arc::clone(ledger) as _,
             membership: Arc::clone(ledger) as _,
             issuing: Arc::clone(redeemer) as _,
+            acme,
             invites: Arc::clone(&self.invites),
             authority: Arc::clone(self.certificate.authority()),
             public_url: public_url.to_string(),
             trusted: Box::new(move || trusted(&keys)),
         })
+    }
+
+    /// Returns this node's id, and the nodes with which it shares the certificate of the links.
+    pub(super) fn acme_nodes(&self, ledger: &Arc<RaftLedger>) -> (NodeId, Arc<dyn AcmePeers>) {
+        let (network, own) = (Arc::clone(&self.peers), self.identity.node_id);
+        (own, Arc::new(AcmeNodes { network, own, membership: Arc::clone(ledger) as _ }))
     }
 
     /// Returns the other nodes, one of which may have the key of a certificate authority.

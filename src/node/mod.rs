@@ -10,6 +10,7 @@
 //! process.
 
 pub(crate) mod audit_target;
+mod certificate;
 pub(crate) mod cluster_link;
 pub(crate) mod core_dump;
 mod enforcing;
@@ -42,23 +43,24 @@ use self::cluster_link::ClusterLink;
 use self::open_files::Connections;
 use self::vpn_watch::VpnWatch;
 
+use crate::acme::Acme;
 use crate::activity::Activity;
-use crate::admin::{self, AdminDoor, AdminListener, ServedCertificate};
+use crate::admin::{self, AdminDoor, AdminListener};
 use crate::cluster;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::ledger::raft::{Identity, RaftLedger};
 use crate::ledger::{Ledger, Unready};
 use crate::metrics::{Metrics, TimedLedger};
-use crate::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
+use crate::net::tls::{ReloadingCertificate, TlsError};
 use crate::os::clock::SystemClock;
 use crate::os::disk_fault::DiskFault;
 use crate::public::{
     self, PublicDoor, PublicLimits, RandomRequestIds, RedemptionLog, TrustedProxies,
 };
 use crate::redeem::Redeemer;
+use crate::token::KeyPurpose;
 use crate::token::url::PublicUrl;
-use crate::token::{KeyPurpose, UnixSeconds};
 
 /// The time limit for writing the last lines of the audit log.
 const AUDIT_LOG_TIME: Duration = Duration::from_secs(2);
@@ -85,6 +87,7 @@ struct Services {
     config: Config,
     public_url: PublicUrl,
     certificate: Option<Arc<ReloadingCertificate>>,
+    acme: Option<Arc<Acme>>,
     ledger: Arc<RaftLedger>,
     /// The ledger with its changes timed.
     timed: Arc<dyn Ledger>,
@@ -127,6 +130,8 @@ impl Node {
         let ledger = Arc::new(opened.map_err(|error| opening::explain_ledger(&error))?);
         cluster_link::check_members(&ledger, &config.ledger.dir, link.as_deref())?;
         link.as_ref().map_or(Ok(()), |link| link.persist(&config))?;
+        let acme = certificate::acme(&config, link.as_ref().map(|link| link.acme_nodes(&ledger)))?;
+        let certificate = acme.as_deref().map(Acme::served).or(certificate);
         let socket = has_operators.then_some(&config.admin.socket);
         let socket = socket.map(|path| opening::admin_socket(path)).transpose()?;
         let metrics = Arc::new(Metrics::default());
@@ -149,7 +154,7 @@ impl Node {
             link.clone().map(|link| link as _),
             Arc::clone(&log.activity),
             Arc::clone(&log.metrics),
-            certificate.clone().map(|served| served as _),
+            certificate::reported(certificate.as_ref(), acme.as_ref()),
         ));
         admin_door.mint_with(minter);
         admin_door.mail_with(mailer::open(&config, &public_url));
@@ -159,6 +164,7 @@ impl Node {
             config,
             public_url,
             certificate,
+            acme,
             ledger,
             timed,
             redeemer,
@@ -310,7 +316,8 @@ impl Services {
             self.config.share.without_logo()
         }));
         let limits = PublicLimits { connections, ..self.config.limits.public };
-        let tls = tls.transpose().map_err(io::Error::other)?;
+        let mut tls = tls.transpose().map_err(io::Error::other)?;
+        self.acme.iter().zip(&mut tls).for_each(|(acme, tls)| acme.attach(tls));
         public::run(listener, tls, Arc::new(door), limits, None, stop).await
     }
 
@@ -335,7 +342,7 @@ impl Services {
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
         let (Some(listener), Some(link)) = (listener, &self.link) else { return };
-        let door = link.door(&self.ledger, &self.redeemer, &self.public_url);
+        let door = link.door(&self.ledger, &self.redeemer, self.acme.clone(), &self.public_url);
         if let Err(error) = cluster::run(listener, link.tls(), door, slots, stop).await {
             tracing::error!(%error, "the cluster listener has closed");
         }
@@ -343,12 +350,12 @@ impl Services {
 
     /// Closes the ledger and the audit log.
     async fn close(self) {
-        let Self { config, ledger, timed, redeemer, log, admin_door, link, .. } = self;
+        let Self { config, ledger, timed, redeemer, log, admin_door, link, acme, .. } = self;
         if config.gate_status.is_some() {
             crate::vpn::status::save(&log.activity, &*ledger, &config.ledger.dir).await;
         }
         // The log closes only when nothing else owns the ledger. An open invitation does.
-        drop((timed, redeemer, admin_door, link));
+        drop((timed, redeemer, admin_door, link, acme));
         RaftLedger::close_shared(ledger).await;
         if !log.activity.close_audit_log(AUDIT_LOG_TIME) {
             tracing::error!("cannot write the last lines of the audit log in time");
@@ -362,20 +369,6 @@ fn ledger_stopped(why: &Unready, disk: Option<DiskFault>) -> Failure {
     tracing::error!("{why}");
     let hint = format!("{cause}. Then start the node again: it has lost nothing that it confirmed");
     Failure::say(why.to_string(), hint)
-}
-
-impl ServedCertificate for ReloadingCertificate {
-    fn not_after(&self) -> UnixSeconds {
-        Self::not_after(self)
-    }
-
-    fn fault(&self) -> Option<String> {
-        Self::fault(self).map(|fault| fault.to_string())
-    }
-
-    fn is_refused(&self) -> bool {
-        Self::fault(self).is_some_and(CertificateFault::is_refused)
-    }
 }
 
 /// Reports to systemd, if it has started this node.

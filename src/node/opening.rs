@@ -111,10 +111,10 @@ pub(super) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
     }))
 }
 
-/// Reads the certificate of the public door; `None` if it has no TLS.
+/// Reads the certificate of the public door; `None` if it has no TLS, or `[acme]` provides it.
 pub(super) fn certificate(config: &Config) -> Result<Option<Arc<ReloadingCertificate>>, Failure> {
     let public = &config.public;
-    if public.plain_http {
+    if public.plain_http || config.acme.is_some() {
         return Ok(None);
     }
     let chain = public.tls_cert.as_ref();

@@ -33,6 +33,7 @@ impl Services {
         let Self { config, certificate, link, ledger, redeemer, log, .. } = self;
         let issuing = redeemer.issuing();
         let watching = with(certificate.clone(), async |served| served.watch().await);
+        let ordering = with(self.acme.as_ref(), async |acme| Box::pin(acme.keep()).await);
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let enforcing = Box::pin(self.enforce());
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
@@ -55,6 +56,7 @@ impl Services {
         };
         tokio::join!(
             watching,
+            ordering,
             renewing,
             enforcing,
             watching_clients,
@@ -88,6 +90,7 @@ impl Services {
         self.reload_minter(&config);
         self.reload_profiles(&config);
         self.log.activity.reopen_audit_log();
+        self.acme.iter().for_each(|acme| acme.hurry());
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {
             let error = error_chain(&error);
             tracing::error!(error, "new certificate rejected, the old one stays in use");
@@ -107,6 +110,7 @@ impl Services {
             ("public_url", config.public_url != new.public_url),
             ("[public]", config.public != new.public),
             ("[share]", config.share != new.share),
+            ("[acme]", config.acme != new.acme),
             ("[admin]", config.admin != new.admin),
             ("[metrics]", config.metrics != new.metrics),
             ("[ledger]", config.ledger != new.ledger),

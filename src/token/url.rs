@@ -85,6 +85,13 @@ impl PublicUrl {
         [&self.0, SHARE_PATH, "/", token.as_str()].concat()
     }
 
+    /// Returns the port, which is 443 unless the URL names one.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        let origin = self.0.strip_suffix(self.path()).unwrap_or(&self.0);
+        origin.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).unwrap_or(443)
+    }
+
     /// Returns the host without the port, and an IPv6 address without its brackets.
     #[must_use]
     pub fn host(&self) -> &str {

@@ -32,6 +32,7 @@ const LAYERS: &Layers = &[
         ("mint", &[]),
         ("mail", &["mint"]),
         ("issuing", &[]),
+        ("acme", &[]),
         ("redeem", &["issuing"]),
         ("vpn", &["issuing", "redeem"]),
     ],

@@ -104,6 +104,22 @@ install_mailpit() {
     micromamba create -q -y -p "$PWD/.tools/mailpit" -c conda-forge mailpit=1.30.1
 }
 
+has_pebble() { [ -x .tools/pebble/usr/bin/pebble ]; }
+# Debian 12's has neither renewal information nor profiles. The machine's own lists stay as they are.
+install_pebble() {
+    local apt options keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+    apt=$(mktemp -d)
+    mkdir -p "$apt/lists/partial" "$apt/cache" "$apt/empty" .tools
+    touch "$apt/status"
+    echo "deb [signed-by=$keyring] http://deb.debian.org/debian sid main" >"$apt/sid.list"
+    options=(-qq -o "Dir::Etc::sourcelist=$apt/sid.list" -o "Dir::Etc::sourceparts=$apt/empty")
+    options+=(-o "Dir::State::lists=$apt/lists" -o "Dir::State::status=$apt/status")
+    options+=(-o "Dir::Cache=$apt/cache" -o "APT::Sandbox::User=$(id -un)" -o Acquire::Languages=none)
+    (cd "$apt" && apt-get "${options[@]}" update && apt-get "${options[@]}" download pebble/sid)
+    dpkg-deb --extract "$apt"/pebble_*.deb .tools/pebble
+    rm -rf "$apt"
+}
+
 has_targets() { ../../xtask/portable.sh --ready; }
 install_targets() { ../../xtask/portable.sh --install; }
 
@@ -150,6 +166,7 @@ provide packages "$(missing_packages | paste -sd ' ')"
 if wants python lint e2e system bench; then provide venv 'the packages of tests/e2e/requirements.txt'; fi
 if wants e2e system; then provide playwright 'the packages of tests/e2e/browser/package-lock.json'; fi
 if wants e2e; then provide mailpit mailpit; fi
+if wants e2e system; then provide pebble 'Pebble, an ACME directory'; fi
 if wants lint; then
     provide deny cargo-deny
     provide targets 'the standard libraries for Windows and macOS'

@@ -47,11 +47,14 @@ impl AdminDoor {
         let servers = |state: ServerState| {
             (state.as_str(), servers.iter().filter(|server| server.state == state).count())
         };
+        let renewal = self.renewal();
         Readings {
             verify_cache_hits: lookups.hits,
             verify_cache_misses: lookups.misses,
             certificate_expires_at: self.certificate_expires_at(),
             certificate_refused: self.certificate.as_ref().map(|served| served.is_refused()),
+            acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
+            acme_failed: renewal.map(|renewal| renewal.last_error.is_some()),
             trusted_keys: KeyPurpose::ALL.map(count).into(),
             ledger_ready: ledger.ready.is_ok(),
             ledger_disk_fault: ledger.disk,

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use zeroize::Zeroizing;
 
+use crate::acme::AcmeStatus;
 use crate::activity::Activity;
 use crate::admin::enforcement_state::EnforcementState;
 use crate::admin::error::NoInvitation;
@@ -61,6 +62,11 @@ pub trait ServedCertificate: Debug + Send + Sync {
 
     /// Returns `true` if clients refuse it because of that.
     fn is_refused(&self) -> bool;
+
+    /// Returns how getting it goes, if the node does that itself.
+    fn renewal(&self) -> Option<AcmeStatus> {
+        None
+    }
 }
 
 /// Creates invitations for new nodes.

@@ -52,6 +52,11 @@ impl ServedCertificate for ValidUntil2100 {
     fn is_refused(&self) -> bool {
         false
     }
+
+    fn renewal(&self) -> Option<crate::acme::AcmeStatus> {
+        let next_attempt = UnixSeconds::new(4_000_000_000);
+        Some(crate::acme::AcmeStatus { has_certificate: true, next_attempt, last_error: None })
+    }
 }
 
 pub(super) struct World {

@@ -96,8 +96,12 @@ fn findings(config: &Config, answers: bool) -> Vec<VpnFinding> {
 /// Returns what is wrong with the certificate of the public listener. The node delivers profiles
 /// all the same, and a restart would not help.
 fn certificate_warning(config: &Config) -> Option<String> {
-    let path = config.public.tls_cert.as_deref().filter(|_| !config.public.plain_http)?;
+    let ordered = config.acme.as_ref().and_then(|acme| acme.stored_status(SystemClock.now()).ok());
+    if let Some(trouble) = ordered.and_then(|status| status.trouble()) {
+        return Some(trouble);
+    }
+    let path = config.certificate_file()?;
     let host = opening::certificate_host(config);
-    let fault = tls::fault_of_file(path, host, SystemClock.now()).ok()??;
+    let fault = tls::fault_of_file(&path, host, SystemClock.now()).ok()??;
     Some(format!("the certificate in {} {fault}", path.display()))
 }

@@ -40,6 +40,7 @@ pub(crate) use self::client_address::UnknownClient;
 use self::connection::{Connection, HEAD_LEN_MAX, Progress};
 pub(crate) use self::unserved::{Unserved, UnservedLog};
 use crate::net::connection_limit::ConnectionLimit;
+use crate::net::tls::TLS_ALPN_PROTOCOL;
 use crate::net::web_security::security_headers;
 
 /// How long a client may take to send a body.
@@ -306,6 +307,10 @@ impl HttpServer {
                 let handshake = TlsAcceptor::from(Arc::clone(tls)).accept(stream);
                 let stream = timeout(self.handshake_time, handshake).await;
                 let stream = stream.map_err(io::Error::from)??;
+                if stream.get_ref().1.alpn_protocol() == Some(TLS_ALPN_PROTOCOL) {
+                    // The handshake was all that the directory wanted. Source: RFC 8737, section 4.
+                    return Err(io::Error::from(io::ErrorKind::ConnectionAborted).into());
+                }
                 let tls_version = stream.get_ref().1.protocol_version();
                 Connection::new(stream, tls_version, progress)
             }

@@ -14,6 +14,7 @@ use std::path::Path;
 use clap::ValueEnum;
 use rustix::fs::{Access, access};
 
+use crate::acme;
 use crate::ca::{CaError, CertificateAuthority};
 use crate::cluster::Authority;
 use crate::config::{Config, ConfigFault, ProfilesConfig, Public, source};
@@ -108,7 +109,8 @@ fn needs(config: &Config, wanted: Use, found: &[ConfigFault]) -> Vec<Need> {
     let public_url = need(config.public_url.is_some(), "public_url", "every link begins with it");
     let Public { tls_cert, tls_key, plain_http, .. } = &config.public;
     let profiles = config.profiles.is_some() || found.iter().any(ConfigFault::is_about_profiles);
-    let tls = "behind a proxy that terminates TLS, set `public.plain_http` instead";
+    let tls = "or set [acme]; behind a proxy that terminates TLS, set `public.plain_http` instead";
+    let needs_no_files = *plain_http || config.acme.is_some();
     match wanted {
         Use::Mint => {
             let signing = config.keys.signing.is_some();
@@ -116,8 +118,8 @@ fn needs(config: &Config, wanted: Use, found: &[ConfigFault]) -> Vec<Need> {
         }
         Use::Serve => vec![
             public_url,
-            need(*plain_http || tls_cert.is_some(), "public.tls_cert", tls),
-            need(*plain_http || tls_key.is_some(), "public.tls_key", tls),
+            need(needs_no_files || tls_cert.is_some(), "public.tls_cert", tls),
+            need(needs_no_files || tls_key.is_some(), "public.tls_key", tls),
             need(profiles, "profiles.source", "profiles come from easy-rsa or from a directory"),
         ],
     }
@@ -142,6 +144,14 @@ fn listeners(config: &Config) -> Option<String> {
 }
 
 fn certificate(config: &Config, clock: &dyn Clock) -> Vec<String> {
+    if let Some(settings) = &config.acme {
+        // What the node has obtained, or has not, is no fault of the configuration.
+        let key = settings
+            .external_account
+            .iter()
+            .flat_map(|(_, file)| exposed("acme.eab_key_file", file, &config.users()));
+        return acme::check_settings(settings).into_iter().chain(key).collect();
+    }
     let Public { tls_cert, tls_key, .. } = &config.public;
     let (Some(cert), Some(key)) = (tls_cert, tls_key) else {
         return Vec::new();

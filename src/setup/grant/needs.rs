@@ -38,6 +38,10 @@ impl Needs {
             Self { own: single.into_iter().flatten().cloned().collect(), ..Self::default() };
         let mail = config.mail.iter().filter(|_| config.admin.signing_key.is_some());
         needs.own.extend(mail.flat_map(|mail| mail.files()).map(PathBuf::from));
+        if let Some(acme) = &config.acme {
+            needs.own.extend(acme.ca_file.clone());
+            needs.own.extend(acme.external_account.iter().map(|(_, file)| file.clone()));
+        }
         let trusted = &config.keys.trusted;
         needs.own.insert(trusted.clone());
         needs.own.extend(KeyPurpose::ALL.map(|purpose| trusted.join(purpose.as_str())));

@@ -1,0 +1,52 @@
+//! What the nodes of a cluster tell each other about the certificate.
+//!
+//! A node sends all that it knows, and the other one answers with the same. Each keeps the later
+//! state and the later certificate. None of it enters the ledger.
+
+use std::fmt::Debug;
+use std::future::Future;
+use std::pin::Pin;
+
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::store::{AcmeState, StoredPair};
+use crate::ledger::NodeId;
+
+/// The answers of the nodes that have given one.
+pub type PeerAnswers<'a> =
+    Pin<Box<dyn Future<Output = Vec<(NodeId, Zeroizing<Vec<u8>>)>> + Send + 'a>>;
+
+/// The other nodes of a cluster.
+pub trait AcmePeers: Debug + Send + Sync {
+    /// Sends `message` to all, which pass it to [`Acme::answer`](super::Acme::answer).
+    fn tell<'a>(&'a self, message: &'a [u8]) -> PeerAnswers<'a>;
+}
+
+#[derive(Deserialize, Serialize)]
+pub(super) struct News {
+    pub(super) state: AcmeState,
+    pub(super) pair: StoredPair,
+    pub(super) challenge: ChallengeNews,
+}
+
+#[derive(Deserialize, Serialize)]
+pub(super) enum ChallengeNews {
+    Unchanged,
+    /// Answer with this key authorization.
+    Begun(String),
+    Ended,
+}
+
+/// The first byte of a message.
+const FORMAT: u8 = 1;
+
+impl News {
+    pub(super) fn encode(&self) -> Zeroizing<Vec<u8>> {
+        Zeroizing::new(postcard::to_stdvec(&(FORMAT, self)).unwrap_or_default())
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        postcard::from_bytes(bytes.strip_prefix(&[FORMAT])?).ok()
+    }
+}

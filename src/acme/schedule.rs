@@ -1,0 +1,256 @@
+//! When to ask the directory for a certificate. Pure.
+//!
+//! Let's Encrypt allows five failed validations an hour and five certificates a week for one host.
+//! An attempt counts as failed from before it begins, so a node that crashes in a loop keeps to both.
+//! Source: <https://letsencrypt.org/docs/rate-limits/>
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use crate::token::UnixSeconds;
+
+const MINUTE: u64 = 60;
+const HOUR: u64 = 60 * MINUTE;
+const WEEK: u64 = 7 * 24 * HOUR;
+
+/// The seconds after the first, second and further failures in a row. The last one repeats.
+const PAUSES: [u64; 7] = [MINUTE, 5 * MINUTE, 15 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR];
+
+/// The most failures in an hour, and the most certificates in a week.
+const LIMIT: usize = 5;
+
+/// A certificate that lasts at most so many seconds is renewed at half of its life.
+const SHORT_LIFE: u64 = 10 * 24 * HOUR;
+
+/// What has been asked of a directory, and what came of it.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Schedule {
+    /// When the last attempt began.
+    attempted_at: UnixSeconds,
+    /// The failures in a row.
+    failures: usize,
+    /// The end of the pause after the last one.
+    paused_until: UnixSeconds,
+    /// The end of the pause that the directory has asked for.
+    refused_until: UnixSeconds,
+    /// When each of the latest failures stops counting, the oldest first.
+    failed: Vec<UnixSeconds>,
+    /// The same for the latest certificates.
+    issued: Vec<UnixSeconds>,
+    /// When a new certificate is due.
+    pub(super) due_at: UnixSeconds,
+    last_error: Option<String>,
+}
+
+/// How getting the certificate goes.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct AcmeStatus {
+    /// Whether the listener has a certificate of the directory for its host.
+    pub has_certificate: bool,
+    /// When the next order begins. A time in the past stands for now.
+    pub next_attempt: UnixSeconds,
+    /// Why the last order failed; `None` if it did not, or is under way.
+    pub last_error: Option<String>,
+}
+
+impl Schedule {
+    /// Returns when the next order may begin.
+    pub(super) fn next_attempt(&self) -> UnixSeconds {
+        let limit = |ends: &[UnixSeconds]| ends.first().copied().filter(|_| ends.len() >= LIMIT);
+        let limits = limit(&self.failed).into_iter().chain(limit(&self.issued));
+        limits.chain([self.paused_until, self.refused_until]).fold(self.due_at, Ord::max)
+    }
+
+    /// Returns `true` if the directory is to be left alone.
+    pub(super) fn is_pausing(&self, now: UnixSeconds) -> bool {
+        now < self.paused_until.max(self.refused_until)
+    }
+
+    /// Counts an attempt as failed.
+    pub(super) fn begin(&mut self, now: UnixSeconds) {
+        let pause = PAUSES.get(self.failures).or_else(|| PAUSES.last());
+        self.paused_until = now.plus(pause.copied().unwrap_or_default());
+        self.attempted_at = now;
+        self.failures = self.failures.saturating_add(1);
+        count(&mut self.failed, now.plus(HOUR));
+    }
+
+    /// Notes why the attempt has failed, and for how many seconds the directory wants no other.
+    pub(super) fn fail(&mut self, error: String, retry_after: Option<u64>, now: UnixSeconds) {
+        self.refused_until = now.plus(retry_after.unwrap_or_default().min(WEEK));
+        self.last_error = Some(error);
+    }
+
+    /// Notes that the attempt has brought a certificate that is `valid` for this time.
+    pub(super) fn succeed(&mut self, valid: &Range<UnixSeconds>, now: UnixSeconds) {
+        self.failed.pop();
+        (self.failures, self.paused_until, self.last_error) = (0, now, None);
+        // A private directory may issue certificates for a day.
+        count(&mut self.issued, now.plus(length(valid).min(WEEK)));
+        self.due_at = renewal(valid, None, 0);
+    }
+
+    /// Ends the pause after a failure, as the operator has mended its cause. The limits still hold.
+    pub(super) fn hurry(&mut self) {
+        self.paused_until = UnixSeconds::default();
+    }
+
+    /// Moves the pauses and limits back if the last attempt was made by a clock that was ahead.
+    pub(super) fn follow_clock(&mut self, now: UnixSeconds) {
+        let ahead = self.attempted_at.get().saturating_sub(now.get());
+        // The clocks of two nodes differ a little.
+        if ahead > MINUTE {
+            let Self { attempted_at, paused_until, refused_until, failed, issued, .. } = self;
+            let times = [attempted_at, paused_until, refused_until].into_iter();
+            times.chain(failed).chain(issued).for_each(|time| *time = time.minus(ahead));
+        }
+    }
+
+    pub(super) fn status(&self, has_certificate: bool) -> AcmeStatus {
+        let last_error = self.last_error.clone();
+        AcmeStatus { has_certificate, next_attempt: self.next_attempt(), last_error }
+    }
+}
+
+impl AcmeStatus {
+    /// Returns what an operator should know, unless all is well.
+    #[must_use]
+    pub fn trouble(&self) -> Option<String> {
+        let failed = if self.has_certificate { "was not renewed" } else { "was not issued" };
+        match &self.last_error {
+            Some(error) => Some(format!(
+                "the certificate of the links {failed}: {error}. The next attempt is at {}, or \
+                 after a reload",
+                self.next_attempt
+            )),
+            None if self.has_certificate => None,
+            None => Some("the certificate of the links has not been issued yet".to_owned()),
+        }
+    }
+}
+
+/// Returns when to renew a certificate that is `valid` for this time: in the `window` that the
+/// directory suggests, at `share` 256ths of it, or else by its lifetime. Source: RFC 9773, section 4.2.
+pub(super) fn renewal(
+    valid: &Range<UnixSeconds>,
+    window: Option<Range<UnixSeconds>>,
+    share: u8,
+) -> UnixSeconds {
+    let life = length(valid);
+    match window.filter(|window| window.start < window.end) {
+        Some(window) => {
+            let chosen = window.start.plus(length(&window) / 256 * u64::from(share));
+            // The last quarter is for failures and outages.
+            chosen.min(valid.end.minus(life / 4))
+        }
+        None => valid.end.minus(if life <= SHORT_LIFE { life / 2 } else { life / 3 }),
+    }
+}
+
+const fn length(time: &Range<UnixSeconds>) -> u64 {
+    time.end.get().saturating_sub(time.start.get())
+}
+
+/// Adds an event that counts until `end`, and keeps the latest ones.
+fn count(ends: &mut Vec<UnixSeconds>, end: UnixSeconds) {
+    ends.push(end);
+    ends.drain(..ends.len().saturating_sub(LIMIT));
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const START: UnixSeconds = UnixSeconds::new(1_800_000_000);
+    const DAY: u64 = 24 * HOUR;
+
+    fn most_within(times: &[UnixSeconds], seconds: u64) -> usize {
+        let after = |first: &UnixSeconds| {
+            times.iter().filter(|time| (*first..first.plus(seconds)).contains(time)).count()
+        };
+        times.iter().map(after).max().unwrap_or(0)
+    }
+
+    proptest! {
+        /// Each attempt is as early as it may be, and each certificate is lost at once.
+        #[test]
+        fn keeps_to_the_limits_of_lets_encrypt(steps in vec((0_u8..3, any::<bool>()), 0..80)) {
+            let (mut schedule, mut now) = (Schedule::default(), START);
+            let (mut failed, mut issued) = (Vec::new(), Vec::new());
+            for (outcome, is_reloaded) in steps {
+                schedule.due_at = now;
+                if is_reloaded {
+                    schedule.hurry();
+                }
+                now = schedule.next_attempt();
+                schedule.begin(now);
+                match outcome {
+                    0 => schedule.succeed(&(now..now.plus(90 * DAY)), now),
+                    1 => schedule.fail("refused".to_owned(), None, now),
+                    // The node crashes.
+                    _ => {}
+                }
+                if outcome == 0 { issued.push(now) } else { failed.push(now) }
+            }
+            prop_assert!(most_within(&failed, HOUR) <= 5);
+            prop_assert!(most_within(&issued, WEEK) <= 5);
+        }
+    }
+
+    #[test]
+    fn pauses_grow_to_four_hours() {
+        let mut schedule = Schedule { due_at: START, ..Schedule::default() };
+        let minutes = (0..9).map(|_| {
+            let now = schedule.next_attempt();
+            schedule.begin(now);
+            (schedule.next_attempt().get() - now.get()) / MINUTE
+        });
+        assert_eq!(minutes.collect::<Vec<_>>(), [1, 5, 15, 30, 60, 120, 240, 240, 240]);
+    }
+
+    #[test]
+    fn a_reload_ends_our_pause_but_not_that_of_the_directory() {
+        let mut schedule = Schedule::default();
+        schedule.begin(START);
+        schedule.fail("too many".to_owned(), Some(30), START);
+        assert_eq!(schedule.next_attempt(), START.plus(MINUTE));
+        schedule.hurry();
+        assert_eq!(schedule.next_attempt(), START.plus(30));
+    }
+
+    #[test]
+    fn a_clock_that_was_a_year_ahead_delays_nothing() {
+        let mut schedule = Schedule::default();
+        schedule.begin(START.plus(365 * DAY));
+        schedule.follow_clock(START);
+        assert_eq!(schedule.next_attempt(), START.plus(MINUTE));
+    }
+
+    #[test]
+    fn renews_in_the_suggested_window_or_by_lifetime() {
+        let days = |days: Range<u64>| START.plus(days.start * DAY)..START.plus(days.end * DAY);
+        let day =
+            |valid, window, share| (renewal(&days(valid), window, share).get() - START.get()) / DAY;
+        assert_eq!(day(0..90, None, 0), 60);
+        assert_eq!(day(0..6, None, 0), 3);
+        assert_eq!(day(0..90, Some(days(10..14)), 0), 10);
+        assert_eq!(day(0..90, Some(days(10..14)), 255), 13);
+        assert_eq!(day(0..90, Some(days(89..95)), 0), 67);
+        assert_eq!(day(0..90, Some(days(14..14)), 0), 60);
+    }
+
+    #[test]
+    fn certificates_for_a_day_are_renewed_twice_a_day() {
+        let (mut schedule, mut now) = (Schedule::default(), START);
+        for _ in 0..20 {
+            schedule.begin(now);
+            schedule.succeed(&(now..now.plus(DAY)), now);
+            assert_eq!(schedule.next_attempt(), now.plus(DAY / 2));
+            now = schedule.next_attempt();
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! The self-signed certificate that a listener has until it gets a trusted one.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use rcgen::{ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
+use zeroize::Zeroizing;
+
+use super::params::certificate_params;
+use crate::token::UnixSeconds;
+
+/// The validity in seconds: one year.
+const LIFETIME: u64 = 365 * 24 * 60 * 60;
+
+/// The certificate is valid from one hour ago, for clients whose clocks are behind. In seconds.
+const BACKDATED: u64 = 60 * 60;
+
+/// Returns a certificate for `host`, or for `localhost` and both loopback addresses if `host` is
+/// one of them, and its private key; both PEM.
+pub(crate) fn create(
+    host: &str,
+    now: UnixSeconds,
+) -> Result<(String, Zeroizing<String>), rcgen::Error> {
+    let valid = now.minus(BACKDATED)..now.plus(LIFETIME);
+    let mut params = certificate_params("jeton, self-signed", IsCa::ExplicitNoCa, valid);
+    params.subject_alt_names = names(host)?;
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    let key = KeyPair::generate()?;
+    Ok((params.self_signed(&key)?.pem(), Zeroizing::new(key.serialize_pem())))
+}
+
+fn names(host: &str) -> Result<Vec<SanType>, rcgen::Error> {
+    let address: Option<IpAddr> = host.parse().ok();
+    if host == "localhost" || address.is_some_and(|address| address.is_loopback()) {
+        return Ok(vec![
+            SanType::DnsName("localhost".try_into()?),
+            SanType::IpAddress(Ipv4Addr::LOCALHOST.into()),
+            SanType::IpAddress(Ipv6Addr::LOCALHOST.into()),
+        ]);
+    }
+    Ok(vec![match address {
+        Some(address) => SanType::IpAddress(address),
+        None => SanType::DnsName(host.try_into()?),
+    }])
+}

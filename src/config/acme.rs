@@ -1,0 +1,116 @@
+//! `[acme]`.
+
+use std::net::{IpAddr, SocketAddr};
+
+use super::document::Settings;
+use super::setting::{FromSetting, Raw};
+use super::{LedgerConfig, Public};
+use crate::acme::{AcmeSettings, LETS_ENCRYPT};
+use crate::token::url::PublicUrl;
+
+/// The ports on which a directory validates by TLS-ALPN-01 and by HTTP-01.
+const HTTPS_PORT: u16 = 443;
+const HTTP_PORT: u16 = 80;
+
+/// Returns the settings; `None` if the section has none, or they are incomplete.
+pub(super) fn read(
+    settings: &mut Settings<'_>,
+    url: Option<&PublicUrl>,
+    public: &Public,
+    ledger: &LedgerConfig,
+) -> Option<AcmeSettings> {
+    let origin = settings.origin("acme.agree_to_terms");
+    let agrees = settings.take::<bool>("acme.agree_to_terms");
+    let directory = settings.take("acme.directory").map(|DirectoryUrl(url)| url);
+    let contact = settings.take("acme.contact").map(|Contact(address)| address);
+    let ca_file = settings.take_path("acme.ca_file");
+    let (eab_id, eab_file) =
+        (settings.take("acme.eab_key_id"), settings.take_path("acme.eab_key_file"));
+    let challenge = settings.take("acme.challenge");
+    let http_listen = settings.take::<SocketAddr>("acme.http_listen");
+
+    let is_wanted =
+        [&directory, &contact, &eab_id].iter().any(|set| set.is_some()) || ca_file.is_some();
+    let fault = match agrees {
+        Some(true) if public.plain_http => {
+            Some("[acme] contradicts `public.plain_http`: the proxy has the certificate")
+        }
+        Some(true) if eab_id.is_some() != eab_file.is_some() => {
+            Some("`acme.eab_key_id` and `acme.eab_key_file` need each other")
+        }
+        Some(true) => None,
+        None if is_wanted => Some(
+            "[acme] needs `acme.agree_to_terms`: true accepts the terms of the directory, and false \
+             orders nothing",
+        ),
+        Some(false) | None => return None,
+    };
+    if let Some(what) = fault {
+        settings.fault("acme.agree_to_terms", origin, what);
+        return None;
+    }
+    let url = url?;
+    let is_http = match challenge.unwrap_or(ChallengeKind::Automatic) {
+        ChallengeKind::Automatic => url.port() != HTTPS_PORT || http_listen.is_some(),
+        ChallengeKind::TlsAlpn => false,
+        ChallengeKind::Http => true,
+    };
+    let usual = SocketAddr::new(all_addresses(public.listen.ip()), HTTP_PORT);
+    Some(AcmeSettings {
+        directory: directory.unwrap_or_else(|| LETS_ENCRYPT.to_owned()),
+        contact,
+        ca_file,
+        external_account: eab_id.zip(eab_file),
+        http_listen: is_http.then(|| http_listen.unwrap_or(usual)),
+        host: url.host().to_owned(),
+        dir: ledger.dir.join("acme"),
+    })
+}
+
+/// A listener on loopback is behind another program, which passes on only its own port.
+fn all_addresses(listen: IpAddr) -> IpAddr {
+    match listen {
+        IpAddr::V4(address) if address.is_loopback() => [0; 4].into(),
+        IpAddr::V6(address) if address.is_loopback() => [0_u16; 8].into(),
+        IpAddr::V4(_) | IpAddr::V6(_) => listen,
+    }
+}
+
+struct DirectoryUrl(String);
+
+impl FromSetting for DirectoryUrl {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        let text = raw.text()?;
+        let url = text.parse::<hyper::Uri>().ok().filter(|url| url.scheme_str() == Some("https"));
+        url.map(|_| Self(text.to_owned()))
+            .ok_or_else(|| format!("must be a URL such as {LETS_ENCRYPT}"))
+    }
+}
+
+struct Contact(String);
+
+impl FromSetting for Contact {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        let text = raw.text()?;
+        let address = text.strip_prefix("mailto:").unwrap_or(text).parse::<lettre::Address>();
+        let address = address.map_err(|_| format!("must be one mail address, not \"{text}\""))?;
+        Ok(Self(address.to_string()))
+    }
+}
+
+enum ChallengeKind {
+    Automatic,
+    TlsAlpn,
+    Http,
+}
+
+impl FromSetting for ChallengeKind {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        match raw.text()?.to_ascii_lowercase().as_str() {
+            "auto" => Ok(Self::Automatic),
+            "tls-alpn-01" => Ok(Self::TlsAlpn),
+            "http-01" => Ok(Self::Http),
+            _ => Err("must be \"auto\", \"tls-alpn-01\" or \"http-01\"".to_owned()),
+        }
+    }
+}

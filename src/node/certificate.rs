@@ -1,0 +1,90 @@
+//! Opens the certificate of the listeners: that of two files, or that of an ACME directory.
+
+use std::io;
+use std::sync::Arc;
+
+use zeroize::Zeroizing;
+
+use crate::acme::{Acme, AcmePeers, AcmeStatus};
+use crate::admin::ServedCertificate;
+use crate::ca::self_signed;
+use crate::config::{Config, Public};
+use crate::failure::Failure;
+use crate::ledger::NodeId;
+use crate::net::tls::{CertificateFault, ReloadingCertificate};
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::input;
+use crate::token::UnixSeconds;
+
+/// Opens `[acme]`, if the configuration has it. Call this when the ledger is open: its lock keeps a
+/// second node from writing the files.
+pub(super) fn acme(
+    config: &Config,
+    cluster: Option<(NodeId, Arc<dyn AcmePeers>)>,
+) -> Result<Option<Arc<Acme>>, Failure> {
+    let Some(settings) = &config.acme else { return Ok(None) };
+    let provisional = || provisional(&config.public, &settings.host);
+    let acme = Acme::open(settings.clone(), provisional, cluster, Arc::new(SystemClock));
+    let acme = acme.map_err(|error| {
+        Failure::say(
+            format!("cannot keep the certificate in {}: {error}", settings.dir.display()),
+            "`jeton config check` lists every problem",
+        )
+    })?;
+    Ok(Some(Arc::new(acme)))
+}
+
+/// Returns what the admin listener reports on.
+pub(super) fn reported(
+    served: Option<&Arc<ReloadingCertificate>>,
+    acme: Option<&Arc<Acme>>,
+) -> Option<Arc<dyn ServedCertificate>> {
+    acme.map(|acme| Arc::clone(acme) as _).or_else(|| served.map(|served| Arc::clone(served) as _))
+}
+
+/// Returns the key and the chain that serve until the directory has issued a certificate.
+fn provisional(public: &Public, host: &str) -> io::Result<Zeroizing<String>> {
+    let (chain, key) = match public.tls_cert.as_ref().zip(public.tls_key.as_ref()) {
+        Some((chain, key)) => {
+            (input::pem(chain, input::KEY_MAX)?, input::pem(key, input::KEY_MAX)?)
+        }
+        None => {
+            let (chain, key) =
+                self_signed::create(host, SystemClock.now()).map_err(io::Error::other)?;
+            (chain.into(), key)
+        }
+    };
+    Ok(Zeroizing::new([&key, "\n", &chain].concat()))
+}
+
+impl ServedCertificate for ReloadingCertificate {
+    fn not_after(&self) -> UnixSeconds {
+        Self::not_after(self)
+    }
+
+    fn fault(&self) -> Option<String> {
+        Self::fault(self).map(|fault| fault.to_string())
+    }
+
+    fn is_refused(&self) -> bool {
+        Self::fault(self).is_some_and(CertificateFault::is_refused)
+    }
+}
+
+impl ServedCertificate for Acme {
+    fn not_after(&self) -> UnixSeconds {
+        self.served().not_after()
+    }
+
+    fn fault(&self) -> Option<String> {
+        ServedCertificate::fault(&*self.served())
+    }
+
+    fn is_refused(&self) -> bool {
+        self.served().is_refused()
+    }
+
+    fn renewal(&self) -> Option<AcmeStatus> {
+        Some(self.status())
+    }
+}
