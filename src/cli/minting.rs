@@ -18,6 +18,7 @@ use crate::mint::permission::Permissions;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::mint::{Minter, users_file};
 use crate::profile::Passwords;
+use crate::setup::check::{SELF_SIGNED, is_self_signed};
 use crate::setup::openvpn_server::one_device_remark;
 use crate::token::url::PublicUrl;
 use crate::token::{KeyPurpose, UseLimit};
@@ -72,6 +73,13 @@ pub(crate) fn remark_on_devices(global: &Global, orders: &Orders<'_>) {
         && orders.rows().flatten().any(|row| row.order.uses != UseLimit::ONCE)
     {
         output::remark(&remark);
+    }
+}
+
+/// Says what recipients will see, if the node of this machine has a self-signed certificate.
+pub(crate) fn remark_on_certificate(global: &Global) {
+    if LazyConfig::new(global).get().is_ok_and(is_self_signed) {
+        output::remark(SELF_SIGNED);
     }
 }
 

@@ -117,6 +117,7 @@ mod tests {
             plain_http,
             trusted_proxies: Vec::new(),
             proxy_protocol: false,
+            port_share_dir: None,
         };
         assert_eq!(local(&public("0.0.0.0:443", false)), "https://127.0.0.1:443/readyz");
         assert_eq!(local(&public("[::]:8443", true)), "http://[::1]:8443/readyz");

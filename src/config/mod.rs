@@ -121,6 +121,8 @@ pub struct Public {
     pub trusted_proxies: Vec<IpNetwork>,
     /// Whether they begin each connection with the PROXY protocol.
     pub proxy_protocol: bool,
+    /// Where OpenVPN's `port-share` writes the addresses of the clients that it passes on.
+    pub port_share_dir: Option<PathBuf>,
 }
 
 /// `[admin]`: the admin door. On an address other than loopback, it has the TLS of the public door.
@@ -301,6 +303,7 @@ impl Public {
             plain_http: settings.take("public.plain_http").unwrap_or_default(),
             trusted_proxies: settings.take("public.trusted_proxies").unwrap_or_default(),
             proxy_protocol: settings.take("public.proxy_protocol").unwrap_or_default(),
+            port_share_dir: settings.take_path("public.port_share_dir"),
         };
         if public.plain_http && (public.tls_cert.is_some() || public.tls_key.is_some()) {
             let what = "`public.plain_http` contradicts `public.tls_cert` and `public.tls_key`";

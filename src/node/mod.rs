@@ -305,7 +305,9 @@ impl Services {
             Arc::clone(&self.redeemer),
             Arc::clone(&self.timed),
             self.public_url.clone(),
-            self.proxies().announcing(self.config.public.proxy_protocol),
+            self.proxies()
+                .announcing(self.config.public.proxy_protocol)
+                .sharing_port(self.config.public.port_share_dir.clone()),
             &self.config.limits.public,
             Box::new(RandomRequestIds),
             self.log.clone(),

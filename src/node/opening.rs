@@ -89,7 +89,7 @@ pub(super) fn profiles(config: &Config) -> Result<Box<dyn ProfileSource>, Failur
 
 /// Opens the authority for downloads, if this node has its key. The passphrase of an encrypted key
 /// is in JETON_PASSPHRASE.
-pub(super) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
+pub(crate) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
     let Some(ProfilesConfig::Issue { ca_cert, ca_key, plain_names, certificate_days, .. }) =
         &config.profiles
     else {

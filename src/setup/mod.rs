@@ -4,7 +4,8 @@
 //! [`staging`], all or nothing, to where [`layout`] says. [`openvpn_server`] finds the files of a
 //! VPN server, [`authority`] creates the authority for downloads, and [`ledger`] and [`restore`]
 //! create a ledger. [`check`] finds the faults of a configuration, and [`grant`] lets the node read
-//! what it names. [`doctor`] proves that a link gives a profile that connects.
+//! what it names. [`doctor`] proves that a link gives a profile that connects. [`guided`] does all
+//! that a first node needs.
 
 pub(crate) mod authority;
 mod certificate;
@@ -12,6 +13,7 @@ pub(crate) mod check;
 pub(crate) mod demo;
 pub(crate) mod doctor;
 pub(crate) mod grant;
+pub(crate) mod guided;
 pub(crate) mod join;
 pub(crate) mod layout;
 pub(crate) mod ledger;

@@ -1,12 +1,13 @@
 //! Creates everything that the first node needs, or nothing.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
+use super::check::SELF_SIGNED;
 use super::layout::Layout;
-use super::openvpn_server::FoundServer;
+use super::openvpn_server::{FoundServer, quoted};
 use super::staging::Staging;
 use super::{authority, certificate, demo, ledger};
 use crate::config::ADMIN_LISTEN;
@@ -18,9 +19,6 @@ use crate::text::shell;
 use crate::token::url::PublicUrl;
 use crate::token::{KeyId, KeyPurpose, SigningKey};
 
-/// The port of a public URL without one.
-const HTTPS_PORT: u16 = 443;
-
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) public_url: PublicUrl,
@@ -28,7 +26,18 @@ pub(crate) struct Plan {
     pub(crate) listen: SocketAddr,
     /// The address of the admin door.
     pub(crate) admin: SocketAddr,
+    pub(crate) front: Front,
     pub(crate) vpn: Vpn,
+}
+
+/// What has the port of the links, and passes them on to the node.
+#[derive(Debug, Eq, PartialEq)]
+pub(crate) enum Front {
+    None,
+    /// A web server of this machine, which has the certificate.
+    Proxy,
+    /// OpenVPN, which writes the addresses of its clients to this directory.
+    SharedPort(PathBuf),
 }
 
 /// The OpenVPN server whose profiles the node will serve.
@@ -88,7 +97,7 @@ pub(crate) fn create(
         Vpn::Unknown => {}
     }
     let profile_id = profile_key.verifying_key().id();
-    staging.write("jeton.toml", 0o644, &jeton_toml(layout, plan, profile_id))?;
+    staging.write("jeton.toml", 0o644, &jeton_toml(layout, plan, profile_id)?)?;
     staging.publish(&names)?;
     Ok(CreatedKeys { admin_key: admin_key.verifying_key().id(), profile_key })
 }
@@ -103,8 +112,13 @@ fn write_key(staging: &Staging, purpose: KeyPurpose) -> Result<SigningKey, Failu
     Ok(key)
 }
 
-fn jeton_toml(layout: &Layout, plan: &Plan, profile_key: KeyId) -> String {
-    let Plan { public_url, listen, admin, vpn } = plan;
+fn jeton_toml(layout: &Layout, plan: &Plan, profile_key: KeyId) -> Result<String, Failure> {
+    let Plan { public_url, listen, admin, front, vpn } = plan;
+    let front = match front {
+        Front::None => TLS.to_owned(),
+        Front::Proxy => BEHIND_A_PROXY.to_owned(),
+        Front::SharedPort(dir) => format!("{TLS}port_share_dir = {}\n", quoted(dir)?),
+    };
     let profiles = match vpn {
         Vpn::Unknown => PROFILES,
         Vpn::Demo => DEMO_PROFILES,
@@ -113,7 +127,7 @@ fn jeton_toml(layout: &Layout, plan: &Plan, profile_key: KeyId) -> String {
     // A demo shows everything. Otherwise a node mints only if the operator enables it.
     let off = if matches!(vpn, Vpn::Demo) { "" } else { "#" };
     let (socket, sections) = (layout.socket(), layout.sections());
-    format!(
+    Ok(format!(
         "\
 # Created by `jeton init`. `jeton config example` prints every key with its default.
 
@@ -121,11 +135,7 @@ public_url = \"{public_url}\"
 
 [public]
 listen = \"{listen}\"
-# Self-signed, for the host above. Replace it with a certificate that your users'
-# devices trust.
-tls_cert = \"tls/cert.pem\"
-tls_key = \"tls/key.pem\"
-
+{front}
 [admin]
 listen = \"{admin}\"
 {socket}# The key that this node mints with, for the web page and the API.
@@ -144,8 +154,21 @@ signing = \"keys/signing\"
 #address = \"node1.example.com:7443\"
 
 {sections}"
-    )
+    ))
 }
+
+const TLS: &str = "\
+# Self-signed, for the host above. Replace it with a certificate that your users'
+# devices trust, or let [acme] get one.
+tls_cert = \"tls/cert.pem\"
+tls_key = \"tls/key.pem\"
+";
+
+const BEHIND_A_PROXY: &str = "\
+# A web server of this machine has the certificate.
+plain_http = true
+trusted_proxies = [\"127.0.0.1\"]
+";
 
 pub(crate) const PROFILES: &str = "\
 # Where profiles come from. Uncomment one of these two, and adjust it.
@@ -206,7 +229,7 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
     }
     let user = if let Vpn::Found(server) = &plan.vpn { server.user.as_str() } else { "alice" };
     steps.push(format!("jeton mint{named} {}", shell::option("--user", user)));
-    format!("{found}\nNext:\n  {}", steps.join("\n  "))
+    format!("{found}\n{SELF_SIGNED}\n\nNext:\n  {}", steps.join("\n  "))
 }
 
 /// Returns the address to listen on for `url`: loopback if the host is, otherwise all addresses.
@@ -218,7 +241,7 @@ pub(crate) fn listen(url: &PublicUrl) -> SocketAddr {
             Ok(_) | Err(_) => Ipv4Addr::UNSPECIFIED.into(),
         },
     };
-    SocketAddr::new(address, port(url))
+    SocketAddr::new(address, url.port())
 }
 
 /// Returns the address of the admin door: its default port, or the next one if the public door uses
@@ -226,12 +249,6 @@ pub(crate) fn listen(url: &PublicUrl) -> SocketAddr {
 pub(crate) fn admin_beside(public: SocketAddr) -> SocketAddr {
     let is_taken = public.port() == ADMIN_LISTEN.port();
     SocketAddr::new(ADMIN_LISTEN.ip(), ADMIN_LISTEN.port() + u16::from(is_taken))
-}
-
-/// Returns the port of `url`, which follows its last colon.
-fn port(url: &PublicUrl) -> u16 {
-    let url = url.to_string();
-    url.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).unwrap_or(HTTPS_PORT)
 }
 
 #[cfg(test)]
@@ -247,7 +264,13 @@ mod tests {
     fn plan(url: &str, demo: bool) -> Plan {
         let public_url: PublicUrl = url.parse().unwrap();
         let vpn = if demo { Vpn::Demo } else { Vpn::Unknown };
-        Plan { listen: listen(&public_url), admin: ADMIN_LISTEN, public_url, vpn }
+        Plan {
+            listen: listen(&public_url),
+            admin: ADMIN_LISTEN,
+            public_url,
+            front: Front::None,
+            vpn,
+        }
     }
 
     fn created(url: &str, demo: bool) -> (tempfile::TempDir, PathBuf, CreatedKeys) {

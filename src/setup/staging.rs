@@ -13,8 +13,12 @@ use tempfile::TempDir;
 
 use super::layout::{LEDGER, Layout};
 use crate::failure::Failure;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::durable;
 use crate::setup::ledger;
+
+/// How the name of a hidden directory begins.
+const HIDDEN: &str = ".jeton-init-";
 
 const FULL_OR_FORBIDDEN: &str =
     "check that the disk is not full and that you may write there; nothing was created";
@@ -145,10 +149,45 @@ impl Staging {
     }
 }
 
+/// Finishes the creation of a node that was killed while its files moved, and removes what one has
+/// left that was killed earlier.
+pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
+    let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
+    let is_hidden = |entry: &fs::DirEntry| {
+        let is_own =
+            entry.metadata().is_ok_and(|data| data.is_dir() && data.uid() == geteuid().as_raw());
+        is_own && entry.file_name().to_string_lossy().starts_with(HIDDEN)
+    };
+    let hidden =
+        |dir: &Path| entries(dir).filter(is_hidden).map(|entry| entry.path()).collect::<Vec<_>>();
+    for dir in hidden(&layout.dir) {
+        // `keys` moves first, and jeton.toml last.
+        if dir.join("jeton.toml").exists() && !dir.join("keys").exists() {
+            if !dir.join(LEDGER).exists() && !layout.path(LEDGER).exists() {
+                let staging = Staging::begin(layout, &[LEDGER])?;
+                ledger::create(&staging.path(LEDGER), SystemClock.now())?;
+                staging.publish(&[LEDGER])?;
+            }
+            let mut names: Vec<_> = entries(&dir).map(|entry| entry.file_name()).collect();
+            names.sort_by_key(|name| name == "jeton.toml");
+            for name in names.iter().filter(|name| !layout.dir.join(name).exists()) {
+                let to = layout.dir.join(name);
+                let moved = move_new(&dir.join(name), &to).and_then(|()| durable::sync_name(&to));
+                moved.map_err(|error| cannot("create", &to, &error))?;
+            }
+        }
+        fs::remove_dir_all(&dir).map_err(|error| cannot("remove", &dir, &error))?;
+    }
+    let mut of_state = layout.state_dir().into_iter().flat_map(hidden);
+    of_state.try_for_each(|dir| {
+        fs::remove_dir_all(&dir).map_err(|error| cannot("remove", &dir, &error))
+    })
+}
+
 /// Creates a directory in `dir` that only its owner can access.
 fn hidden_in(dir: &Path) -> Result<TempDir, Failure> {
     let hidden = tempfile::Builder::new()
-        .prefix(".jeton-init-")
+        .prefix(HIDDEN)
         .permissions(Permissions::from_mode(0o700))
         .tempdir_in(dir);
     hidden.map_err(|error| cannot("write to", dir, &error))

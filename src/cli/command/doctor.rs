@@ -91,7 +91,7 @@ fn checks(args: &DoctorArgs, global: &Global) -> Result<Vec<DoctorCheck>, Failur
     }
 }
 
-fn text(checks: &[DoctorCheck]) -> String {
+pub(super) fn text(checks: &[DoctorCheck]) -> String {
     let mut text = String::new();
     for DoctorCheck { name, result, detail, hint } in checks {
         let (word, style) = match result {

@@ -4,17 +4,14 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 
-use crate::ca::{AuthorityName, NewAuthority};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::failure::Failure;
 use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::setup::authority::parent::Parent;
+use crate::os::clock::SystemClock;
 use crate::setup::layout::Layout;
-use crate::setup::new_node::{Plan, Vpn, admin_beside, create, listen, next_steps};
-use crate::setup::openvpn_server::{FoundServer, ServerSearch};
-use crate::setup::{authority, openvpn_server};
+use crate::setup::new_node::{Front, Plan, Vpn, admin_beside, create, listen, next_steps};
+use crate::setup::openvpn_server::{self, ServerSearch};
 use crate::token::url::PublicUrl;
 
 const EXAMPLES: &str = "\
@@ -38,7 +35,7 @@ move it to the machine that mints.";
 /// Create keys, ledger, certificate and jeton.toml
 ///
 /// This creates everything or, if it fails, nothing. It never changes an existing file. The
-/// certificate is self-signed; replace it with one that your users' devices trust.
+/// certificate is self-signed; `jeton setup` also gets a trusted one, and does the other steps.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct InitArgs {
@@ -90,7 +87,7 @@ pub(crate) struct InitArgs {
 
 pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
     let layout = Layout::choose(args.dir.as_deref());
-    let mut listen = listen(&args.public_url);
+    let (mut listen, mut front) = (listen(&args.public_url), Front::None);
     let vpn = if args.demo {
         Vpn::Demo
     } else if args.openvpn.is_empty() {
@@ -105,23 +102,15 @@ pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
             issues: args.issue,
         };
         let mut found = openvpn_server::find(&search, &layout)?;
-        if args.issue {
-            found.authority = Some(new_authority(&found, &args)?);
-        }
+        found.create_authority(args.public_url.host(), &args.passphrase)?;
+        front = found.peers_dir.clone().map_or(front, Front::SharedPort);
         listen = found.shared_port.unwrap_or(listen);
         Vpn::Found(Box::new(found))
     };
-    let plan = Plan { listen, admin: admin_beside(listen), public_url: args.public_url, vpn };
+    let plan =
+        Plan { listen, admin: admin_beside(listen), public_url: args.public_url, front, vpn };
     let keys = create(&layout, &plan, &SystemClock)?;
     output::show(&keys.paths(&layout))?;
     output::remark(&next_steps(&layout, &plan));
     Ok(())
-}
-
-/// Creates the authority for downloads under that of the server's PKI.
-fn new_authority(server: &FoundServer, args: &InitArgs) -> Result<NewAuthority, Failure> {
-    let now = SystemClock.now();
-    let parent = Parent::open(&server.pki, &args.passphrase.read()?, now)?.below(&server.trusted);
-    let name = AuthorityName::ForHost(Some(args.public_url.host()));
-    authority::under(&parent, name, now, authority::end(now, authority::DAYS))
 }

@@ -25,6 +25,7 @@ mod mint;
 mod revoke;
 pub(crate) mod sacli;
 mod serve;
+mod setup;
 mod user;
 
 use clap::Subcommand;
@@ -34,6 +35,7 @@ use crate::failure::Failure;
 
 #[derive(Subcommand)]
 pub(crate) enum CliCommand {
+    Setup(setup::SetupArgs),
     Init(init::InitArgs),
     Demo(demo::DemoArgs),
     Serve(serve::ServeArgs),
@@ -70,6 +72,7 @@ impl CliCommand {
         mut command_line: clap::Command,
     ) -> Result<(), Failure> {
         match self {
+            Self::Setup(args) => setup::run(&args, global),
             Self::Init(args) => init::run(args, global),
             Self::Demo(args) => demo::run(args, global),
             Self::Serve(args) => serve::run(&args, global),

@@ -4,6 +4,7 @@
 //! the right, and an entry counts only if a listed proxy wrote it.
 
 use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{HeaderMap, HeaderName};
@@ -18,6 +19,7 @@ const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 pub struct TrustedProxies {
     networks: Vec<IpNetwork>,
     announce: bool,
+    port_share_dir: Option<PathBuf>,
 }
 
 /// Why the client behind a listed proxy is unknown.
@@ -44,13 +46,24 @@ impl TrustedProxies {
     /// Trusts proxies in these networks.
     #[must_use]
     pub const fn new(networks: Vec<IpNetwork>) -> Self {
-        Self { networks, announce: false }
+        Self { networks, announce: false, port_share_dir: None }
     }
 
     /// Sets whether they begin each connection with the address of its client (PROXY protocol).
     #[must_use]
     pub fn announcing(self, announce: bool) -> Self {
         Self { announce, ..self }
+    }
+
+    /// Sets where OpenVPN writes the addresses of the clients that it passes on (`port-share`).
+    #[must_use]
+    pub fn sharing_port(self, port_share_dir: Option<PathBuf>) -> Self {
+        Self { port_share_dir, ..self }
+    }
+
+    /// Returns that directory, if a connection from `address` may be OpenVPN's.
+    pub(super) fn port_share_dir(&self, address: IpAddr) -> Option<&Path> {
+        self.port_share_dir.as_deref().filter(|_| address.to_canonical().is_loopback())
     }
 
     /// Returns `true` if a connection from `address` begins with the address of its client.

@@ -8,6 +8,7 @@ mod client_address;
 mod connection;
 pub mod fuzzing;
 mod proxy_header;
+mod shared_port;
 mod unread_body;
 mod unserved;
 
@@ -146,7 +147,7 @@ impl HttpServer {
             apply_fn_factory(http, move |stream: TcpStream, http| {
                 // A client that has gone has no address.
                 let address = stream.peer_addr().ok().map(|address| address.ip());
-                let admitted = address.and_then(|address| Some((address, this.admitted(address)?)));
+                let admitted = address.and_then(|address| Some((address, this.accepted(address)?)));
                 let served = admitted.map(|(address, is_spared)| {
                     let (slot, eviction) = limit.admit(address, is_spared);
                     let progress = Rc::new(Progress::new(slot));
@@ -163,6 +164,34 @@ impl HttpServer {
             })
         };
         run_until(server.listen("http", listener, service)?.run(), shutdown).await
+    }
+
+    /// Returns whether a new connection is spared; `None` if it is closed at once.
+    fn accepted(&self, peer: IpAddr) -> Option<bool> {
+        // Its client's limits apply as soon as that is known.
+        if self.proxies.port_share_dir(peer).is_some() { Some(true) } else { self.admitted(peer) }
+    }
+
+    /// Returns the client of a connection that a proxy or OpenVPN has passed on.
+    async fn passed_on(
+        &self,
+        stream: &mut TcpStream,
+        progress: &Progress,
+    ) -> io::Result<Option<SocketAddr>> {
+        let Ok(peer) = stream.peer_addr() else { return Ok(None) };
+        if self.proxies.announces(peer.ip()) {
+            let announced = timeout(self.handshake_time, proxy_header::read(stream)).await?;
+            if announced.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::InvalidData) {
+                progress.unserved.set(Some(Unserved::NoProxyHeader));
+            }
+            return announced;
+        }
+        let Some(dir) = self.proxies.port_share_dir(peer.ip()) else { return Ok(None) };
+        timeout(self.handshake_time, stream.peek(&mut [0])).await??;
+        let client = shared_port::client(dir, peer).inspect_err(|_| {
+            progress.unserved.set(Some(Unserved::SharedPortUnread));
+        })?;
+        Ok(client.or(Some(peer)))
     }
 
     /// Returns what [`HttpServer::admit`] does, and reports a refusal.
@@ -271,21 +300,13 @@ impl HttpServer {
         stopping: GracefulShutdownSignal,
     ) -> Result<(Connection, Protocol, Option<SocketAddr>), DispatchError> {
         let mut address = stream.peer_addr().ok();
-        if address.is_some_and(|peer| self.proxies.announces(peer.ip())) {
-            let reading = proxy_header::read(&mut stream);
-            let announced = timeout(self.handshake_time, reading).await;
-            let announced = announced.map_err(io::Error::from)?;
-            if announced.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::InvalidData) {
-                progress.unserved.set(Some(Unserved::NoProxyHeader));
-            }
-            if let Some(client) = announced? {
-                // Each connection of this proxy has one client, so that client's limits apply.
-                let Some(is_spared) = self.admitted(client.ip()) else {
-                    return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
-                };
-                progress.slot.move_to(client.ip(), is_spared);
-                address = Some(client);
-            }
+        if let Some(client) = self.passed_on(&mut stream, &progress).await? {
+            // Such a connection has one client, so that client's limits apply.
+            let Some(is_spared) = self.admitted(client.ip()) else {
+                return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
+            };
+            progress.slot.move_to(client.ip(), is_spared);
+            address = Some(client);
         }
         if self.tls.is_some() {
             let checked = timeout(self.handshake_time, expect_tls(&mut stream, &progress)).await;

@@ -18,6 +18,7 @@ const PERIOD: Duration = Duration::from_secs(60);
 pub(crate) enum Unserved {
     TooManyConnections,
     NoProxyHeader,
+    SharedPortUnread,
     UnexpectedProxyHeader,
     PlainHttp,
     UnexpectedTls,
@@ -50,6 +51,11 @@ impl Unserved {
             Self::NoProxyHeader => (
                 "no-proxy-header",
                 "public.proxy_protocol is on, but the proxy sent no PROXY header",
+            ),
+            Self::SharedPortUnread => (
+                "shared-port-unread",
+                "the file with its client's address in public.port_share_dir cannot be read; that \
+                 directory needs the node's group and mode 2750",
             ),
             Self::UnexpectedProxyHeader => (
                 "unexpected-proxy-header",

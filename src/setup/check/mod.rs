@@ -125,6 +125,16 @@ fn needs(config: &Config, wanted: Use, found: &[ConfigFault]) -> Vec<Need> {
     }
 }
 
+/// What recipients meet while the certificate of the links is self-signed.
+pub(crate) const SELF_SIGNED: &str = "The certificate of the links is self-signed: browsers show recipients a security warning, \
+    and VPN apps may refuse the link. `jeton setup` gets a trusted one.";
+
+/// Returns `true` if recipients see a certificate that has signed itself, as far as this user can tell.
+pub(crate) fn is_self_signed(config: &Config) -> bool {
+    let file = config.certificate_file().filter(|_| opening::certificate_host(config).is_some());
+    file.is_some_and(|file| tls::is_self_signed(&file))
+}
+
 fn listeners(config: &Config) -> Option<String> {
     let named = [
         ("public.listen", Some(config.public.listen)),

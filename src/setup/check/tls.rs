@@ -4,6 +4,8 @@ use std::path::Path;
 
 use rustls::crypto::aws_lc_rs;
 use rustls::sign::CertifiedKey;
+use x509_cert::Certificate;
+use x509_cert::der::Decode as _;
 
 use crate::net::tls::{fault_of_file, parse_key, read_chain};
 use crate::os::input;
@@ -23,6 +25,12 @@ pub(super) fn faults(cert: &Path, key: &Path, host: Option<&str>, now: UnixSecon
     }
     faults.extend(check_key(cert, key).err().map(|fault| format!("`public.tls_key`: {fault}")));
     faults
+}
+
+/// Returns `true` if the first certificate in `file` names itself as its issuer.
+pub(super) fn is_self_signed(file: &Path) -> bool {
+    let leaf = read_chain(file).ok().and_then(|chain| Certificate::from_der(chain.first()?).ok());
+    leaf.is_some_and(|leaf| leaf.tbs_certificate().issuer() == leaf.tbs_certificate().subject())
 }
 
 /// Checks the key, and that it matches the certificate if that can be read.

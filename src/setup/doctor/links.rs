@@ -15,8 +15,8 @@ use crate::client::health::{self, ProxyHeader};
 use crate::config::Config;
 use crate::net::trusted_roots;
 use crate::os::input;
-use crate::token::Token;
 use crate::token::url::{PublicUrl, REST_PATH};
+use crate::token::{Token, UnixSeconds};
 
 /// How long a name and a connection may take, each.
 const CONNECTING: Duration = Duration::from_secs(2);
@@ -94,6 +94,33 @@ pub(super) fn node(config: &Config) -> DoctorCheck {
     }
 }
 
+/// Checks how getting the certificate goes, if the node does that.
+pub(super) fn certificate(config: &Config, now: UnixSeconds) -> Option<DoctorCheck> {
+    const NAME: &str = "certificate";
+    Some(match config.acme.as_ref()?.stored_status(now) {
+        Ok(status) => status.trouble().map_or_else(
+            || {
+                CheckResult::Ok
+                    .of(NAME, format!("issued; the next one is ordered at {}", status.next_attempt))
+            },
+            |trouble| {
+                let is_missing = !status.has_certificate && status.last_error.is_some();
+                let result = if is_missing { CheckResult::Fault } else { CheckResult::Warning };
+                result.of(NAME, trouble).hint("`systemctl reload jeton` tries again")
+            },
+        ),
+        Err(error) => {
+            CheckResult::NotTested.of(NAME, format!("cannot read the node's files: {error}"))
+        }
+    })
+}
+
+/// Returns `true` if the node answers at `url`, with any certificate.
+pub(crate) fn is_reached(url: &PublicUrl) -> bool {
+    let answer = health::ask(&format!("{url}/readyz"), ProxyHeader::default());
+    answer.is_ok_and(|(status, line)| status == 200 && line.is_some_and(|line| line == "ok"))
+}
+
 /// Checks what recipients meet at `url`. Returns the way there, if the other end proves who it is.
 pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<LinkWay>) {
     let say = |result: CheckResult, what: &str| result.of("links", format!("{url} {what}"));
@@ -115,8 +142,8 @@ pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<Li
         return (say(result, &format!("is not reached from here: {error}")).hint(proxy), None);
     };
     let seen = "browsers show recipients a security warning, and apps may refuse the link";
-    let hint = "get a certificate for this host from a public authority: see \"Certificate of the \
-                links\" in the guide";
+    let hint = "get a certificate for this host from a public authority: run `jeton setup`, or see \
+                \"Certificate of the links\" in the guide";
     let is_wrong = matches!(
         refused,
         CertificateError::Expired
@@ -132,8 +159,7 @@ pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<Li
         let what = "has a certificate that is self-signed, or of an authority not trusted here";
         say(CheckResult::Warning, &format!("{what}: {seen}"))
     };
-    let own = config.public.tls_cert.as_ref();
-    let own = own.and_then(|path| input::bytes(path, input::KEY_MAX).ok());
+    let own = config.certificate_file().and_then(|path| input::bytes(&path, input::KEY_MAX).ok());
     let pinned = own.map(|pem| LinkWay::public(url, trusted_roots::only(&pem, &[])));
     (check.hint(hint), pinned.filter(|way| way.readiness().is_ok()))
 }

@@ -24,6 +24,7 @@ use zeroize::Zeroizing;
 pub(crate) use check::{CheckResult, DoctorCheck};
 use connecting::{Connecting, ProfileOwner};
 use links::LinkWay;
+pub(crate) use links::is_reached;
 use probe::Probe;
 use supply::{Specimen, Supply};
 
@@ -61,6 +62,7 @@ pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<Doct
     let readiness = links::node(config);
     let is_ready = !readiness.is_fault();
     checks.push(readiness);
+    checks.extend(links::certificate(config, SystemClock.now()));
     let mut way = None;
     if let Some(url) = config.public_url.as_ref().filter(|_| is_ready) {
         let (check, public) = links::reach(config, url);

@@ -30,6 +30,7 @@ impl Needs {
             &config.file,
             &config.public.tls_cert,
             &config.public.tls_key,
+            &config.public.port_share_dir,
             &config.admin.signing_key,
             &config.gate_status,
             &config.share.logo,

@@ -28,14 +28,18 @@ use self::instances::Instances;
 use self::template_choice::{TemplateChoice, TemplateNeeds};
 use self::tls_key::KeySupply;
 use super::layout::Layout;
-use crate::ca::NewAuthority;
+use crate::ca::{AuthorityName, NewAuthority};
 use crate::config::GATE_RULES;
 use crate::failure::Failure;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::os::clock::{Clock as _, SystemClock};
 use crate::profile::Passwords;
+use crate::setup::authority;
 use crate::setup::authority::files::{CERTIFICATE, DIR, KEY};
+use crate::setup::authority::parent::Parent;
 use crate::text::plain_text::without_steering;
 use crate::text::shell;
-use crate::vpn::server::{ControlChannelKind, PemSource, VpnProtocol, VpnServer, port_number};
+use crate::vpn::server::{ControlChannelKind, PemSource, VpnServer, port_number};
 
 pub(crate) use names::one_device_remark;
 
@@ -74,7 +78,7 @@ pub(crate) struct ServerSearch<'a> {
     /// Where the links are. Clients connect to this host if no template says otherwise.
     pub(crate) host: &'a str,
     pub(crate) port: u16,
-    /// Whether each download gets a certificate. The caller then adds the authority.
+    /// Whether each download gets a certificate. The caller then creates the authority.
     pub(crate) issues: bool,
 }
 
@@ -92,12 +96,22 @@ pub(crate) struct FoundServer {
     pub(crate) crl: Option<PathBuf>,
     /// Where the server passes on connections to the port of the links (`port-share`).
     pub(crate) shared_port: Option<SocketAddr>,
+    /// Where it then writes the addresses of their clients.
+    pub(crate) peers_dir: Option<PathBuf>,
+    /// What to know if a server has the port of the links.
+    port_remark: Option<String>,
+    /// The configuration of each instance.
+    pub(crate) servers: Vec<PathBuf>,
+    /// The host in the first `remote` of the administrator's template.
+    pub(crate) remote_host: Option<String>,
+    /// Whether each download gets a certificate.
+    pub(crate) issues: bool,
     /// The name of a user for examples.
     pub(crate) user: String,
     /// A new authority for `source = "issue"`.
     pub(crate) authority: Option<NewAuthority>,
     /// What was chosen, and why.
-    remarks: Vec<String>,
+    pub(crate) remarks: Vec<String>,
 }
 
 impl std::fmt::Debug for FoundServer {
@@ -107,6 +121,22 @@ impl std::fmt::Debug for FoundServer {
 }
 
 impl FoundServer {
+    /// Creates the authority for downloads under that of the server's PKI, if it `issues`.
+    pub(crate) fn create_authority(
+        &mut self,
+        host: &str,
+        passphrase: &PassphraseArgs,
+    ) -> Result<(), Failure> {
+        if self.issues {
+            let now = SystemClock.now();
+            let parent = Parent::open(&self.pki, &passphrase.read()?, now)?.below(&self.trusted);
+            let (name, end) =
+                (AuthorityName::ForHost(Some(host)), authority::end(now, authority::DAYS));
+            self.authority = Some(authority::under(&parent, name, now, end)?);
+        }
+        Ok(())
+    }
+
     /// Returns what was found, for the operator to check, and what is possible. `config` is the
     /// option that names the configuration.
     pub(crate) fn summary(&self, config: &str) -> String {
@@ -126,7 +156,9 @@ impl FoundServer {
         };
         let first = format!("Profiles, as jeton.toml now has them:\n  {}", lines.join("\n  "));
         let mut text = String::new();
-        for paragraph in std::iter::once(&first).chain(&self.remarks).chain(&last) {
+        for paragraph in
+            std::iter::once(&first).chain(&self.remarks).chain(&self.port_remark).chain(&last)
+        {
             text.push('\n');
             text.extend(paragraph.lines().map(|line| format!("{}\n", without_steering(line))));
         }
@@ -143,6 +175,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
     }
     let pki = pki::find(&instances.first, search.pki, search.issues)?;
     let found = template_choice::locate(&mut instances, search.template, &pki)?;
+    let remote_host = found.as_ref().and_then(|(_, template)| remotes::first_host(template));
     let (server, all) = (&instances.first, instances.all().collect::<Vec<_>>());
     let key = server.control_keys.first();
     let supply = key.map(|key| tls_key::supply(server, key, &pki, layout.service)).transpose()?;
@@ -184,13 +217,22 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
     remarks.extend(all.iter().flat_map(|server| server.unknown_options.first()).map(|place| {
         format!("OpenVPN 2.6 and 2.7 do not know the option in {place}, and jeton skips it.")
     }));
+    let sharing = all.iter().copied().find(|server| server.has_tcp_port(search.port));
+    let shared_port = sharing.and_then(shared_port);
     Ok(FoundServer {
         section: lines.join("\n"),
         files,
         trusted: certificates::to_pem(&certificates::certificates_of(server.ca.as_ref())),
         pki,
         crl,
-        shared_port: shared_port(&all, search.port, &mut remarks),
+        shared_port,
+        peers_dir: sharing
+            .filter(|_| shared_port.is_some())
+            .and_then(|server| server.port_share_dir.clone()),
+        port_remark: sharing.map(|server| port_remark(server, search.port, shared_port)),
+        servers: all.iter().map(|server| server.file.clone()).collect(),
+        remote_host,
+        issues: search.issues,
         user: example_user(server, &mut remarks),
         authority: None,
         remarks,
@@ -296,27 +338,25 @@ fn gate(
     Ok((!lines.is_empty()).then(|| format!("[gate]\n{lines}")))
 }
 
-/// Returns where to listen, if one of the servers has the TCP `port` of the links and shares it.
-fn shared_port(servers: &[&VpnServer], port: u16, remarks: &mut Vec<String>) -> Option<SocketAddr> {
-    let server = servers.iter().find(|server| {
-        server.listeners.iter().any(|one| (one.protocol, one.port) == (VpnProtocol::Tcp, port))
-    })?;
-    let target = server.port_share.as_ref().and_then(|share| {
-        let address = match share.value.0.as_str() {
-            "localhost" => IpAddr::from(Ipv4Addr::LOCALHOST),
-            host => host.parse().ok()?,
-        };
-        Some(SocketAddr::new(address, port_number(&share.value.1)?))
-    });
+/// Returns where `port-share` of `server` passes connections on to.
+fn shared_port(server: &VpnServer) -> Option<SocketAddr> {
+    let (host, port) = &server.port_share.as_ref()?.value;
+    let address = match host.as_str() {
+        "localhost" => IpAddr::from(Ipv4Addr::LOCALHOST),
+        host => host.parse().ok()?,
+    };
+    Some(SocketAddr::new(address, port_number(port)?))
+}
+
+fn port_remark(server: &VpnServer, port: u16, target: Option<SocketAddr>) -> String {
     let name = server.name();
-    remarks.push(target.map_or_else(
+    target.map_or_else(
         || format!(
             "{name} has TCP port {port}, as the links do. Choose another one in `public_url` and \
-             `public.listen`, or let the server pass them on with `port-share`."
+             `public.listen`, or let the server pass them on with `port-share`, as `jeton setup` does."
         ),
         |target| format!("jeton listens on {target}, to which `port-share` in {name} passes the links."),
-    ));
-    target
+    )
 }
 
 fn example_user(server: &VpnServer, remarks: &mut Vec<String>) -> String {
@@ -335,7 +375,7 @@ pub(crate) fn tls_key_beside(template: &Path) -> Option<(PathBuf, &'static str)>
 }
 
 /// Returns a path as a string of TOML, which JSON's strings are, too.
-fn quoted(path: &Path) -> Result<String, Failure> {
+pub(super) fn quoted(path: &Path) -> Result<String, Failure> {
     let text = path.to_str().and_then(|path| serde_json::to_string(path).ok());
     let hint = "leave out --openvpn, and set [profiles] in jeton.toml by hand";
     text.ok_or_else(|| Failure::say(format!("{} is not UTF-8", path.display()), hint))

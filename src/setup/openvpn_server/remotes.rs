@@ -84,6 +84,11 @@ fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
+/// Returns the first host that the template names.
+pub(super) fn first_host(template: &ClientTemplate) -> Option<String> {
+    of_template(template).into_iter().map(|remote| remote.host).find(|host| !is_placeholder(host))
+}
+
 /// Returns `true` for what samples have in place of a host.
 fn is_placeholder(host: &str) -> bool {
     let is_upper_case = host.contains('_') && !host.contains(|c: char| c.is_ascii_lowercase());

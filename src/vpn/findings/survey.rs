@@ -100,7 +100,7 @@ pub(crate) struct Survey {
     /// The PKI of its authority, if that is in a usual place.
     pub(crate) pki: Option<PathBuf>,
     /// The names all of whose certificates are revoked there.
-    pub(super) revoked_users: BTreeSet<String>,
+    pub(crate) revoked_users: BTreeSet<String>,
     /// The files that could not be read, each with the error.
     pub(super) unread: Vec<(PathBuf, String)>,
     /// All files that were looked at.

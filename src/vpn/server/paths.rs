@@ -41,10 +41,19 @@ impl<'a> ServerPaths<'a> {
     /// Returns the argument of `option`, a file that the server opens for each client. After
     /// `chroot`, its working directory is the new root, and `..` does not lead out of that.
     pub(super) fn while_running(&self, option: &ConfigOption) -> Result<PathBuf, RefusedLine> {
-        let outside = self.at_start(option, 0)?;
+        self.argument_while_running(option, 0)
+    }
+
+    /// The same for the argument with this `number`, from 0.
+    pub(super) fn argument_while_running(
+        &self,
+        option: &ConfigOption,
+        number: usize,
+    ) -> Result<PathBuf, RefusedLine> {
+        let outside = self.at_start(option, number)?;
         let Some(root) = &self.chroot else { return Ok(outside) };
         let mut inside = PathBuf::new();
-        for component in Path::new(option.value()).components() {
+        for component in Path::new(option.arg(number).unwrap_or_default()).components() {
             match component {
                 Component::Normal(name) => inside.push(name),
                 Component::ParentDir => _ = inside.pop(),

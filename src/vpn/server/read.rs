@@ -89,7 +89,8 @@ pub(super) fn interpret(
     let status = at_start("status")?
         .map(|status| StatusOutput { file: status.value, place: Some(status.place) })
         .or_else(|| unit_status.map(|file| StatusOutput { file, place: None }));
-    let port_share = list.last(&["port-share"]).map(|one| {
+    let shared = list.last(&["port-share"]);
+    let port_share = shared.map(|one| {
         located(one, (one.value().to_owned(), one.arg(1).unwrap_or_default().to_owned()))
     });
     Ok(VpnServer {
@@ -129,6 +130,10 @@ pub(super) fn interpret(
         pool_file: at_start("ifconfig-pool-persist")?,
         status,
         port_share,
+        port_share_dir: shared
+            .filter(|one| one.arg(2).is_some())
+            .map(|one| paths.argument_while_running(one, 2))
+            .transpose()?,
         pid_file: at_start("writepid")?.map(|file| file.value).or(unit_pid_file),
         reneg_seconds: seconds("reneg-sec", HOUR),
         transition_seconds: seconds("tran-window", HOUR),

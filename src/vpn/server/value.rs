@@ -80,6 +80,8 @@ pub(crate) struct VpnServer {
     pub(crate) status: Option<StatusOutput>,
     /// `port-share`: the host and the port that get all other connections.
     pub(crate) port_share: Option<Located<(String, String)>>,
+    /// Its third argument: where the server writes the address of each of these clients.
+    pub(crate) port_share_dir: Option<PathBuf>,
     /// `writepid`, or else the file that the systemd unit of this configuration names.
     pub(crate) pid_file: Option<PathBuf>,
     /// The upper bound of `reneg-sec`, in seconds; 0 if the server never renegotiates.
@@ -412,6 +414,11 @@ impl VpnServer {
     /// Returns the name of its file, such as `server.conf`.
     pub(crate) fn name(&self) -> String {
         self.file.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Returns `true` if it listens on this TCP port.
+    pub(crate) fn has_tcp_port(&self, port: u16) -> bool {
+        self.listeners.iter().any(|one| (one.protocol, one.port) == (VpnProtocol::Tcp, port))
     }
 
     /// Returns the file of `crl-verify FILE`.

@@ -203,6 +203,7 @@ pub(crate) fn run(args: &MintArgs, global: &Global) -> Result<(), Failure> {
     }
     remarks.iter().for_each(|remark| output::remark(remark));
     minting::remark_on_devices(global, &orders);
+    minting::remark_on_certificate(global);
     recorder.map_or(Ok(()), |recorder| record(&recorder, &tokens, &notes))
 }
 

@@ -1,0 +1,265 @@
+//! `jeton setup`: from a VPN server to a link that works.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueHint};
+
+use super::doctor;
+use crate::cli::global::Global;
+use crate::cli::terminal::{output, question};
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::humanize::counted;
+use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::setup::doctor::CheckResult;
+use crate::setup::guided::{AcmeWish, SetupPlan, SetupRequest, UndoPlan};
+use crate::setup::layout::Layout;
+use crate::setup::staging;
+use crate::text::plain_text::without_steering;
+use crate::token::url::PublicUrl;
+
+const EXAMPLES: &str = "\
+Examples:
+  jeton setup                  shows its plan, and asks
+  jeton setup --dry-run        only shows it
+  jeton setup --yes --restart-openvpn --public-url https://vpn.example.com
+                               asks nothing
+  jeton setup --undo           takes jeton's lines out of the server, and stops the services
+
+Exit codes: 0 done, or only what it printed is left to do; 1 a step has failed, the answer was no,
+or `jeton doctor` has found a fault.";
+
+/// Set jeton up beside the OpenVPN server of this machine
+///
+/// Finds the server, shows a plan, and asks. Then it does what `jeton init` does, gets a trusted
+/// certificate, adds the lines that the server lacks, starts the services, and runs `jeton doctor`.
+/// A second run changes only what is still wrong.
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct SetupArgs {
+    /// Configuration of the server, or its directory; may be repeated [default: /etc/openvpn]
+    #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    openvpn: Vec<PathBuf>,
+
+    /// Origin of the links [default: the host in the `remote` of the client template]
+    #[arg(long, value_name = "URL", env = "JETON_PUBLIC_URL", value_hint = ValueHint::Url)]
+    public_url: Option<PublicUrl>,
+
+    /// Ask nothing, and carry the plan out
+    #[arg(long, short)]
+    yes: bool,
+
+    /// Restart the VPN server if its lines change. Its users reconnect
+    #[arg(long)]
+    restart_openvpn: bool,
+
+    /// Show the plan, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+
+    /// Take jeton's lines out of the server, but for `crl-verify`, and stop the services
+    #[arg(long)]
+    undo: bool,
+
+    /// Only print the warnings of --undo; the packages run this before they are removed
+    #[arg(long, hide = true, requires = "undo")]
+    only_warn: bool,
+
+    /// Directory of the node, as for `jeton init`
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    dir: Option<PathBuf>,
+
+    /// PKI of the server's clients, if it is not near the configuration
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::AnyPath)]
+    pki: Option<PathBuf>,
+
+    /// Client configuration that all profiles are made from [default: that of the installer]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    template: Option<PathBuf>,
+
+    /// ACME directory for the certificate of the links [default: Let's Encrypt]
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
+    acme_directory: Option<String>,
+
+    /// Root certificates of a private directory
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "acme_directory")]
+    acme_ca_file: Option<PathBuf>,
+
+    /// Mail address for the account at the directory
+    #[arg(long, value_name = "ADDRESS", value_hint = ValueHint::EmailAddress)]
+    acme_contact: Option<String>,
+
+    /// Leave the certificate to a proxy, or to files
+    #[arg(long, conflicts_with_all = ["acme_directory", "acme_contact"])]
+    no_acme: bool,
+
+    #[command(flatten)]
+    passphrase: PassphraseArgs,
+}
+
+pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
+    let beside_config = global.config.as_deref().and_then(|file| Some(file.parent()?.join(".")));
+    let request = SetupRequest {
+        layout: Layout::choose(args.dir.as_deref().or(beside_config.as_deref())),
+        openvpn: &args.openvpn,
+        pki: args.pki.as_deref(),
+        template: args.template.as_deref(),
+        acme: (!args.no_acme).then_some(AcmeWish {
+            directory: args.acme_directory.as_deref(),
+            ca_file: args.acme_ca_file.as_deref(),
+            contact: args.acme_contact.as_deref(),
+        }),
+        passphrase: &args.passphrase,
+    };
+    if !args.dry_run {
+        staging::finish_interrupted(&request.layout)?;
+    }
+    let existing = request.existing()?;
+    if args.undo {
+        return args.undo(&request.layout, existing.as_ref());
+    }
+    let plan = match &existing {
+        Some(config) => {
+            args.check_url(config)?;
+            SetupPlan::existing(&request, config)?
+        }
+        None => SetupPlan::new(&request, args.url(&request)?)?,
+    };
+    plan.notes().iter().for_each(|note| say(note));
+    let Some(may_restart) = args.agree(&plan.steps(), &plan.restarts())? else { return Ok(()) };
+    let outcome = plan.carry_out(may_restart, output::remark)?;
+
+    let count = |result| outcome.checks.iter().filter(|check| check.result == result).count();
+    let (faults, passed) = (count(CheckResult::Fault), count(CheckResult::Ok));
+    if !outcome.checks.is_empty() {
+        let is_shown = |result| matches!(result, CheckResult::Fault | CheckResult::Warning);
+        let shown: Vec<_> =
+            outcome.checks.iter().filter(|check| is_shown(check.result)).cloned().collect();
+        let untested = outcome.checks.iter().filter(|check| check.result == CheckResult::NotTested);
+        let untested: Vec<_> = untested.map(|check| check.name).collect();
+        let untested = if untested.is_empty() { "nothing".to_owned() } else { untested.join(", ") };
+        let (passed, shown) = (counted(passed, "check"), doctor::text(&shown));
+        output::show(&format!("\n{shown}jeton doctor: {passed} ok; not tested: {untested}\n"))?;
+    }
+    outcome.left.iter().for_each(|paragraph| say(&format!("\n{paragraph}")));
+    if faults > 0 {
+        let what = format!("`jeton doctor` has found {}, see above", counted(faults, "fault"));
+        return Err(Failure::say(what, "mend the first one, and run this again"));
+    }
+    let then = if outcome.left.is_empty() { "Ready. Send" } else { "Then send" };
+    output::show(&format!("\n{then} a link:\n  {}\n", outcome.mint))
+}
+
+impl SetupArgs {
+    fn may_ask(&self) -> bool {
+        !self.yes && !self.dry_run && question::is_possible()
+    }
+
+    /// Returns the address of the links.
+    fn url(&self, request: &SetupRequest<'_>) -> Result<PublicUrl, Failure> {
+        if let Some(url) = &self.public_url {
+            return Ok(url.clone());
+        }
+        let proposed = request.proposed_url()?;
+        while self.may_ask() {
+            let default = proposed.as_ref().map(|url| format!(" [{url}]")).unwrap_or_default();
+            let answer = question::ask(&format!("Address of the links{default}:"))?;
+            let scheme = if answer.contains("://") { "" } else { "https://" };
+            match (format!("{scheme}{answer}").parse(), &proposed) {
+                (_, Some(url)) if answer.is_empty() => return Ok(url.clone()),
+                (Ok(url), _) => return Ok(url),
+                (Err(error), _) => say(&format!("{error}")),
+            }
+        }
+        let url = proposed.ok_or_else(|| {
+            Failure::say(
+                "no client template names the host of this machine",
+                "name it: --public-url https://HOST",
+            )
+        })?;
+        say(&format!("Links begin with {url}; --public-url changes that."));
+        Ok(url)
+    }
+
+    fn check_url(&self, config: &Config) -> Result<(), Failure> {
+        match &self.public_url {
+            Some(url) if config.public_url.as_ref() != Some(url) => Err(Failure::say(
+                format!("{} exists, and has another `public_url`", config.name()),
+                "change it there, restart the node, and run this again",
+            )),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Shows a plan and gets consent. Returns whether VPN servers may restart; `None` for a dry run.
+    fn agree(
+        &self,
+        steps: &[String],
+        restarts: &[impl AsRef<str>],
+    ) -> Result<Option<bool>, Failure> {
+        let units = restarts.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(" and ");
+        let restart =
+            (self.restart_openvpn && !restarts.is_empty()).then(|| format!("restart {units}"));
+        let lines: Vec<_> =
+            steps.iter().chain(&restart).map(|step| format!("\n- {step}")).collect();
+        let plan = if lines.is_empty() {
+            "Nothing needs to change.".to_owned()
+        } else {
+            format!("\nThe plan:{}", lines.concat())
+        };
+        output::show(&format!("{}\n", lines_of(&plan)))?;
+        if self.dry_run {
+            return Ok(None);
+        }
+        if !lines.is_empty() && !self.yes {
+            if !self.may_ask() {
+                return Err(Failure::say(
+                    "there is no terminal to ask, so nothing was changed",
+                    "add --yes to carry out this plan",
+                ));
+            }
+            if !question::confirm("Go ahead?")? {
+                return Err(Failure::say(
+                    "nothing was changed",
+                    "`jeton setup --help` has the options",
+                ));
+            }
+        }
+        let is_open = !self.restart_openvpn && !restarts.is_empty() && self.may_ask();
+        let question = format!("Restart {units} for that? Its users reconnect.");
+        Ok(Some(self.restart_openvpn || is_open && question::confirm(&question)?))
+    }
+
+    fn undo(&self, layout: &Layout, config: Option<&Config>) -> Result<(), Failure> {
+        let Some(config) = config else {
+            let what = format!(
+                "there is nothing to undo: {} is missing",
+                layout.path("jeton.toml").display()
+            );
+            return if self.only_warn {
+                Ok(())
+            } else {
+                Err(Failure::say(what, "name the node's directory with --dir"))
+            };
+        };
+        let plan = UndoPlan::of(layout, config)?;
+        plan.warnings.iter().for_each(|warning| say(&format!("warning: {warning}")));
+        if self.only_warn {
+            return Ok(());
+        }
+        let Some(may_restart) = self.agree(&plan.steps(), &plan.restarts())? else { return Ok(()) };
+        plan.carry_out(may_restart)?;
+        say("Keys, ledger and configuration stay, and `jeton setup` starts jeton again.");
+        Ok(())
+    }
+}
+
+/// Returns `text` without what would steer a terminal, but for line ends and tabs.
+fn lines_of(text: &str) -> String {
+    let line = |line: &str| without_steering(&line.replace('\t', "    ")).into_owned();
+    text.split('\n').map(line).collect::<Vec<_>>().join("\n")
+}
+
+fn say(text: &str) {
+    output::remark(&lines_of(text));
+}

@@ -1,0 +1,31 @@
+//! Asks the person at the terminal.
+
+use std::io::{self, IsTerminal as _, Write as _};
+
+use crate::failure::Failure;
+
+/// Returns `true` if someone can see a question and answer it.
+pub(crate) fn is_possible() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Returns the answer, without the blanks around it.
+pub(crate) fn ask(question: &str) -> Result<String, Failure> {
+    // An error of stderr shows as a missing answer.
+    let _ = write!(io::stderr(), "{question} ");
+    let answer = io::stdin().lines().next().and_then(Result::ok);
+    let answer = answer
+        .ok_or_else(|| Failure::say("the question was not answered", "nothing was changed"))?;
+    Ok(answer.trim().to_owned())
+}
+
+/// Returns `true` if the answer is yes. No answer is no.
+pub(crate) fn confirm(question: &str) -> Result<bool, Failure> {
+    loop {
+        match ask(&format!("{question} [y/N]"))?.to_ascii_lowercase().as_str() {
+            "y" | "yes" => return Ok(true),
+            "" | "n" | "no" => return Ok(false),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! What `jeton setup` still has to do, and doing it.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use super::additions::{self, Addition, ServerFile};
+use super::node::{NodePlan, NodeWork, SetupRequest};
+use super::systemd::{self, SERVICES};
+use super::{firewall, proxy};
+use crate::acme::AcmeSettings;
+use crate::client::health::{self, ProxyHeader};
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::os::clock::{Clock as _, SystemClock};
+use crate::os::input;
+use crate::setup::doctor::{self, DoctorCheck};
+use crate::text::shell;
+use crate::token::url::PublicUrl;
+use crate::vpn::findings::Survey;
+use crate::vpn::server::{VpnServer, port_number};
+
+/// How long to wait for the first certificate, and how often to look.
+const ORDERING: Duration = Duration::from_secs(45);
+const POLL: Duration = Duration::from_millis(200);
+
+/// The steps from the machine as it is to a link that works.
+pub(crate) struct SetupPlan<'a> {
+    request: &'a SetupRequest<'a>,
+    node: NodePlan,
+    servers: Vec<ServerPlan>,
+    /// Whether systemd runs the node.
+    has_services: bool,
+}
+
+struct ServerPlan {
+    server: VpnServer,
+    file: ServerFile,
+    additions: Vec<Addition>,
+    /// Whether it runs without lines that it has or will have.
+    needs_restart: bool,
+    /// The unit that runs it now.
+    unit: Option<String>,
+}
+
+/// What a run has come to.
+pub(crate) struct SetupOutcome {
+    /// The checks of `jeton doctor`; none if the node does not run.
+    pub(crate) checks: Vec<DoctorCheck>,
+    /// What the operator has to do, in paragraphs.
+    pub(crate) left: Vec<String>,
+    /// The command that mints a link.
+    pub(crate) mint: String,
+}
+
+impl<'a> SetupPlan<'a> {
+    /// Plans a new node with links at `url`.
+    pub(crate) fn new(request: &'a SetupRequest<'a>, url: PublicUrl) -> Result<Self, Failure> {
+        Self::around(request, NodePlan::new(request, url)?)
+    }
+
+    /// Plans what is still wrong with the node of `config`.
+    pub(crate) fn existing(
+        request: &'a SetupRequest<'a>,
+        config: &Config,
+    ) -> Result<Self, Failure> {
+        Self::around(request, NodePlan::existing(request, config)?)
+    }
+
+    fn around(request: &'a SetupRequest<'a>, mut node: NodePlan) -> Result<Self, Failure> {
+        let mut servers = Vec::new();
+        for server in std::mem::take(&mut node.servers) {
+            let file = ServerFile::read(&server)?;
+            let additions = additions::of(&server, &node.needs, &mut node.notes);
+            let unit = systemd::unit_of(&server).filter(|unit| systemd::is_active(unit));
+            let survey = Survey::of(server);
+            let is_running = unit.is_some() || survey.started_at.is_some();
+            let is_behind = file.block()?.is_some() && survey.is_older;
+            let needs_restart = is_running && (is_behind || !additions.is_empty());
+            servers.push(ServerPlan {
+                server: survey.server,
+                file,
+                additions,
+                needs_restart,
+                unit,
+            });
+        }
+        Ok(Self {
+            request,
+            node,
+            servers,
+            has_services: request.layout.service && systemd::is_running(),
+        })
+    }
+
+    /// Returns what was chosen, and why.
+    pub(crate) fn notes(&self) -> &[String] {
+        &self.node.notes
+    }
+
+    /// Returns what will change, apart from restarts. A step may have several lines.
+    pub(crate) fn steps(&self) -> Vec<String> {
+        let mut steps = self.node.steps.clone();
+        for ServerPlan { server, additions, .. } in
+            self.servers.iter().filter(|one| !one.additions.is_empty())
+        {
+            let lines =
+                additions.iter().map(|one| format!("\n    {}  # {}", one.line, one.purpose));
+            steps.push(format!(
+                "add to {}, and keep a copy:{}",
+                server.file.display(),
+                lines.collect::<String>()
+            ));
+        }
+        if self.has_services && !are_services_up() {
+            steps.push(format!("enable and start the services {}", SERVICES.join(" and ")));
+        }
+        steps
+    }
+
+    /// Returns the units of the VPN servers that have to restart.
+    pub(crate) fn restarts(&self) -> Vec<&str> {
+        self.servers
+            .iter()
+            .filter(|one| one.needs_restart)
+            .filter_map(|one| one.unit.as_deref())
+            .collect()
+    }
+
+    /// Carries it out, and checks the result. Restarts VPN servers only if it `may_restart`.
+    pub(crate) fn carry_out(
+        mut self,
+        may_restart: bool,
+        tell: impl Fn(&str),
+    ) -> Result<SetupOutcome, Failure> {
+        let work = std::mem::replace(&mut self.node.work, NodeWork::None);
+        let is_changed = !matches!(work, NodeWork::None);
+        let config = work.carry_out(self.request)?;
+        let mut left = Vec::new();
+        for plan in &self.servers {
+            left.extend(plan.carry_out(&config, may_restart)?);
+        }
+        if self.has_services {
+            start_services(&config, is_changed)?;
+        }
+        let url = health::local(&config.public);
+        let answers = health::ask(&url, ProxyHeader::of(&config.public)).is_ok();
+        let option = self.request.layout.config_option();
+        if !answers && !self.has_services {
+            left.push(format!(
+                "Start the node, and keep it running: jeton serve{option}\n\
+                 It needs the right to write the VPN server's files, or `jeton enforce{option}` as root.\n\
+                 Then check it all: jeton doctor{option}"
+            ));
+        }
+        if let Some(acme) = config.acme.as_ref().filter(|_| answers && left.is_empty()) {
+            wait_for_certificate(acme, &tell);
+        }
+        let is_started = answers || self.has_services;
+        let checks = is_started.then(|| doctor::diagnose(&config, self.request.passphrase));
+        left.extend(self.in_the_way(&config));
+        let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
+        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint })
+    }
+
+    /// Returns what a web server and the firewall need.
+    fn in_the_way(&self, config: &Config) -> Vec<String> {
+        let NodePlan { url, is_proxied, check_port, .. } = &self.node;
+        let mut left = Vec::new();
+        if *is_proxied && !doctor::is_reached(url) {
+            let sharing = self.servers.iter().filter(|one| one.server.has_tcp_port(url.port()));
+            let shared = sharing
+                .filter_map(|one| port_number(&one.server.port_share.as_ref()?.value.1))
+                .next();
+            let program = proxy::program_on(shared.unwrap_or_else(|| url.port()));
+            left.push(proxy::lines_for(program.as_deref(), url, config.public.listen));
+        }
+        for port in [url.port()].into_iter().chain(*check_port) {
+            let closing = firewall::closing(port);
+            left.extend(
+                closing.map(|(name, command)| format!("{name} closes TCP port {port}: {command}")),
+            );
+        }
+        left
+    }
+}
+
+impl ServerPlan {
+    /// Adds the lines and restarts the server. Returns what the operator has to do instead.
+    fn carry_out(&self, config: &Config, may_restart: bool) -> Result<Option<String>, Failure> {
+        let Self { server, file, additions, needs_restart, unit } = self;
+        if !additions.is_empty() {
+            file.add(additions, server, config)?;
+        }
+        let unit = match unit {
+            _ if !needs_restart => return Ok(None),
+            Some(unit) if may_restart => unit,
+            Some(unit) => {
+                return Ok(Some(format!(
+                    "Restart the VPN server for its new lines: systemctl restart {unit}"
+                )));
+            }
+            None => {
+                return Ok(Some(format!(
+                    "Restart the VPN server for the new lines in {}.",
+                    server.file.display()
+                )));
+            }
+        };
+        if systemd::restart_server(unit) {
+            return Ok(None);
+        }
+        // The lines may be from a run that was interrupted.
+        if additions.is_empty() {
+            let copy = file.copy();
+            let unreadable =
+                Failure::cannot("read", &copy, "the VPN server is down: run `jeton setup --undo`");
+            file.write(&input::bytes(&copy, input::LIST_MAX).map_err(unreadable)?)?;
+        } else {
+            file.write(&file.text)?;
+        }
+        let state = if systemd::restart_server(unit) { "runs again" } else { "IS STILL DOWN" };
+        Err(Failure::say(
+            format!(
+                "{unit} did not start with the new lines. {} is put back, and the server {state}",
+                server.file.display()
+            ),
+            format!("`journalctl --unit {unit}` says why"),
+        ))
+    }
+}
+
+fn are_services_up() -> bool {
+    SERVICES.iter().all(|unit| systemd::is_enabled(unit) && systemd::is_active(unit))
+}
+
+/// Starts the services. Restarts them if the configuration `is_changed`, or has an `[acme]` of which
+/// the node knows nothing. Has a node without a certificate try again.
+fn start_services(config: &Config, is_changed: bool) -> Result<(), Failure> {
+    let was_active = systemd::is_active("jeton");
+    let is_unknown = |acme: &AcmeSettings| !acme.certificate_file().exists();
+    if was_active && (is_changed || config.acme.as_ref().is_some_and(is_unknown)) {
+        systemd::run(&["try-restart"], &SERVICES)?;
+    } else if was_active && config.acme.as_ref().is_some_and(has_failed) {
+        systemd::run(&["reload"], &["jeton"])?;
+    }
+    if are_services_up() { Ok(()) } else { systemd::run(&["enable", "--now"], &SERVICES) }
+}
+
+fn has_failed(acme: &AcmeSettings) -> bool {
+    acme.stored_status(SystemClock.now()).is_ok_and(|status| status.last_error.is_some())
+}
+
+/// Waits until the node has a certificate, or has failed and pauses.
+fn wait_for_certificate(acme: &AcmeSettings, tell: &impl Fn(&str)) {
+    let is_pending = || {
+        let now = SystemClock.now();
+        acme.stored_status(now).is_ok_and(|status| {
+            !status.has_certificate && (status.last_error.is_none() || status.next_attempt <= now)
+        })
+    };
+    let began = Instant::now();
+    if is_pending() || has_failed(acme) {
+        tell("Waiting for the certificate...");
+        // A reload takes a moment to reach the node.
+        sleep(POLL * 5);
+    }
+    while is_pending() && began.elapsed() < ORDERING {
+        sleep(POLL);
+    }
+}

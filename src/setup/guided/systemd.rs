@@ -1,0 +1,88 @@
+//! Starts and restarts units.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use crate::failure::Failure;
+use crate::vpn::server::VpnServer;
+
+/// The units of the packages.
+pub(super) const SERVICES: [&str; 2] = ["jeton", "jeton-enforce"];
+
+/// How long a VPN server may take to start, and how often to look.
+const STARTING: Duration = Duration::from_secs(15);
+const POLL: Duration = Duration::from_millis(100);
+
+/// Returns `true` if systemd has booted this machine. Source: sd_booted(3).
+pub(super) fn is_running() -> bool {
+    Path::new("/run/systemd/system").is_dir()
+}
+
+/// Returns what a program prints, if it is installed and succeeds.
+pub(super) fn output(program: &str, arguments: &[&str]) -> Option<String> {
+    let mut command = Command::new(program);
+    let done = command.args(arguments).env("LC_ALL", "C").stdin(Stdio::null()).output().ok()?;
+    done.status.success().then(|| String::from_utf8_lossy(&done.stdout).into_owned())
+}
+
+fn property(unit: &str, name: &str) -> String {
+    let value = output("systemctl", &["show", "--value", "--property", name, "--", unit]);
+    value.unwrap_or_default().trim().to_owned()
+}
+
+pub(super) fn is_active(unit: &str) -> bool {
+    property(unit, "ActiveState") == "active"
+}
+
+pub(super) fn is_enabled(unit: &str) -> bool {
+    property(unit, "UnitFileState") == "enabled"
+}
+
+/// Returns `true` if the unit starts its program as another user than root.
+pub(super) fn has_user(unit: &str) -> bool {
+    !["", "root"].contains(&property(unit, "User").as_str())
+}
+
+/// Runs `systemctl` with these `words` on `units`.
+pub(super) fn run(words: &[&str], units: &[&str]) -> Result<(), Failure> {
+    let arguments = [words, &["--"], units].concat();
+    output("systemctl", &arguments).map(drop).ok_or_else(|| {
+        let logs: Vec<_> = units.iter().map(|unit| format!("--unit {unit}")).collect();
+        Failure::say(
+            format!("`systemctl {} {}` has failed", words.join(" "), units.join(" ")),
+            format!("`journalctl {}` says why. Mend that, and run this again", logs.join(" ")),
+        )
+    })
+}
+
+/// Returns the unit of OpenVPN's packages that starts `server`, if there is one.
+pub(super) fn unit_of(server: &VpnServer) -> Option<String> {
+    let template = match server.file.parent()?.to_str()? {
+        "/etc/openvpn/server" => "openvpn-server",
+        "/etc/openvpn" => "openvpn",
+        _ => return None,
+    };
+    let name = server.file.file_name()?.to_str()?.strip_suffix(".conf")?;
+    is_running().then(|| format!("{template}@{name}"))
+}
+
+/// Restarts a VPN server, and returns `true` once it takes clients.
+pub(super) fn restart_server(unit: &str) -> bool {
+    // A unit that has failed too often in a row would not be started.
+    let _ = run(&["reset-failed"], &[unit]);
+    if run(&["restart"], &[unit]).is_err() {
+        return false;
+    }
+    // OpenVPN reports that it is ready before it opens its files and sockets.
+    let (process, began) = (property(unit, "MainPID"), Instant::now());
+    while is_active(unit) && property(unit, "MainPID") == process {
+        if property(unit, "StatusText").contains("Sequence Completed") || began.elapsed() > STARTING
+        {
+            return true;
+        }
+        sleep(POLL);
+    }
+    false
+}
