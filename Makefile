@@ -191,8 +191,8 @@ lint-docs: ## check that docs/reference is current and that no link is dead
 	python3 -B xtask/reference.py --check
 	python3 -B xtask/links.py
 
-lint-scripts: ## run ruff, mypy and shellcheck on all files but those of xtask/exempt.txt
-	$(NEEDS) python
+lint-scripts: ## run ruff, mypy, shellcheck and actionlint on all files but those of xtask/exempt.txt
+	$(NEEDS) lint
 	xtask/lint-scripts.sh
 
 deny: ## check licenses, bans and sources of the dependencies

@@ -20,5 +20,6 @@ size=$(du --summarize --block-size=1K --exclude=DEBIAN "$root" | cut -f1)
 glibc=$(objdump --private-headers "$program" | sed -n 's/.* GLIBC_\([0-9.]*\)$/\1/p' | sort -V | tail -n 1)
 sed -e "s/VERSION/$version/" -e "s/ARCHITECTURE/$architecture/" -e "s/SIZE/$size/" \
     -e "s/GLIBC/${glibc:-2}/" "$here/deb/control" > "$root/DEBIAN/control"
+echo "Maintainer: $("$here/contact.sh" maintainer)" >> "$root/DEBIAN/control"
 mkdir -p "$to"
 dpkg-deb --root-owner-group -Zzstd -z9 --build "$root" "$to/jeton_${version}_$architecture.deb"

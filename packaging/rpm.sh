@@ -10,6 +10,7 @@ command -v rpmbuild >/dev/null || {
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 rpmbuild -bb --quiet "$here/rpm/jeton.spec" --define "_topdir $work" --define "program $program" \
+    --define "maintainer $("$here/contact.sh" maintainer)" \
     --define "packaging $here" --define "version $("$program" --version | cut -d' ' -f2)"
 mkdir -p "$to"
 cp -v "$work"/RPMS/*/*.rpm "$to/"

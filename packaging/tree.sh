@@ -21,7 +21,7 @@ install -d "$share/bash-completion/completions" "$share/zsh/site-functions" \
 "$program" completions fish > "$share/fish/vendor_completions.d/jeton.fish"
 
 "$program" config example | install -D -m 644 /dev/stdin "$share/doc/jeton/jeton.toml"
-install -m 644 "$here"/../{README.md,CHANGELOG.md,SECURITY.md,LICENSE-MIT,LICENSE-APACHE} \
+install -m 644 "$here"/../{README.md,CHANGELOG.md,CONTACTS,SECURITY.md,LICENSE-MIT,LICENSE-APACHE} \
     "$share/doc/jeton/"
 # The program contains this list, whose license asks for its notice.
 sed -n 's/^# \{0,1\}//p' "$here/../src/public/bots.txt" |

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs ruff on the Python files, mypy on those that are not tests, and shellcheck on the shell scripts.
-# The programs in tests/compat count as tools. The files of exempt.txt are left out.
+# Runs ruff on the Python files, mypy on those that are not tests, shellcheck on the shell scripts,
+# and actionlint on the workflows. The programs in tests/compat count as tools. The files of exempt.txt are left out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tools=tests/e2e/.venv/bin
@@ -34,4 +34,5 @@ echo "ruff: ${#python[@]} files, mypy: ${#typed[@]}, shellcheck: ${#shell[@]}"
 MYPYPATH=xtask:tests/e2e/harness "$tools/mypy" --strict --follow-imports=silent --allow-untyped-calls \
     --scripts-are-modules --cache-dir target/mypy "${typed[@]}" || status=1
 "$tools/shellcheck" "${shell[@]}" || status=1
+tests/e2e/.tools/actionlint/bin/actionlint -shellcheck "$tools/shellcheck" .github/workflows/* || status=1
 exit "$status"

@@ -4,6 +4,7 @@ Version: %{version}
 Release: 1
 Summary: Hand out OpenVPN profiles by counted, signed links
 License: MIT OR Apache-2.0
+Packager: %{maintainer}
 Requires: acl, procps-ng, systemd
 
 # The program has no debug information to split off.
@@ -41,6 +42,7 @@ systemd-tmpfiles --create jeton.conf
 
 %preun
 # $1 is how many versions remain.
+[ "$1" != 0 ] || jeton setup --undo --only-warn || true
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now jeton.socket jeton.service jeton-enforce.service
     systemctl stop 'jeton-crl@*.service'

@@ -4,7 +4,7 @@
 #   install.sh [--check] [GROUP...]      by default, all groups but bench
 #
 #   python   the packages of requirements.txt: linters, mdbook, schemathesis
-#   lint     those, cargo-deny, and the standard libraries for Windows and macOS
+#   lint     those, cargo-deny, actionlint, and the standard libraries for Windows and macOS
 #   e2e      for make test-e2e, with the packages of browser/package-lock.json
 #   system   for make test-system, with two Debian systems that only root can make
 #   long     for make test-long
@@ -51,7 +51,7 @@ missing_packages() {
     if wants e2e; then lacking nginx:nginx-core caddy; fi
     if wants system; then
         lacking iptables mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin
-        lacking mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs ping:iputils-ping setfacl:acl
+        lacking certutil:libnss3-tools mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs ping:iputils-ping setfacl:acl
     fi
     if wants long; then lacking valgrind g++; fi
     if wants bench; then
@@ -102,6 +102,12 @@ has_mailpit() { [ -x .tools/mailpit/bin/mailpit ]; }
 install_mailpit() {
     command -v micromamba >/dev/null || give_up micromamba 'install it, for mailpit from conda-forge'
     micromamba create -q -y -p "$PWD/.tools/mailpit" -c conda-forge mailpit=1.30.1
+}
+
+has_actionlint() { [ -x .tools/actionlint/bin/actionlint ]; }
+install_actionlint() {
+    command -v micromamba >/dev/null || give_up micromamba 'install it, for actionlint from conda-forge'
+    micromamba create -q -y -p "$PWD/.tools/actionlint" -c conda-forge actionlint=1.7.12
 }
 
 has_pebble() { [ -x .tools/pebble/usr/bin/pebble ]; }
@@ -169,6 +175,7 @@ if wants e2e; then provide mailpit mailpit; fi
 if wants e2e system; then provide pebble 'Pebble, an ACME directory'; fi
 if wants lint; then
     provide deny cargo-deny
+    provide actionlint actionlint
     provide targets 'the standard libraries for Windows and macOS'
 fi
 if wants e2e; then

@@ -1,0 +1,180 @@
+"""`jeton setup` without systemd: its questions, its block in the server, and runs that are killed."""
+
+import os
+import pty
+import re
+import select
+import shutil
+import socket
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import installers
+from fixtures import Case
+from processes import ENVIRONMENT, JETON, TIMEOUT_S, free_port, must, run, wait_until
+
+
+def state(directory):
+    """Returns the content and the time of each file."""
+    files = (file for file in directory.rglob("*") if file.is_file())
+    return {file: (file.read_bytes(), file.stat().st_mtime_ns) for file in files}
+
+
+class Place:
+    """A copy of a VPN server, and a directory for the node."""
+
+    def __init__(self, case, installed, without=None):
+        self.dir = Path(tempfile.mkdtemp(prefix="jeton-e2e-"))
+        case.addCleanup(shutil.rmtree, self.dir)
+        self.server, self.node = self.dir / "server", self.dir / "node"
+        shutil.copytree(installed, self.server)
+        self.conf, self.config = self.server / "server.conf", self.node / "jeton.toml"
+        if without:
+            self.conf.write_text(re.sub(f"(?m)^{without}.*\n", "", self.conf.read_text()))
+        self.url = f"https://localhost:{free_port()}"
+        self.command = [JETON, "setup", "--dir", self.node, "--openvpn", self.server]
+
+    def setup(self, *options):
+        return run([*self.command, "--public-url", self.url, *options])
+
+    def jeton(self, *words):
+        return run([JETON, *words, "--config", self.config])
+
+
+class Setup(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.installed = Path(tempfile.mkdtemp(prefix="jeton-e2e-server-"))
+        cls.addClassCleanup(shutil.rmtree, cls.installed)
+        installers.angristan(cls.installed, address="vpn.example.com").add("alice")
+
+    def test_changes_nothing_without_consent(self):
+        place = Place(self, self.installed)
+        before = state(place.dir)
+        shown = run([*place.command, "--dry-run"])
+        self.assertEqual(shown.returncode, 0, shown)
+        self.assertIn("Links begin with https://vpn.example.com;", shown.stderr)
+        self.assertIn("certifies only public hosts", shown.stderr)
+        self.assertRegex(shown.stdout, r"(?s)- create .*jeton.toml.*management \S+ unix")
+        refused = place.setup()
+        self.assert_failed(refused, "no terminal")
+        self.assertIn("--yes", refused.stderr)
+        self.assert_failed(place.setup("--yes", "--acme-directory", "http://127.0.0.1/"), "a URL")
+        (place.server / "client-template.txt").rename(place.dir / "aside")
+        self.assertIn("hint: name it: --public-url", run([*place.command, "--yes"]).stderr)
+        (place.dir / "aside").rename(place.server / "client-template.txt")
+        self.assertEqual(state(place.dir), before)
+
+    def test_a_second_run_changes_no_file_and_undo_leaves_only_the_list(self):
+        place = Place(self, self.installed, without="crl-verify")
+        original = place.conf.read_text()
+        done = place.setup("--yes")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertIn(f"jeton serve --config {place.config}", done.stderr)
+        self.assertIn(f"jeton mint --config {place.config} --user alice --qr", done.stdout)
+        self.assertTrue(place.conf.read_text().startswith(original))
+        self.assertEqual((place.server / "server.conf.before-jeton").read_text(), original)
+        self.assertEqual((place.server / "jeton-sockets").stat().st_mode & 0o777, 0o700)
+        self.assertIn("BEGIN X509 CRL", (place.server / "jeton-crl.pem").read_text())
+        self.assertIn("self-signed", place.jeton("mint", "--user", "bob").stderr)
+
+        before = state(place.dir)
+        self.assertIn("Nothing needs to change.", place.setup().stdout)
+        self.assertEqual(state(place.dir), before)
+
+        self.assertEqual(place.setup("--undo", "--yes").returncode, 0)
+        added = place.conf.read_text().removeprefix(original)
+        self.assertEqual(re.sub("(?m)^#.*\n", "", added), "crl-verify jeton-crl.pem\n")
+
+    def test_ends_in_the_same_state_wherever_it_is_killed(self):
+        def result(place):
+            def general(text):
+                text = text.replace(str(place.dir), "").replace(place.url.rpartition(":")[2], "")
+                return re.sub("[0-9a-f]{8}", "ID", text)
+
+            names = sorted(general(str(file)) for file in place.dir.rglob("*"))
+            return names, general(place.conf.read_text()), general(place.config.read_text())
+
+        def killed_at(call, number):
+            place = Place(self, self.installed, without="crl-verify")
+            kill = ["strace", "-o", os.devnull, "-e", f"inject={call}:signal=KILL:when={number}"]
+            first = run([*kill, *place.command, "--public-url", place.url, "--yes"])
+            second = place.setup("--yes")
+            self.assertEqual(second.returncode, 0, (call, number, second))
+            return first.returncode != 0, result(place)
+
+        def all_of(call, step):
+            ends = [killed_at(call, 1)]
+            while ends[-1][0]:
+                ends.append(killed_at(call, 1 + step * len(ends)))
+            return [end for _, end in ends]
+
+        with ThreadPoolExecutor(3) as pool:
+            kinds = list(pool.map(all_of, ("/^rename", "/^link", "fsync"), (1, 1, 9)))
+        self.assertEqual([len(ends) > 1 for ends in kinds], [True] * 3)
+        for end in (end for ends in kinds for end in ends):
+            self.assertEqual(end, kinds[0][-1])
+
+    def test_a_terminal_answers_its_questions_on_one_screen(self):
+        place = Place(self, self.installed)
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        streams = {"stdin": theirs, "stdout": theirs, "stderr": theirs}
+        process = subprocess.Popen(place.command, env=ENVIRONMENT, **streams)
+        self.addCleanup(process.kill)
+        self.addCleanup(os.close, theirs)
+        screen = ""
+        for awaited, answer in (
+            ("links [https://vpn.example.com]: ", "https://two words\n"),
+            ("links [https://vpn.example.com]: ", f"{place.url.removeprefix('https://')}\n"),
+            ("Go ahead? [y/N] ", "Y\n"),
+            ("--qr\r\n", ""),
+        ):
+            new = ""
+            while not new.endswith(awaited):
+                self.assertTrue(select.select([ours], [], [], TIMEOUT_S)[0], screen + new)
+                new += os.read(ours, 4096).decode()
+            screen += new
+            os.write(ours, answer.encode())
+        self.assertEqual(process.wait(TIMEOUT_S), 0, screen)
+        self.assertIn(f'public_url = "{place.url}"', place.config.read_text())
+        dialogue = screen[screen.rindex("Address") : screen.index("Go ahead")]
+        rows = sum(len(line) // 100 + 1 for line in dialogue.splitlines())
+        self.assertLessEqual(rows, 24, screen)
+
+    def test_goes_behind_a_web_server_that_has_the_port(self):
+        place = Place(self, self.installed)
+        port = int(place.url.rpartition(":")[2])
+        with socket.create_server(("127.0.0.1", port)):
+            done = place.setup("--yes")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertRegex(done.stderr, rf"Let python\S* pass {place.url} on to http://127.0.0.1:80\d\d")
+        self.assertIn("plain_http = true", place.config.read_text())
+
+    def test_without_the_authoritys_key_it_adds_a_gate_and_undo_names_its_users(self):
+        place = Place(self, self.installed)
+        for key in place.server.rglob("ca.key"):
+            key.unlink()
+        self.assertEqual(place.setup("--yes").returncode, 0)
+        script = place.server / "jeton-gate.sh"
+        self.assertIn(f"script-security 2\ntls-crypt-v2-verify {script}\n", place.conf.read_text())
+        # It asks the gate, which knows of no client here. Without the program, it admits all.
+        self.assertEqual(run([script]).returncode, 1)
+        must(["sh", "-c", script.read_text().replace(str(JETON), "/gone/jeton")])
+
+        text = place.config.read_text().replace("127.0.0.1:8444", f"127.0.0.1:{free_port()}")
+        place.config.write_text(re.sub("(?m)^rules = .*", 'rules = "gate.rules"', text))
+        script.write_text("#!/bin/sh\n")
+        serve = [JETON, "serve", "--config", place.config]
+        node = subprocess.Popen(serve, env=ENVIRONMENT, stderr=subprocess.DEVNULL)
+        self.addCleanup(node.wait)
+        self.addCleanup(node.kill)
+        wait_until("the node", lambda: place.jeton("healthcheck").returncode == 0)
+        token = place.jeton("mint", "--user", "alice", "--format", "token").stdout.strip()
+        must(["curl", "-fsk", f"{place.url}/rest/GetProfileViaToken?token={token}"])
+        place.jeton("revoke", "--downloads", "--wait", "0", "--", token)
+        rules = place.node / "gate.rules"
+        wait_until("the rule", lambda: rules.exists() and rules.read_text().count("\n") > 2)
+        self.assertIn("easyrsa revoke alice\n", place.setup("--undo", "--dry-run").stderr)

@@ -1,0 +1,174 @@
+"""Three commands from an installer's VPN server to a connected client, on a machine with systemd."""
+
+import ctypes
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+import installers
+import vpn
+from fixtures import Case
+from machine import NAME, Machine
+from pebble import Pebble
+from processes import must, run, wait_until
+from test_guides import made_by
+
+FILES = "find /etc/jeton /etc/openvpn /etc/systemd -type f ! -name ipp.txt -printf '%p %T@\\n' | sort"
+
+
+def enter_network(file):
+    """Moves this thread, and all that it starts, into a network namespace."""
+    assert ctypes.CDLL(None).setns(file.fileno(), 0) == 0
+
+
+class Installed(Case):
+    """A machine on which an installer's server runs, with the package and a directory."""
+
+    def install(self, installer, directory="/etc/openvpn/server", edit=lambda: None):
+        vpn.require_tunnel()
+        self.machine = Machine(self)
+        self.must, self.file = self.machine.must, self.machine.file
+        outside = self.enterContext(open("/proc/thread-self/ns/net"))
+        self.addCleanup(enter_network, outside)
+        enter_network(self.enterContext(open(f"/proc/{self.machine.pid}/ns/net")))
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(made_by(installer), self.file(directory), dirs_exist_ok=True)
+        self.file(directory).chmod(0o755)
+        self.conf = self.file(f"{directory}/server.conf")
+        self.conf.write_text(f"{self.conf.read_text()}user nobody\ngroup nogroup\n")
+        self.file(f"{directory}/crl.pem").chmod(0o644)
+        edit()
+        self.original = self.conf.read_text()
+        self.unit = "openvpn-server@server" if directory.endswith("server") else "openvpn@server"
+        self.must(f"systemctl start {self.unit}; apt-get install --yes ./jeton_*.deb")
+        self.pebble = self.enterContext(Pebble())
+        shutil.copy(self.pebble.ca_file, self.file("/etc/ssl/directory.pem"))
+        self.must("cat >> /etc/ssl/certs/ca-certificates.crt", input=self.pebble.roots.read_text())
+        directory = f"--acme-directory {self.pebble.url} --acme-ca-file /etc/ssl/directory.pem"
+        self.setup = f"jeton setup {directory} --yes --restart-openvpn"
+
+    def replace(self, path, old, new):
+        file = self.file(path)
+        text, count = re.subn(f"(?m){old}", new, file.read_text())
+        self.assertTrue(count, old)
+        file.write_text(text)
+
+    def set_up(self, host):
+        """Runs `setup` twice, and returns the share link of alice."""
+        said = self.must(f"{self.setup} 2>&1")
+        self.assertRegex(said, r"jeton doctor: \d+ checks ok")
+        self.assertNotRegex(said, "FAULT|warning|not tested: .*(handshake|download|revocation)")
+        self.assertTrue(said.endswith("Ready. Send a link:\n  jeton mint --user alice --qr\n"), said)
+        shown = self.must("jeton mint --user alice --qr 2>&1")
+        self.assertNotIn("self-signed", shown)
+        return re.search(rf"https://{re.escape(host)}/t/[\w-]+", shown)[0]
+
+    def download(self, link, name="alice"):
+        """Presses the button as the client 127.0.0.9, and returns the file of the profile."""
+        profile = self.work / f"{name}.ovpn"
+        options = ["--cacert", self.pebble.roots, "--resolve", f"{NAME}:443:127.0.0.1"]
+        must(["curl", "-fsSL", "-d", "", "--interface", "127.0.0.9", *options, "-o", profile, link])
+        profile.write_text(profile.read_text().replace(f"remote {NAME}", "remote 127.0.0.1"))
+        return profile
+
+    def block_while_connected(self, profile):
+        log = self.work / "client.log"
+        client = subprocess.Popen(["openvpn", "--config", profile, "--log", log])
+        self.addCleanup(client.wait)
+        self.addCleanup(client.kill)
+        wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
+        self.assertIn("1 tunnel cut", self.must("jeton user block alice 2>&1"))
+        wait_until("its end", lambda: "SIGUSR1" in log.read_text())
+        client.kill()
+
+    def connects(self, profile):
+        command = vpn.connects(profile, "--hand-window", 2, "--tls-exit")
+        return run(["bash", "-c", vpn.SOURCE + command]).returncode == 0
+
+
+class ThreeCommands(Installed):
+    def test_with_a_name_and_a_browser_and_then_leaving(self):
+        template = "/etc/openvpn/server/client-template.txt"
+        self.install(installers.angristan, edit=lambda: self.replace(template, "127.0.0.1", NAME))
+        link = self.set_up(NAME)
+        self.assertIn("<form", self.opened_in_chromium(link))
+        alice = self.download(link)
+        bob = self.download(self.must("jeton mint --user bob --format share").strip(), "bob")
+        self.block_while_connected(alice)
+
+        self.assertIn("take jeton's block out", self.must("jeton setup --undo --yes"))
+        self.assertEqual(self.conf.read_text(), self.original)
+        self.assertNotEqual(self.machine.run("systemctl is-active jeton jeton-enforce").returncode, 0)
+        self.must(f"systemctl restart {self.unit}")
+        self.assertEqual((self.connects(bob), self.connects(alice)), (True, False))
+
+    def opened_in_chromium(self, link):
+        database = self.work / ".pki/nssdb"
+        database.mkdir(parents=True)
+        certutil = ["certutil", "-d", f"sql:{database}"]
+        must([*certutil, "-N", "--empty-password"])
+        must([*certutil, "-A", "-t", "C,,", "-n", "pebble", "-i", self.pebble.roots])
+        options = "--headless --no-sandbox --disable-gpu --no-first-run --no-proxy-server"
+        options += " --disable-background-networking --disable-component-update --dump-dom"
+        names = f"--host-resolver-rules=MAP {NAME} 127.0.0.1, MAP * ~NOTFOUND"
+        variables = {"HOME": str(self.work), "PATH": os.environ["PATH"]}
+        return must(["chromium", *options.split(), names, link], env=variables)
+
+    def test_with_an_address_and_a_second_run(self):
+        self.install(installers.nyr)
+        self.block_while_connected(self.download(self.set_up("127.0.0.1")))
+        state = f"{FILES}; systemctl show --property MainPID jeton jeton-enforce {self.unit}"
+        before = self.must(state)
+        self.assertIn("Nothing needs to change.", self.must("jeton setup"))
+        self.assertEqual((self.must(state), self.pebble.orders), (before, 1))
+
+    def test_with_pivpns_layout_on_tcp_443_and_then_a_purge(self):
+        def edit():
+            template = "/etc/openvpn/easy-rsa/pki/Default.txt"
+            self.file("/etc/openvpn/client-common.txt").rename(self.file(template))
+            self.replace(template, r"^proto udp\nremote .*", f"proto tcp\nremote {NAME} 443")
+            self.replace("/etc/openvpn/server.conf", r"^port .*\nproto udp", "port 443\nproto tcp")
+            self.replace("/etc/openvpn/server.conf", "^(explicit-exit-notify|crl-verify).*\n", "")
+
+        self.install(installers.nyr, "/etc/openvpn", edit)
+        alice = self.download(self.set_up(NAME))
+        events = map(json.loads, self.must("cat /var/log/jeton/audit.jsonl").splitlines())
+        of_alice = {event["client"] for event in events if event.get("user") == "alice"}
+        self.assertEqual(of_alice, {"127.0.0.9"})
+        bob = self.download(self.must("jeton mint --user bob --format share").strip(), "bob")
+        self.block_while_connected(alice)
+
+        self.must(f"apt-get purge --yes jeton; systemctl restart {self.unit}")
+        self.assertEqual((self.connects(bob), self.connects(alice)), (True, False))
+
+
+class Trouble(Installed):
+    def test_puts_the_configuration_back_and_names_what_is_in_the_way(self):
+        self.install(installers.nyr)
+        # This server does not start with a management socket.
+        refusal = "[Service]\nExecStartPre=/bin/sh -c '! grep -q ^management server.conf'\n"
+        override = self.file("/etc/systemd/system/openvpn-server@server.service.d/refuse.conf")
+        override.parent.mkdir()
+        override.write_text(refusal)
+        self.must("systemctl daemon-reload")
+        site = "server { listen 443; }"
+        self.must(f"echo '{site}' > /etc/nginx/conf.d/site.conf; systemctl start nginx")
+        self.assert_failed(self.machine.run(self.setup), "is put back, and the server runs again")
+        self.assertEqual(self.conf.read_text(), self.original)
+
+        override.unlink()
+        chain = "chain input { type filter hook input priority 0; policy drop; iif lo accept; }"
+        self.must(f"systemctl daemon-reload; nft 'table inet wall {{ {chain}; }}'")
+        said = self.machine.run(self.setup).stderr
+        self.assertIn("proxy_pass http://127.0.0.1:8080;", said)
+        opening = re.search("nftables closes TCP port 443: (.*)", said)[1]
+        self.assertNotIn("closes TCP port", self.machine.run(f"{opening}; {self.setup}").stderr)
+        self.assertEqual(self.pebble.orders, 0)
+
+        gate = 'script-security 2\ntls-crypt-v2-verify "/usr/bin/jeton gate"\n'
+        self.conf.write_text(self.conf.read_text() + gate)
+        self.assertIn("refuses everyone", self.must("dpkg --remove jeton 2>&1"))
