@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use super::AcmeSettings;
 use super::challenge::Responder;
-use super::order::{self, Directory, other};
+use super::order::{self, AcmeDirectory, other};
 use super::peers::{AcmePeers, ChallengeNews, News};
 use super::schedule::{self, AcmeStatus, Schedule};
 use super::store::{AcmeState, Renewable, StoredPair};
@@ -168,7 +168,7 @@ impl Acme {
         }
         let advice = async {
             let account =
-                Directory::new(&self.settings).ok()?.account(state.account.as_ref()?).await;
+                AcmeDirectory::new(&self.settings).ok()?.account(state.account.as_ref()?).await;
             order::advice(&account.ok()?, id.as_ref()?).await.ok()
         };
         let (window, again) = Box::pin(advice).await.unzip();
@@ -189,7 +189,7 @@ impl Acme {
         let counted = self
             .change(|state| state.schedule.begin(began))
             .map_err(|error| self.unwritable(&error));
-        let directory = match counted.and_then(|()| Directory::new(&self.settings)) {
+        let directory = match counted.and_then(|()| AcmeDirectory::new(&self.settings)) {
             Ok(directory) => directory,
             Err(error) => return self.fail(error.to_string(), None),
         };
@@ -204,7 +204,7 @@ impl Acme {
         self.fail(directory.explain(&error), directory.client.retry_after());
     }
 
-    async fn order(&self, directory: &Directory<'_>) -> Result<(), Error> {
+    async fn order(&self, directory: &AcmeDirectory<'_>) -> Result<(), Error> {
         let known = self.known.lock().state.account.clone();
         let credentials = match known {
             Some(credentials) => credentials,

@@ -1,10 +1,10 @@
 //! `[acme]`.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw};
-use super::{LedgerConfig, Public};
 use crate::acme::{AcmeSettings, LETS_ENCRYPT};
 use crate::token::url::PublicUrl;
 
@@ -12,17 +12,18 @@ use crate::token::url::PublicUrl;
 const HTTPS_PORT: u16 = 443;
 const HTTP_PORT: u16 = 80;
 
-/// Returns the settings; `None` if the section has none, or they are incomplete.
+/// Returns the settings; `None` if the section has none, or they are incomplete. `listen` is the
+/// public listener, and `is_plain` says that it has no TLS.
 pub(super) fn read(
     settings: &mut Settings<'_>,
     url: Option<&PublicUrl>,
-    public: &Public,
-    ledger: &LedgerConfig,
+    (listen, is_plain): (SocketAddr, bool),
+    ledger_dir: &Path,
 ) -> Option<AcmeSettings> {
     let origin = settings.origin("acme.agree_to_terms");
     let agrees = settings.take::<bool>("acme.agree_to_terms");
     let directory = settings.take("acme.directory").map(|DirectoryUrl(url)| url);
-    let contact = settings.take("acme.contact").map(|Contact(address)| address);
+    let contact = settings.take("acme.contact").map(|AccountAddress(address)| address);
     let ca_file = settings.take_path("acme.ca_file");
     let (eab_id, eab_file) =
         (settings.take("acme.eab_key_id"), settings.take_path("acme.eab_key_file"));
@@ -32,7 +33,7 @@ pub(super) fn read(
     let is_wanted =
         [&directory, &contact, &eab_id].iter().any(|set| set.is_some()) || ca_file.is_some();
     let fault = match agrees {
-        Some(true) if public.plain_http => {
+        Some(true) if is_plain => {
             Some("[acme] contradicts `public.plain_http`: the proxy has the certificate")
         }
         Some(true) if eab_id.is_some() != eab_file.is_some() => {
@@ -55,7 +56,7 @@ pub(super) fn read(
         ChallengeKind::TlsAlpn => false,
         ChallengeKind::Http => true,
     };
-    let usual = SocketAddr::new(all_addresses(public.listen.ip()), HTTP_PORT);
+    let usual = SocketAddr::new(all_addresses(listen.ip()), HTTP_PORT);
     Some(AcmeSettings {
         directory: directory.unwrap_or_else(|| LETS_ENCRYPT.to_owned()),
         contact,
@@ -63,7 +64,7 @@ pub(super) fn read(
         external_account: eab_id.zip(eab_file),
         http_listen: is_http.then(|| http_listen.unwrap_or(usual)),
         host: url.host().to_owned(),
-        dir: ledger.dir.join("acme"),
+        dir: ledger_dir.join("acme"),
     })
 }
 
@@ -87,9 +88,9 @@ impl FromSetting for DirectoryUrl {
     }
 }
 
-struct Contact(String);
+struct AccountAddress(String);
 
-impl FromSetting for Contact {
+impl FromSetting for AccountAddress {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let text = raw.text()?;
         let address = text.strip_prefix("mailto:").unwrap_or(text).parse::<lettre::Address>();

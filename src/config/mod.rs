@@ -265,7 +265,12 @@ impl Config {
         let (public, ledger) = (Public::read(settings), LedgerConfig::read(settings));
         let Switchable(metrics) = settings.take("metrics.listen").unwrap_or(Switchable(None));
         let public_url = settings.take("public_url");
-        let acme = acme::read(settings, public_url.as_ref(), &public, &ledger);
+        let acme = acme::read(
+            settings,
+            public_url.as_ref(),
+            (public.listen, public.plain_http),
+            &ledger.dir,
+        );
         let has_tls = public.tls_cert.is_some() || acme.is_some();
         Self {
             file: Some(path.to_owned()),

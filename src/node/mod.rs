@@ -44,7 +44,6 @@ use self::open_files::Connections;
 use self::vpn_watch::VpnWatch;
 
 use crate::acme::Acme;
-use crate::activity::Activity;
 use crate::admin::{self, AdminDoor, AdminListener};
 use crate::cluster;
 use crate::config::Config;
@@ -141,11 +140,7 @@ impl Node {
         let peers = link.as_ref().map(|link| link.issuers(&ledger));
         let redeemer = Arc::new(peers.into_iter().fold(redeemer, Redeemer::with_peers));
         redeemer.issuing().replace_issuer(issuer);
-        let activity = match config.log.audit.as_deref() {
-            Some(path) => Activity::with_audit_log(path)
-                .map_err(|error| audit_target::explain(path, &error))?,
-            None => Activity::default(),
-        };
+        let activity = opening::activity(&config)?;
         let log = RedemptionLog { activity: Arc::new(activity), metrics };
         let admin_door = Arc::new(AdminDoor::new(
             Arc::clone(&redeemer),

@@ -10,6 +10,8 @@ use std::sync::Arc;
 use listenfd::ListenFd;
 use socket2::SockRef;
 
+use super::audit_target;
+use crate::activity::Activity;
 use crate::ca::CertificateAuthority;
 use crate::config::{Config, ProfilesConfig, Public, source};
 use crate::failure::{Failure, NEWER};
@@ -135,6 +137,12 @@ pub(crate) fn certificate_host(config: &Config) -> Option<&str> {
     let Public { trusted_proxies, proxy_protocol, .. } = &config.public;
     let is_seen = trusted_proxies.is_empty() || *proxy_protocol;
     config.public_url.as_ref().filter(|_| is_seen).map(PublicUrl::host)
+}
+
+/// Opens the audit log, if there is one.
+pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
+    let Some(path) = config.log.audit.as_deref() else { return Ok(Activity::default()) };
+    Activity::with_audit_log(path).map_err(|error| audit_target::explain(path, &error))
 }
 
 /// Binds a listener to `address`, the value of the setting `key`.
