@@ -73,7 +73,7 @@ class Guide(Case):
     """A machine with the VPN server of an installer, on which the test does what a page says."""
 
     installer = staticmethod(installers.angristan)
-    set_up_by = ("install.md",)
+    set_up_by = ("install.md", "Step by step")
 
     def setUp(self):
         self.machine = Machine(self)
@@ -110,6 +110,10 @@ class Guide(Case):
         """Other packages than that of jeton are installed already."""
         if command.startswith("apt install ./"):
             return command.replace("apt install", "apt-get install --yes --reinstall")
+        if command == "jeton setup":
+            # No public directory certifies this name, so none is asked.
+            answers = f"--yes --restart-openvpn --public-url https://{NAME}"
+            return f"systemctl start openvpn-server@server; {command} {answers}"
         return command.replace("apt install", "dpkg --listfiles >/dev/null")
 
     def replace_public(self, block):
@@ -152,6 +156,7 @@ class Install(Guide):
     """Other tests have jeton beside angristan's server, to which test_issuing.py connects."""
 
     installer = staticmethod(installers.nyr)
+    set_up_by = ("install.md",)
 
     def test_a_link_gives_a_connection_until_the_user_leaves(self):
         vpn.require_tunnel()
