@@ -48,6 +48,16 @@ const OTHER_RUN: Duration = Duration::from_secs(20);
 /// It disconnects no user, and leaves no link or download that works. `passphrase` opens the
 /// signing keys.
 pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<DoctorCheck> {
+    examine(config, Some(passphrase))
+}
+
+/// Does as much of [`diagnose`] as changes no file: it downloads and ends nothing.
+pub(crate) fn diagnose_without_changes(config: &Config) -> Vec<DoctorCheck> {
+    examine(config, None)
+}
+
+/// Signs no token without `passphrase`.
+fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCheck> {
     let lock = config.file.as_ref().and_then(|file| File::open(file).ok());
     let is_held = |file: &File| matches!(file.try_lock(), Err(TryLockError::WouldBlock));
     ending::wait(OTHER_RUN, || !lock.as_ref().is_some_and(is_held));
@@ -70,11 +80,16 @@ pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<Doct
         way = Some(public.unwrap_or_else(|| LinkWay::local(config)));
     }
     let down = || Failure::say("the node is not ready", "see the check of the node");
-    let node = if is_ready { AdminClient::open(config, None, passphrase) } else { Err(down()) };
+    let signing = || match passphrase {
+        Some(passphrase) if is_ready => Ok(passphrase),
+        Some(_) => Err(down()),
+        None => Err(Failure::say("this run changes no file", "run `jeton doctor`")),
+    };
+    let node = signing().and_then(|passphrase| AdminClient::open(config, None, passphrase));
     let servers: Vec<_> = surveys(config).into_iter().map(|survey| survey.server).collect();
     let mut run = DoctorRun { profiles, servers, node, checks };
     let key = if matches!(profiles, ProfilesConfig::Issue { .. }) {
-        way.ok_or_else(down).and_then(|way| Ok((supply::profile_key(config, passphrase)?, way)))
+        way.ok_or_else(down).and_then(|way| Ok((supply::profile_key(config, signing()?)?, way)))
     } else {
         let why = "only `source = \"issue\"` has a profile for the reserved name";
         Err(Failure::say(why, "`jeton mint` checks the link of a real user"))

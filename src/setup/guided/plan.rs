@@ -132,6 +132,8 @@ impl<'a> SetupPlan<'a> {
         may_restart: bool,
         tell: impl Fn(&str),
     ) -> Result<SetupOutcome, Failure> {
+        let is_finished =
+            self.steps().is_empty() && self.servers.iter().all(|one| !one.needs_restart);
         let work = std::mem::replace(&mut self.node.work, NodeWork::None);
         let is_changed = !matches!(work, NodeWork::None);
         let config = work.carry_out(self.request)?;
@@ -156,7 +158,13 @@ impl<'a> SetupPlan<'a> {
             wait_for_certificate(acme, &tell);
         }
         let is_started = answers || self.has_services;
-        let checks = is_started.then(|| doctor::diagnose(&config, self.request.passphrase));
+        let checks = is_started.then(|| {
+            if is_finished {
+                doctor::diagnose_without_changes(&config)
+            } else {
+                doctor::diagnose(&config, self.request.passphrase)
+            }
+        });
         left.extend(self.in_the_way(&config));
         let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
         Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint })

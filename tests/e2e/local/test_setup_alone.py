@@ -172,9 +172,11 @@ class Setup(Case):
         self.addCleanup(node.wait)
         self.addCleanup(node.kill)
         wait_until("the node", lambda: place.jeton("healthcheck").returncode == 0)
-        token = place.jeton("mint", "--user", "alice", "--format", "token").stdout.strip()
+        minted = place.jeton("mint", "--user", "alice", "--format", "share")
+        self.assertEqual(minted.returncode, 0, minted)
+        token = minted.stdout.strip().rpartition("/")[2]
         must(["curl", "-fsk", f"{place.url}/rest/GetProfileViaToken?token={token}"])
-        place.jeton("revoke", "--downloads", "--wait", "0", "--", token)
+        place.jeton("revoke", "--downloads", "--wait", "0", token)
         rules = place.node / "gate.rules"
         wait_until("the rule", lambda: rules.exists() and rules.read_text().count("\n") > 2)
         self.assertIn("easyrsa revoke alice\n", place.setup("--undo", "--dry-run").stderr)

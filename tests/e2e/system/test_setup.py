@@ -61,7 +61,7 @@ class Installed(Case):
         """Runs `setup` twice, and returns the share link of alice."""
         said = self.must(f"{self.setup} 2>&1")
         self.assertRegex(said, r"jeton doctor: \d+ checks ok")
-        self.assertNotRegex(said, "FAULT|warning|not tested: .*(handshake|download|revocation)")
+        self.assertIsNone(re.search("FAULT|warning|not tested: .*(handshake|download)", said), said)
         self.assertTrue(said.endswith("Ready. Send a link:\n  jeton mint --user alice --qr\n"), said)
         shown = self.must("jeton mint --user alice --qr 2>&1")
         self.assertNotIn("self-signed", shown)
@@ -77,7 +77,7 @@ class Installed(Case):
 
     def block_while_connected(self, profile):
         log = self.work / "client.log"
-        client = subprocess.Popen(["openvpn", "--config", profile, "--log", log])
+        client = subprocess.Popen(["openvpn", "--config", profile, "--log", log], stdout=subprocess.DEVNULL)
         self.addCleanup(client.wait)
         self.addCleanup(client.kill)
         wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
@@ -132,7 +132,7 @@ class ThreeCommands(Installed):
             self.file("/etc/openvpn/client-common.txt").rename(self.file(template))
             self.replace(template, r"^proto udp\nremote .*", f"proto tcp\nremote {NAME} 443")
             self.replace("/etc/openvpn/server.conf", r"^port .*\nproto udp", "port 443\nproto tcp")
-            self.replace("/etc/openvpn/server.conf", "^(explicit-exit-notify|crl-verify).*\n", "")
+            self.replace("/etc/openvpn/server.conf", "^(explicit-exit-notify|crl-verify|local).*\n", "")
 
         self.install(installers.nyr, "/etc/openvpn", edit)
         alice = self.download(self.set_up(NAME))
