@@ -17,6 +17,8 @@ use tokio::sync::oneshot;
 use ureq::Agent;
 use ureq::tls::TlsConfig;
 
+use crate::os::clock::{Clock as _, SystemClock};
+
 /// The time limit for one request.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -67,7 +69,10 @@ impl DirectoryClient {
 fn seconds(value: &str) -> Option<u64> {
     value.trim().parse().ok().or_else(|| {
         let date = SystemTime::from(value.parse::<HttpDate>().ok()?);
-        Some(date.duration_since(SystemTime::now()).ok()?.as_secs())
+        date.duration_since(SystemTime::UNIX_EPOCH)
+            .ok()?
+            .as_secs()
+            .checked_sub(SystemClock.now().get())
     })
 }
 

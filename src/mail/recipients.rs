@@ -56,7 +56,7 @@ pub(crate) fn destinations(
         let language = language.as_deref().and_then(|language| language.parse().ok()).or(usual);
         match MailAddress::with_name(email.as_deref().unwrap_or_default()) {
             Ok((own, address)) => {
-                destinations.push(Destination::new(address, name.as_deref().or(own), language))
+                destinations.push(Destination::new(address, name.as_deref().or(own), language));
             }
             Err(error) => bad.push(format!("line {line}, column `email`: {error}")),
         }

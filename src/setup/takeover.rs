@@ -49,7 +49,7 @@ pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
             found.applies = true;
             match CertificateChain::read(ca_cert) {
                 Ok(authority) => {
-                    lists.iter().for_each(|path| found.list(copy, path, &authority, now))
+                    lists.iter().for_each(|path| found.list(copy, path, &authority, now));
                 }
                 Err(error) => found.errors.push(error_chain(&error)),
             }
@@ -62,7 +62,7 @@ pub(super) fn take_over(config: &Config, copy: &mut LedgerCopy, now: UnixSeconds
             }
         }
         Some(ProfilesConfig::EasyRsa { control_key, .. }) => {
-            found.applies = has_tls_keys(control_key)
+            found.applies = has_tls_keys(control_key);
         }
         Some(ProfilesConfig::Directory { .. }) | None => {}
     }

@@ -105,11 +105,12 @@ impl Management {
         let mut first = Vec::new();
         open.0.read_until(b':', &mut first)?;
         if first == PROMPT {
-            let password = password().map_err(|error| match ManagementError::from(error) {
-                ManagementError::NotRunning => {
+            let password = password().map_err(|error| {
+                if error.kind() == io::ErrorKind::NotFound {
                     ManagementError::Unusable("its password file is gone")
+                } else {
+                    error.into()
                 }
-                error => error,
             })?;
             open.send(&password.ok_or(ManagementError::Unusable("its password is in no file"))?)?;
             return open

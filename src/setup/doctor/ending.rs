@@ -148,7 +148,7 @@ fn has_no_more_to_learn(server: &VpnServer, id: DownloadId, until: UnixSeconds) 
         Path::new(named.map_or(GATE_RULES, String::as_str))
     });
     let crl = server.crl_file();
-    crl.is_some_and(is_listed) || rules.map_or(crl.is_none(), is_covered)
+    crl.is_some_and(is_listed) || rules.map_or_else(|| crl.is_none(), is_covered)
 }
 
 /// Waits until `is_done`, for at most `time`.

@@ -96,7 +96,7 @@ impl ServerSecrets {
                     secrets.sockets.push(socket);
                 }
                 Some((tcp, place)) => {
-                    secrets.open_ports.extend(tcp.password.is_none().then_some(place))
+                    secrets.open_ports.extend(tcp.password.is_none().then_some(place));
                 }
             }
             secrets.files.extend(server.secret_files);

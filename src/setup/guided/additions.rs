@@ -107,7 +107,7 @@ pub(super) fn of(server: &VpnServer, needs: &NodeNeeds, notes: &mut Vec<String>)
                 all.push(add(line, "refuses ended downloads", NamedFile::Gate(script)));
             }
             Err(why) => {
-                notes.push(format!("{name} gets no gate: {why}. See \"The gate\" in the guide."))
+                notes.push(format!("{name} gets no gate: {why}. See \"The gate\" in the guide."));
             }
         }
     }
@@ -118,7 +118,7 @@ pub(super) fn of(server: &VpnServer, needs: &NodeNeeds, notes: &mut Vec<String>)
                 all.push(add(line, "cuts tunnels", NamedFile::SocketDir(dir)));
             }
             Err(why) => {
-                notes.push(format!("{name} gets no management socket to cut tunnels: {why}."))
+                notes.push(format!("{name} gets no management socket to cut tunnels: {why}."));
             }
         }
     }

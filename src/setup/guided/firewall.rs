@@ -23,7 +23,7 @@ fn covers(ports: &str, port: u16) -> bool {
     ports.split(',').any(|range| {
         let (first, last) = range.split_once(['-', ':']).unwrap_or((range, range));
         first
-            .parse()
+            .parse::<u16>()
             .ok()
             .zip(last.parse().ok())
             .is_some_and(|(first, last)| (first..=last).contains(&port))

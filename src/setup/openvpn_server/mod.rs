@@ -201,7 +201,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
     match key.map(|key| tls_key::setting(key.kind)).zip(supply) {
         None => {}
         Some((_, KeySupply::Template(_))) => {
-            lines.push("# The template has the TLS key.".to_owned())
+            lines.push("# The template has the TLS key.".to_owned());
         }
         Some((name, KeySupply::File(file))) => lines.push(format!("{name} = {}", quoted(&file)?)),
         Some((name, KeySupply::Copy(text))) => {

@@ -128,7 +128,7 @@ pub(super) fn negotiation(list: &OptionList) -> Result<Negotiation, RefusedLine>
         tls_suites: names(&["tls-ciphersuites"]),
         cert_profile: text(list, "tls-cert-profile"),
         compression,
-        pushed_compression: pushed.filter(is_compression).last().map(str::to_owned),
+        pushed_compression: pushed.rev().find(is_compression).map(str::to_owned),
         verifies_options: list.last(&["opt-verify"]).is_some(),
         fragment: number(list, "fragment").filter(|size| size.value > 0),
         tun_mtu: number(list, "tun-mtu"),

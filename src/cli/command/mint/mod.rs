@@ -340,7 +340,9 @@ impl MintArgs {
         let Mailed { part, result } = mailing.send(minter, parts, self.format.is_some())?;
         let (count, parts) = (part.links.len(), Box::new(iter::once(Ok(part))));
         let (tokens, notes) = self.show(parts, count, &orders.other_columns, true)?;
-        result.and(recorder.map_or(Ok(()), |recorder| record(recorder, &tokens, &notes)))
+        // What was mailed is recorded, even if other mails have failed.
+        let recorded = recorder.map_or(Ok(()), |recorder| record(recorder, &tokens, &notes));
+        result.and(recorded)
     }
 
     /// Returns how the sheet looks. A machine that only mints may have no configuration.
