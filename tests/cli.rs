@@ -255,6 +255,8 @@ node/jeton.toml
 "#]])
         .stderr_eq(snapbox::str![[r#"
 
+The certificate of the links is self-signed: browsers show recipients a security warning, and VPN apps may refuse the link. `jeton setup` gets a trusted one.
+
 Next:
   jeton serve --config node/jeton.toml
   jeton mint --config node/jeton.toml --user alice
@@ -407,8 +409,9 @@ hint: keep it: a new ledger refuses all links minted so far. If it is damaged, m
         .assert()
         .success()
         .stdout_eq(
-            "{\"autologin_users\":0,\"born_at\":\"[..]Z\",\"dir\":\"ledger\",\
-         \"known_until\":\"[..]Z\",\"revocations\":0}\n",
+            "{\"adopted\":0,\"adopted_from\":[],\"autologin_users\":0,\"blocked_users\":0,\
+             \"born_at\":\"[..]Z\",\"dir\":\"ledger\",\"endings\":0,\"known_until\":\"[..]Z\",\
+             \"revocations\":0,\"unlisted_since\":null}\n",
         );
 }
 

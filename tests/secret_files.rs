@@ -121,8 +121,11 @@ fn damaged_keys_for_tokens_and_profiles_are_not_shown() {
     for command in [CHECK, &["key", "list"], &["mint", "--user", "alice"]] {
         failures(node.path(), &key, &key, command);
     }
-    for key in ["openvpn/tls-crypt.key", "openvpn/pki/private/alice.key"] {
-        failures(node.path(), key, key, CHECK);
+    failures(node.path(), "openvpn/tls-crypt.key", "openvpn/tls-crypt.key", CHECK);
+    // What concerns one user is a warning.
+    let key = node.path().join("openvpn/pki/private/alice.key");
+    for output in refusals(&key, &key, || jeton(node.path(), CHECK).1) {
+        assert!(output.contains("warning: `profiles`: alice gets no profile"), "{output}");
     }
 }
 

@@ -223,7 +223,8 @@ mod tests {
                     prop_assert!(!is_ignored || choice.shortfall.is_some());
                 }
                 if let (Some(offered), None) = (&offered, choice.shortfall) {
-                    prop_assert!(includes(file.as_ref().unwrap_or(&list(0, &[])), offered, now));
+                    let empty = list(0, &[]);
+                    prop_assert!(includes(file.as_ref().unwrap_or(&empty), offered, now));
                 }
                 written.extend(file.clone());
             }

@@ -94,7 +94,7 @@ fn rejects_contradictory_and_wrong_settings() {
         (
             "[admin]\nlisten = \"0.0.0.0:1\"",
             "line 2: `admin.listen` must be a loopback address, unless `public.tls_cert` and \
-             `public.tls_key` are set, which the admin listener then uses, too",
+             `public.tls_key` are set, or [acme], which the admin listener then uses, too",
         ),
         (
             "[public]\nplain_http = true\ntls_cert = \"c\"",

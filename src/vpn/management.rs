@@ -106,7 +106,7 @@ impl Management {
         open.0.read_until(b':', &mut first)?;
         if first == PROMPT {
             let password = password().map_err(|error| {
-                if error.kind() == io::ErrorKind::NotFound {
+                if error.kind() == ErrorKind::NotFound {
                     ManagementError::Unusable("its password file is gone")
                 } else {
                     error.into()

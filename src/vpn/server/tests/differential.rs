@@ -327,7 +327,7 @@ fn compare_with(shell: &[&str], is_newer: bool) {
             }
             // No file was created, so OpenVPN must have stopped before it looked for one.
             Err(error) => {
-                assert!(!has_settings && !log.contains(" fails with "), "{error} in {case}{log}")
+                assert!(!has_settings && !log.contains(" fails with "), "{error} in {case}{log}");
             }
         }
     }
