@@ -95,7 +95,8 @@ public_url = \"{public_url}\"
 
 [public]
 listen = \"{listen}\"
-# Self-signed, for the host above. Replace it with the certificate of the other nodes.
+# Self-signed, for the host above. Replace it with the certificate of the other nodes,
+# or add their [acme].
 tls_cert = \"tls/cert.pem\"
 tls_key = \"tls/key.pem\"
 

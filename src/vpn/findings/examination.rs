@@ -426,7 +426,7 @@ impl Examination {
 }
 
 fn unreadable_profiles(error: &ProfileError) -> VpnFinding {
-    let cause = format!("profiles cannot be delivered: {}", error_chain(error));
+    let cause = format!("a profile cannot be delivered: {}", error_chain(error));
     if matches!(error, ProfileError::AuthorityExpired { .. }) {
         return VpnFinding::fault(FindingName::CertificateExpired, cause, "renew that authority");
     }

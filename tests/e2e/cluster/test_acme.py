@@ -24,7 +24,8 @@ def use_acme(world, directory, host=NAME, **settings):
     settings = {"directory": directory.url, "ca_file": directory.ca_file, **settings}
     lines = "".join(f'{key} = "{value}"\n' for key, value in settings.items())
     text = re.sub(r'(?m)^(public_url = "https://)[^:]*', rf"\g<1>{host}", world.config.read_text())
-    world.config.write_text(f"{text.partition('[acme]')[0]}[acme]\nagree_to_terms = true\n{lines}")
+    text = text.partition("\n[acme]")[0]
+    world.config.write_text(f"{text}\n[acme]\nagree_to_terms = true\n{lines}")
 
 
 def trusted(world, pebble, host=NAME):

@@ -285,7 +285,9 @@ class Operation(Guide):
         self.assertEqual([self.download(one["token"]) for one in (used, unused)], [410, 410])
         self.assertIn(used["id"], self.must("jeton downloads"))
         serial = json.loads(self.must("jeton downloads --format json"))[0]["serial"]
-        self.must("jeton revoke --downloads --user alice")
+        revoke = "jeton revoke --downloads --user alice"
+        self.assert_failed(self.machine.run(revoke), "are not listed")
+        self.must(f"jeton ledger acknowledge-loss; {revoke}")
         crl = "openssl storeutl -text -crls /etc/openvpn/server/crl.pem"
         wait_until("the new CRL", lambda: serial in self.must(crl))
         self.follow("watch.md")
