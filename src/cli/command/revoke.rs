@@ -136,7 +136,10 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     show(&done, confirmation.as_ref().ok().and_then(Option::as_ref), format)?;
     let confirmation = confirmation?;
     // The warnings come last: a possible typo must not delay the revocation of others.
-    unlisted_warnings(&node, &targets).iter().for_each(|warning| output::remark(warning));
+    // A user whose links have expired may still have certificates.
+    let unknown = done.iter().filter(|(_, info)| info.downloads.unwrap_or_default() == 0);
+    let unknown: Vec<_> = unknown.map(|(target, _)| (*target).clone()).collect();
+    unlisted_warnings(&node, &unknown).iter().for_each(|warning| output::remark(warning));
     done.iter()
         .filter_map(|(target, info)| unmatched(target, info))
         .for_each(|line| output::remark(&line));

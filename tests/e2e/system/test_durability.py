@@ -8,14 +8,14 @@ import installers
 from cluster import enable_cluster_listener, own_id
 from faults import require_strace
 from fixtures import Case, World
-from processes import ENVIRONMENT, JETON, copy_directory, must, run
+from processes import ENVIRONMENT, JETON, copy_directory, free_port, must, run
 from syncs import strace, unsynced
 
 # A node that does not exist.
 NOBODY = "0123456789abcdef"
 
-# Commands that run until they are stopped.
-SERVERS = {"crl follow", "demo", "enforce", "gate follow", "serve"}
+# Commands without subcommands that run until they are stopped.
+SERVERS = {"crl follow", "demo", "gate follow", "serve"}
 
 # The commands that write files. What any other command writes is checked, too.
 WRITERS = {
@@ -33,6 +33,7 @@ WRITERS = {
     "ledger restore",
     "man",
     "mint",
+    "setup",
 }
 
 
@@ -60,6 +61,7 @@ class Durability(Case):
         parent = ["--parent", self.server.pki]
         answer = at / "answer.crt"
         answer.write_text(world.must("ca", "sign", at / "answered/ca.csr", *parent))
+        other, url = copy_directory(at / "server", at / "other"), f"https://localhost:{free_port()}"
         return {
             "admin-link": [],
             "ca install": [answer, "--dir", at / "answered"],
@@ -79,7 +81,10 @@ class Durability(Case):
             "config check": [],
             "config example": [],
             "config grant": [],
+            "doctor": [],
             "downloads": [],
+            "enforce add": ["gateway2"],
+            "enforce remove": ["gateway2"],
             "fetch": [link],
             "healthcheck": [],
             "init": ["--dir", at / "node", "--demo"],
@@ -87,6 +92,7 @@ class Durability(Case):
             "key list": [],
             "key new": [],
             "key retire": [world.must("key", "new").strip()],
+            "ledger acknowledge-loss": [],
             "ledger backup": [at / "backup"],
             "ledger hash": [],
             "ledger moved": ["--is-newest"],
@@ -94,13 +100,17 @@ class Durability(Case):
             "ledger restore": [at / "copy"],
             "ledger trust-clock": [],
             "list": [],
+            "mail test": ["nobody@example.com"],
             "man": ["--dir", at / "man"],
             "mint": ["--user", "alice", "--sheet", at / "sheet.html"],
             "revoke": [token],
             "sacli": ["--user", "alice", "AddProfileToken"],
+            "setup": ["--yes", "--dir", at / "set-up", "--openvpn", other, "--public-url", url],
             "user allow-autologin": ["alice"],
+            "user block": ["bob"],
             "user deny-autologin": ["alice"],
             "user list": [],
+            "user unblock": ["bob"],
         }
 
     def test_every_command_syncs_what_it_writes(self):
@@ -141,7 +151,8 @@ class Durability(Case):
         the others."""
         ledger = world.dir / "ledger"
         paths = {one for one in self.existing(world) if not one.is_relative_to(ledger)}
-        return {(one, one.stat().st_ino) for one in paths - {self.log, world.log}}
+        paths -= {self.log, world.log, *self.server.dir.glob("*crl.pem*")}
+        return {(one, one.stat().st_ino) for one in paths}
 
     def test_finds_what_is_not_synced(self):
         for script, left in {
