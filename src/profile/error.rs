@@ -301,6 +301,7 @@ impl ProfileError {
         if let Self::Io { path, .. }
         | Self::NoPem { path, .. }
         | Self::NotUtf8 { path }
+        | Self::Encoding { path, .. }
         | Self::FileTooLong { path, .. } = self
         {
             return Some(path);
