@@ -70,6 +70,7 @@ impl UserName {
         Self(Self::DOCTOR.into())
     }
 
+    #[cfg(feature = "server")]
     pub(crate) fn is_doctor(&self) -> bool {
         self.as_str() == Self::DOCTOR
     }

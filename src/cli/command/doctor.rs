@@ -40,7 +40,7 @@ pub(crate) struct DoctorArgs {
     #[arg(value_name = "FILE.ovpn", value_hint = ValueHint::FilePath)]
     profile: Option<PathBuf>,
 
-    /// Configuration of a VPN server on this machine that [openvpn] lacks; may be repeated
+    /// Configuration of a VPN server on this machine that `[openvpn]` lacks; may be repeated
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     openvpn: Vec<PathBuf>,
 

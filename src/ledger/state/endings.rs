@@ -91,7 +91,7 @@ impl Endings {
         &self.blocked
     }
 
-    /// Returns the keys of [`Amendment::Keys`].
+    /// Returns the keys of `Amendment::Keys`.
     #[must_use]
     pub const fn keys(&self) -> &BTreeSet<KeyId> {
         &self.keys

@@ -251,7 +251,7 @@ pub(crate) struct ControlChannelKey {
     pub(crate) direction: Option<u8>,
     /// The file that has the key: for an inline key, the configuration's file with the block.
     pub(crate) file: PathBuf,
-    /// Only for an inline key: its [`key_digest`](super::key_digest).
+    /// Only for an inline key: its [`key_digest`](super::key_digest()).
     pub(crate) inline_digest: Option<String>,
     pub(crate) place: ConfigLine,
 }

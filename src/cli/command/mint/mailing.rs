@@ -37,7 +37,7 @@ const LINE_AFTER: (u64, Duration) = (100, Duration::from_secs(10));
 #[derive(Args)]
 pub(super) struct MailingArgs {
     /// Mail the share link to this address, or with --csv to each address in the column `email`, as
-    /// [mail] says. No link is shown without --format
+    /// `[mail]` says. No link is shown without --format
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, conflicts_with_all = ["sheet", "qr"])]
     mail: Option<Option<MailAddress>>,
 
