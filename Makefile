@@ -98,6 +98,7 @@ e2e: ## test-e2e and test-system in one run
 	$(NEEDS) e2e
 	$(MAKE) old
 	$(TEST_WITH_TOOLS)
+	$(TEST) --lib -- --ignored with_root::
 	$(E2E)
 
 old: ## build the program for the tests, and the last release as target/old/jeton unless JETON_OLD names one
