@@ -302,8 +302,8 @@ mod tests {
         mode(file.path(), 0o600);
         // linux/posix_acl_xattr.h: the version, and for each entry a tag, permissions and an id.
         const NO_ID: u32 = u32::MAX;
-        let entries =
-            [(1, 6, NO_ID), (2, 6, 65_534), (4, 0, NO_ID), (16, 6, NO_ID), (32, 0, NO_ID)];
+        let other = file.path().metadata().unwrap().uid() + 1;
+        let entries = [(1, 6, NO_ID), (2, 6, other), (4, 0, NO_ID), (16, 6, NO_ID), (32, 0, NO_ID)];
         let mut list = 2_u32.to_le_bytes().to_vec();
         for (tag, permissions, id) in entries {
             list.extend([tag, 0, permissions, 0_u8]);
