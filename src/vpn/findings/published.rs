@@ -19,6 +19,10 @@ use crate::vpn::server::VpnServer;
 /// The version of the format.
 const VERSION: u32 = 1;
 
+/// The configuration of the packages' service, and their directory for what can be written anew.
+const SERVICE_CONFIG: &str = "/etc/jeton/jeton.toml";
+const SERVICE_CACHE: &str = "/var/cache/jeton";
+
 /// After what time the files are read again although none seems to have changed.
 const REFRESH: Duration = Duration::from_secs(30);
 
@@ -37,9 +41,12 @@ struct Publication {
 }
 
 /// Returns the file that is published for the configuration `config`: `jeton.openvpn.json` beside
-/// `jeton.toml`.
+/// `jeton.toml`. It changes with each revocation, so that of the packages' service is not in `/etc`.
 pub(crate) fn published_path(config: &Path) -> PathBuf {
-    config.with_extension("openvpn.json")
+    let beside = config.with_extension("openvpn.json");
+    let (cache, real) = (Path::new(SERVICE_CACHE), |path: &Path| path.canonicalize().ok());
+    let is_service = real(config).is_some_and(|own| real(SERVICE_CONFIG.as_ref()) == Some(own));
+    if is_service && cache.is_dir() { cache.join("jeton.openvpn.json") } else { beside }
 }
 
 fn key(server: &Path) -> PathBuf {

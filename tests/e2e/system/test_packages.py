@@ -141,7 +141,7 @@ class BesideAServer(Guide):
         for secret in "server/server.conf", "server/password":
             self.must(f"runuser -u jeton -- test ! -r /etc/openvpn/{secret}")
         self.must("runuser -u jeton -- test ! -w /run/openvpn-server/m.sock")
-        self.must("! grep -e PRIVATE -e sesame /etc/jeton/jeton.openvpn.json")
+        self.assertNotRegex(self.must("cat /var/cache/jeton/jeton.openvpn.json"), "PRIVATE|sesame")
         self.must(
             "sed -i 's/^proto .*/proto tcp/' /etc/openvpn/server/server.conf\n"
             "until jeton cluster status 2>&1 | grep protocol-differs; do sleep 0.1; done"
