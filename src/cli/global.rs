@@ -1,8 +1,7 @@
 //! The options of every command, and the configuration that they select.
 
-use std::cell::OnceCell;
 use std::path::PathBuf;
-use std::sync::Once;
+use std::sync::{Once, OnceLock};
 
 use clap::{Args, ValueHint};
 
@@ -31,6 +30,9 @@ pub(crate) struct Global {
     #[arg(long, global = true, env = "JETON_LOG_LEVEL", value_name = "LEVEL")]
     #[arg(hide_possible_values = true)]
     pub(crate) log_level: Option<LogLevel>,
+
+    #[arg(skip)]
+    loaded: OnceLock<Config>,
 }
 
 impl Global {
@@ -42,25 +44,13 @@ impl Global {
         WARNED.call_once(|| config.warnings.iter().for_each(warn));
         Ok(config)
     }
-}
 
-/// The configuration, loaded on first use.
-pub(crate) struct LazyConfig<'a> {
-    global: &'a Global,
-    config: OnceCell<Config>,
-}
-
-impl<'a> LazyConfig<'a> {
-    pub(crate) const fn new(global: &'a Global) -> Self {
-        Self { global, config: OnceCell::new() }
-    }
-
-    /// Loads the configuration, once.
-    pub(crate) fn get(&self) -> Result<&Config, Failure> {
-        if let Some(config) = self.config.get() {
+    /// Returns the configuration, which the first call loads.
+    pub(crate) fn loaded(&self) -> Result<&Config, Failure> {
+        if let Some(config) = self.loaded.get() {
             return Ok(config);
         }
-        let config = self.global.load()?;
-        Ok(self.config.get_or_init(|| config))
+        let config = self.load()?;
+        Ok(self.loaded.get_or_init(|| config))
     }
 }

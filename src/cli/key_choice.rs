@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use crate::cli::global::LazyConfig;
+use crate::cli::global::Global;
 use crate::failure::Failure;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::mint::signing::signing_key::{load, load_file};
@@ -34,7 +34,7 @@ impl FromStr for KeyChoice {
 pub(crate) fn choose(
     choice: Option<&KeyChoice>,
     purpose: KeyPurpose,
-    config: &LazyConfig<'_>,
+    global: &Global,
     passphrase: &PassphraseArgs,
 ) -> Result<SigningKey, Failure> {
     let passphrase = passphrase.read()?;
@@ -43,7 +43,7 @@ pub(crate) fn choose(
         Some(KeyChoice::Id(id)) => Some(*id),
         None => None,
     };
-    load(config.get()?.keys.dir_to_sign_with(purpose)?, purpose, id, &passphrase)
+    load(global.loaded()?.keys.dir_to_sign_with(purpose)?, purpose, id, &passphrase)
 }
 
 #[cfg(test)]

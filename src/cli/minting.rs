@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::ValueHint;
 
-use crate::cli::global::{Global, LazyConfig};
+use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
@@ -48,13 +48,12 @@ impl MinterArgs {
     /// Opens the key. The configuration is loaded only for what the command line does not set, so
     /// minting with a key file needs none.
     pub(crate) fn open(&self, global: &Global) -> Result<Minter, Failure> {
-        let config = LazyConfig::new(global);
         let public_url = match &self.public_url {
             Some(public_url) => public_url.clone(),
-            None => config.get()?.public_url.clone().ok_or_else(no_public_url)?,
+            None => global.loaded()?.public_url.clone().ok_or_else(no_public_url)?,
         };
         let key =
-            key_choice::choose(self.key.as_ref(), KeyPurpose::Profile, &config, &self.passphrase)?;
+            key_choice::choose(self.key.as_ref(), KeyPurpose::Profile, global, &self.passphrase)?;
         Ok(Minter::new(&key, public_url))
     }
 }
@@ -62,14 +61,13 @@ impl MinterArgs {
 /// Returns whether the VPN server asks for passwords, as far as the configuration of this machine
 /// tells.
 pub(crate) fn passwords(global: &Global) -> Passwords {
-    let config = LazyConfig::new(global);
-    let profiles = config.get().ok().and_then(|config| config.profiles.as_ref());
+    let profiles = global.loaded().ok().and_then(|config| config.profiles.as_ref());
     profiles.map_or_else(Passwords::default, ProfilesConfig::passwords)
 }
 
 /// Says that a user has one device connected at a time, if that is so and a link has several uses.
 pub(crate) fn remark_on_devices(global: &Global, orders: &Orders<'_>) {
-    if let Some(remark) = LazyConfig::new(global).get().ok().and_then(one_device_remark)
+    if let Some(remark) = global.loaded().ok().and_then(one_device_remark)
         && orders.rows().flatten().any(|row| row.order.uses != UseLimit::ONCE)
     {
         output::remark(&remark);
@@ -78,7 +76,7 @@ pub(crate) fn remark_on_devices(global: &Global, orders: &Orders<'_>) {
 
 /// Says what recipients will see, if the node of this machine has a self-signed certificate.
 pub(crate) fn remark_on_certificate(global: &Global) {
-    if LazyConfig::new(global).get().is_ok_and(is_self_signed) {
+    if global.loaded().is_ok_and(is_self_signed) {
         output::remark(SELF_SIGNED);
     }
 }

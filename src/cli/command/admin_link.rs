@@ -9,7 +9,7 @@ use clap::builder::PossibleValue;
 use clap::{ValueEnum, ValueHint};
 use serde_json::{Value, json};
 
-use crate::cli::global::{Global, LazyConfig};
+use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::cli::terminal::format::LinkFormat;
 use crate::cli::terminal::output;
@@ -108,13 +108,12 @@ pub(crate) fn run(args: AdminLinkArgs, global: &Global) -> Result<(), Failure> {
         Some(user) => user,
         None => login_name()?,
     };
-    let config = LazyConfig::new(global);
     // A token by itself has no address.
     let address = match args.format {
         LinkFormat::Token | LinkFormat::Header => None,
-        LinkFormat::Text | LinkFormat::Json => Some(admin_address(config.get()?)?),
+        LinkFormat::Text | LinkFormat::Json => Some(admin_address(global.loaded()?)?),
     };
-    let key = key_choice::choose(args.key.as_ref(), KeyPurpose::Admin, &config, &args.passphrase)?;
+    let key = key_choice::choose(args.key.as_ref(), KeyPurpose::Admin, global, &args.passphrase)?;
     let role = args.role;
     let token = mint::mint_admin(&key, role, user.clone(), lifetime, now, random::fill)?;
     let expires_at = now.plus(u64::from(lifetime.seconds()));

@@ -13,7 +13,7 @@ use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
 
 use self::mailing::{Mailed, Mailing, MailingArgs};
-use crate::cli::global::{Global, LazyConfig};
+use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::{output, progress};
@@ -229,8 +229,7 @@ impl MintArgs {
         global: &Global,
         now: UnixSeconds,
     ) -> OrderCheck {
-        let config = LazyConfig::new(global);
-        let Ok(config) = config.get() else { return OrderCheck::offline(permissions) };
+        let Ok(config) = global.loaded() else { return OrderCheck::offline(permissions) };
         if self.profile_type == ProfileKind::Autologin
             && matches!(permissions, Permissions::Unknown)
             && let Ok(node) = AdminClient::open(config, None, &self.minter.passphrase)

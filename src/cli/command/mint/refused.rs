@@ -1,6 +1,6 @@
 //! Says that the VPN server would refuse the profiles of new links.
 
-use crate::cli::global::{Global, LazyConfig};
+use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::node::vpn_watch::examine;
 use crate::text::plain_text::one_line;
@@ -13,8 +13,7 @@ const USERS_MAX: usize = 16;
 /// Warns if the links of `users`, or of a table if there are none, give no profile for now. They do
 /// as soon as the cause is gone, so they are minted all the same.
 pub(super) fn warn(users: &[NewUserName], kind: ProfileKind, global: &Global, now: UnixSeconds) {
-    let config = LazyConfig::new(global);
-    let Ok(config) = config.get() else { return };
+    let Ok(config) = global.loaded() else { return };
     let say = |what: &str, cause: &str| {
         output::remark(&one_line(&format!(
             "warning: {what}, and no use is spent, until this is mended: {cause}"
