@@ -116,7 +116,8 @@ fn a_symlink_named_sacli_accepts_the_options_of_access_server() {
         sacli(&terminal, words).assert().success().stdout_eq(added).stderr_eq(
             "No node is reachable: user and permission are not checked, and ListProfileTokens does \
              not list the link before its first use.\n\
-             By mail or chat, send this share link instead: [..]\nhttps://vpn.example.com/t/[..]\n",
+             By mail or chat, send this share link instead: [..]\n\
+             https://vpn.example.com/t/TOKEN, with what follows `token=` as TOKEN\n",
         );
     }
     let autologin = ["--user", "alice", "--profile_type", "autologin", "AddProfileToken"];

@@ -55,7 +55,8 @@ class Sacli(Case):
     def test_names_the_share_link_on_stderr(self):
         done = self.type("sacli --user alice AddProfileToken")
         token = re.search(ADDED, done.stdout)[1].partition("token=")[2]
-        self.assertRegex(done.stderr, f"send this share link.*\n{self.world.url}/t/{token}\n")
+        self.assertRegex(done.stderr, f"send this share link.*\n{self.world.url}/t/TOKEN, ")
+        self.assertNotIn(token, done.stderr)
 
     def test_the_manuals_examples_set_expiry_and_uses(self):
         options = '--token_expire="1200" --token_usage_count="3"'

@@ -1,9 +1,10 @@
 //! `AddProfileToken`: mints a link. A reachable node checks the link and records it. Without one,
 //! the link is minted anyway.
 
+use std::io::{self, IsTerminal as _};
 use std::path::Path;
+use std::slice;
 use std::time::Duration;
-use std::{io, slice};
 
 use crate::api::inspection::Would;
 use crate::cli::global::Global;
@@ -52,15 +53,25 @@ pub(super) fn run(
         None => None,
     };
     output::show(&written(&minted.links))?;
-    output::remark(&format!(
-        "By mail or chat, send this share link instead: a preview of the other one can receive the \
-         private key.\n{}",
-        minted.links.share
-    ));
+    output::remark(&share_advice(&minted, io::stderr().is_terminal()));
     if let Some(remark) = remark {
         output::remark(&remark);
     }
     Ok(())
+}
+
+/// Says which link to send. It has the token only if a person reads it: a script's stderr is a log.
+fn share_advice(minted: &Minted, is_read: bool) -> String {
+    let share = minted.links.share.clone();
+    let link = if is_read {
+        share
+    } else {
+        share.replace(minted.token.as_str(), "TOKEN") + ", with what follows `token=` as TOKEN"
+    };
+    format!(
+        "By mail or chat, send this share link instead: a preview of the other one can receive the \
+         private key.\n{link}"
+    )
 }
 
 impl ReachableNode {
@@ -158,6 +169,13 @@ mod tests {
 
     fn minted(user: &str) -> Minted {
         mint(&[order(user)], 1_000).remove(0)
+    }
+
+    #[test]
+    fn only_a_terminal_gets_the_token_of_the_share_link() {
+        let minted = minted("alice");
+        let has_token = |is_read| share_advice(&minted, is_read).contains(minted.token.as_str());
+        assert_eq!([true, false].map(has_token), [true, false]);
     }
 
     #[test]
