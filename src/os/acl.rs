@@ -48,6 +48,20 @@ pub(crate) enum Grantee {
     Others,
 }
 
+/// Gives `to` the list of the file at `from`. If that has none, `to` loses one that it has inherited.
+#[cfg(feature = "server")]
+pub(super) fn copy(from: &Path, to: &std::fs::File) -> io::Result<()> {
+    use rustix::fs::{XattrFlags, fremovexattr, fsetxattr};
+    let mut list = vec![0; LEN_MAX];
+    if let Ok(len) = getxattr(from, ATTRIBUTE, &mut list[..]) {
+        list.truncate(len);
+        return Ok(fsetxattr(to, ATTRIBUTE, &list, XattrFlags::empty())?);
+    }
+    // It fails if there is none.
+    let _ = fremovexattr(to, ATTRIBUTE);
+    Ok(())
+}
+
 impl Acl {
     /// Reads the permissions of `path`, whose metadata are `data`.
     pub(crate) fn of(path: &Path, data: &Metadata) -> Self {

@@ -50,10 +50,34 @@ pub(crate) fn replace(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     rename(&write_beside(path, mode, bytes)?, path)
 }
 
+/// Replaces a file of the operator's as [`replace`] does. Its owner and all its permissions stay.
+#[cfg(feature = "server")]
+pub(crate) fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    use std::os::unix::fs::{MetadataExt as _, fchown};
+    let path = path.canonicalize()?;
+    let old = path.metadata()?;
+    let permit = |file: &File| {
+        fchown(file, Some(old.uid()), Some(old.gid()))?;
+        super::acl::copy(&path, file)?;
+        file.set_permissions(old.permissions())
+    };
+    rename(&stage(&path, bytes, permit)?, &path)
+}
+
 /// Writes the file that is to replace the one at `path` by a [`rename`]. Returns its path.
 #[cfg(feature = "server")]
 pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<std::path::PathBuf> {
     use std::os::unix::fs::PermissionsExt as _;
+    stage(path, bytes, |file| file.set_permissions(fs::Permissions::from_mode(mode)))
+}
+
+/// `permit` gets the open file: the owner of the directory could replace the path by a symbolic link.
+#[cfg(feature = "server")]
+fn stage(
+    path: &Path,
+    bytes: &[u8],
+    permit: impl FnOnce(&File) -> io::Result<()>,
+) -> io::Result<std::path::PathBuf> {
     let mut aside = path.to_owned().into_os_string();
     aside.push(".new");
     let aside = Path::new(&aside);
@@ -63,9 +87,8 @@ pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<s
     {
         return Err(error);
     }
-    let file = create(aside, mode)?;
-    // Set on the open file: the owner of the directory could replace the path by a symbolic link.
-    file.set_permissions(fs::Permissions::from_mode(mode))?;
+    let file = create(aside, 0o600)?;
+    permit(&file).inspect_err(|_| _ = fs::remove_file(aside))?;
     fill(file, aside, bytes)?;
     Ok(aside.to_owned())
 }
@@ -117,6 +140,21 @@ mod tests {
     use std::thread;
 
     use super::*;
+
+    #[test]
+    fn a_rewritten_file_keeps_its_link_and_whom_it_shuts_out() {
+        use crate::os::acl::Acl;
+        let dir = tempfile::tempdir().unwrap();
+        let (path, link) = (dir.path().join("server.conf"), dir.path().join("link"));
+        replace(&path, 0o644, b"old").unwrap();
+        std::os::unix::fs::symlink(&path, &link).unwrap();
+        let acl = || Acl::of(&path, &path.metadata().unwrap());
+        acl().set(&path, 4711, 0).unwrap();
+        let before = acl();
+        rewrite(&link, b"new").unwrap();
+        assert_eq!((fs::read(&path).unwrap(), acl()), (b"new".to_vec(), before));
+        assert_eq!(acl().entry_of(4711), Some(0));
+    }
 
     #[test]
     fn a_file_that_replaces_another_one_is_never_open_to_others() {
