@@ -18,13 +18,13 @@ use super::handshake::Handshake;
 use super::routes::{self, RouteAttempt, VpnRoute};
 use super::supply::{Specimen, Supply};
 use crate::api::revocations::NewRevocation;
-use crate::client::AdminClient;
-use crate::config::GATE_RULES;
+use crate::client::{AdminClient, confirmation};
 use crate::failure::Failure;
 use crate::ledger::{DownloadId, DownloadRules};
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::input;
 use crate::token::{UnixSeconds, UserName};
+use crate::vpn::findings;
 use crate::vpn::server::VpnServer;
 
 pub(super) const NAME: &str = "revocation";
@@ -35,7 +35,10 @@ const WRITTEN_WITHIN: Duration = Duration::from_secs(6);
 /// How long to wait for a server whose files are not known. Silence has to be waited for after it.
 const WAIT_UNSEEN: Duration = Duration::from_secs(4);
 
-/// How often to look whether they have.
+/// How long to wait for the confirmation of the last revocation.
+const CONFIRMED_WITHIN: Duration = Duration::from_secs(2);
+
+/// How often to look whether a wait is over.
 const LOOK: Duration = Duration::from_millis(100);
 
 /// How long a server must be silent to an ended download before the later one is tried, and after
@@ -43,12 +46,21 @@ const LOOK: Duration = Duration::from_millis(100);
 const SILENCE: Duration = Duration::from_millis(700);
 
 /// Ends the links and downloads of the reserved name. Returns the last second that this covers,
-/// once it is over.
-pub(super) fn end(node: &AdminClient) -> Result<UnixSeconds, Failure> {
-    let until = node.revoke(&NewRevocation::user(UserName::doctor()).with_downloads())?;
-    let until = until.unwrap_or_else(|| SystemClock.now());
+/// once it is over, and the position that the servers have to confirm.
+fn end(node: &AdminClient) -> Result<(UnixSeconds, Option<u64>), Failure> {
+    let info = node.revoke_fully(&NewRevocation::user(UserName::doctor()).with_downloads())?;
+    let until = info.issued_until.unwrap_or_else(|| SystemClock.now());
     wait(Duration::from_secs(2), || SystemClock.now() > until);
-    Ok(until)
+    Ok((until, info.position))
+}
+
+/// Ends what a run has left. If the servers `follow` revocations, waits for them, so that the run
+/// changes none of their files after it is over.
+pub(super) fn clean_up(node: &AdminClient, follow: bool) -> Result<(), Failure> {
+    if let Some(position) = end(node)?.1.filter(|_| follow) {
+        confirmation::wait(node, position, position, CONFIRMED_WITHIN)?;
+    }
+    Ok(())
 }
 
 /// Ends `first`, which the servers at `routes` have accepted, and returns a check for each.
@@ -60,7 +72,7 @@ pub(super) fn prove(
 ) -> Vec<DoctorCheck> {
     let began = Instant::now();
     let until = match end(node) {
-        Ok(until) => until,
+        Ok((until, _)) => until,
         Err(failure) => return vec![CheckResult::Fault.after(NAME, &failure)],
     };
     let control = match supply.next(SystemClock.now().max(until.plus(1))) {
@@ -142,13 +154,9 @@ fn has_no_more_to_learn(server: &VpnServer, id: DownloadId, until: UnixSeconds) 
         let rules = input::text(path, input::LIST_MAX).unwrap_or_default().parse::<DownloadRules>();
         rules.is_ok_and(|rules| rules.cover(id.token, id.number, &UserName::doctor(), until))
     };
-    let gate = server.gate.command.as_ref().filter(|_| server.asks_gate());
-    let rules = gate.map(|command| {
-        let named = command.value.iter().skip_while(|word| *word != "--rules").nth(1);
-        Path::new(named.map_or(GATE_RULES, String::as_str))
-    });
+    let rules = findings::gate_rules(server);
     let crl = server.crl_file();
-    crl.is_some_and(is_listed) || rules.map_or_else(|| crl.is_none(), is_covered)
+    crl.is_some_and(is_listed) || rules.as_deref().map_or_else(|| crl.is_none(), is_covered)
 }
 
 /// Waits until `is_done`, for at most `time`.

@@ -53,7 +53,12 @@ pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<Doct
 
 /// Does as much of [`diagnose`] as changes no file: it downloads and ends nothing.
 pub(crate) fn diagnose_without_changes(config: &Config) -> Vec<DoctorCheck> {
-    examine(config, None)
+    let is_skipped = |check: &DoctorCheck| {
+        check.name == "handshake" && check.result == CheckResult::NotTested && check.hint.is_none()
+    };
+    let hint = "this run changes no file, and so has issued no certificate: run `jeton doctor`";
+    let checks = examine(config, None).into_iter();
+    checks.map(|check| if is_skipped(&check) { check.hint(hint) } else { check }).collect()
 }
 
 /// Signs no token without `passphrase`.
@@ -234,7 +239,10 @@ impl DoctorRun<'_> {
                 self.with_rendered();
             }
         }
-        if let Ok(Err(failure)) = self.node.as_ref().map(ending::end) {
+        let is_proof =
+            |check: &DoctorCheck| check.name == ending::NAME && check.result == CheckResult::Ok;
+        let follow = self.checks.iter().any(is_proof);
+        if let Ok(Err(failure)) = self.node.as_ref().map(|node| ending::clean_up(node, follow)) {
             let detail =
                 format!("the downloads of this run stay until they expire: {}", failure.reason());
             self.checks.push(CheckResult::Warning.of(ending::NAME, detail).hint(failure.hint()));
