@@ -12,7 +12,7 @@ use crate::failure::Failure;
 use crate::humanize::counted;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::setup::doctor::CheckResult;
-use crate::setup::guided::{AcmeWish, SetupPlan, SetupRequest, UndoPlan};
+use crate::setup::guided::{AcmeWish, SetupOutcome, SetupPlan, SetupRequest, UndoPlan};
 use crate::setup::layout::Layout;
 use crate::setup::staging;
 use crate::text::plain_text::without_steering;
@@ -126,28 +126,41 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         None => SetupPlan::new(&request, args.url(&request)?)?,
     };
     plan.notes().iter().for_each(|note| say(note));
+    if args.dry_run || args.may_ask() && !plan.steps().is_empty() {
+        // The first order of a certificate would fail.
+        plan.closed_ports().iter().for_each(|paragraph| say(paragraph));
+    }
     let Some(may_restart) = args.agree(&plan.steps(), &plan.restarts())? else { return Ok(()) };
-    let outcome = plan.carry_out(may_restart, output::remark)?;
+    conclude(&plan.carry_out(may_restart, output::remark)?)
+}
 
-    let count = |result| outcome.checks.iter().filter(|check| check.result == result).count();
-    let (faults, passed) = (count(CheckResult::Fault), count(CheckResult::Ok));
+/// Shows the result of `jeton doctor`, what is left to do, and the command that mints.
+fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
+    let with = |result| outcome.checks.iter().filter(move |check| check.result == result);
     if !outcome.checks.is_empty() {
-        let is_shown = |result| matches!(result, CheckResult::Fault | CheckResult::Warning);
-        let shown: Vec<_> =
-            outcome.checks.iter().filter(|check| is_shown(check.result)).cloned().collect();
-        let untested = outcome.checks.iter().filter(|check| check.result == CheckResult::NotTested);
-        let untested: Vec<_> = untested.map(|check| check.name).collect();
+        let untested: Vec<_> = with(CheckResult::NotTested).map(|check| check.name).collect();
         let untested = if untested.is_empty() { "nothing".to_owned() } else { untested.join(", ") };
-        let (passed, shown) = (counted(passed, "check"), doctor::text(&shown));
+        let passed = counted(with(CheckResult::Ok).count(), "check");
+        let shown = doctor::text(&outcome.remarkable());
         output::show(&format!("\n{shown}jeton doctor: {passed} ok; not tested: {untested}\n"))?;
     }
     outcome.left.iter().for_each(|paragraph| say(&format!("\n{paragraph}")));
+    let faults = with(CheckResult::Fault).count();
     if faults > 0 {
         let what = format!("`jeton doctor` has found {}, see above", counted(faults, "fault"));
         return Err(Failure::say(what, "mend the first one, and run this again"));
     }
-    let then = if outcome.left.is_empty() { "Ready. Send" } else { "Then send" };
-    output::show(&format!("\n{then} a link:\n  {}\n", outcome.mint))
+    let unproven = outcome.unproven().join(", nor that ");
+    let then = if !outcome.left.is_empty() {
+        "Then send a link".to_owned()
+    } else if unproven.is_empty() {
+        "Ready. Send a link".to_owned()
+    } else {
+        format!(
+            "It is not shown that {unproven}: see above.\nTry a link yourself before you send one"
+        )
+    };
+    output::show(&format!("\n{then}:\n  {}\n", outcome.mint))
 }
 
 impl SetupArgs {
@@ -248,7 +261,7 @@ impl SetupArgs {
             return Ok(());
         }
         let Some(may_restart) = self.agree(&plan.steps(), &plan.restarts())? else { return Ok(()) };
-        plan.carry_out(may_restart)?;
+        plan.carry_out(may_restart)?.iter().for_each(|line| say(line));
         say("Keys, ledger and configuration stay, and `jeton setup` starts jeton again.");
         Ok(())
     }

@@ -11,9 +11,8 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
-use zeroize::Zeroizing;
 
-use super::block::{self, OpenBlock};
+use super::server_file::WRITABLE;
 use super::systemd;
 use crate::config::Config;
 use crate::failure::Failure;
@@ -23,6 +22,7 @@ use crate::os::acl::ENTER;
 use crate::os::clock::{Clock as _, SystemClock};
 use crate::os::{durable, input};
 use crate::text::shell;
+use crate::vpn::findings::Survey;
 use crate::vpn::server::{ControlChannelKind, VpnServer};
 
 const CRL: &str = "jeton-crl.pem";
@@ -37,8 +37,6 @@ const SOCKET_LEN_MAX: usize = 107;
 
 /// The first list is dated so many seconds back, so that the node's own lists are later.
 const BACKDATED: u64 = 3_600;
-
-const WRITABLE: &str = "run this as root, and check that the disk is not full";
 
 /// What the node needs of each server.
 pub(super) struct NodeNeeds {
@@ -147,18 +145,13 @@ fn gate_script(server: &VpnServer) -> Result<PathBuf, &'static str> {
         Err("it has `chroot`")
     } else if profiles.is_ok_and(|all| all.lines().any(is_confined)) {
         Err("AppArmor confines it")
-    } else if account(server).is_some_and(is_closed) {
+    } else if Survey::account(server).is_some_and(is_closed) {
         Err("its user cannot enter its directory")
     } else if is_plain(&script) {
         Ok(script)
     } else {
         Err("its directory has an unusual name")
     }
-}
-
-fn account(server: &VpnServer) -> Option<Account> {
-    let group = server.group.as_ref().map(|group| group.value.as_str());
-    Account::after_change(&server.user.as_ref()?.value, group)
 }
 
 /// Returns a directory that only root can enter, and the socket in it.
@@ -184,7 +177,7 @@ fn socket(server: &VpnServer) -> Result<(PathBuf, PathBuf), &'static str> {
 
 impl Addition {
     /// Creates what the line names.
-    fn prepare(&self, server: &VpnServer, config: &Config) -> Result<(), Failure> {
+    pub(super) fn prepare(&self, server: &VpnServer, config: &Config) -> Result<(), Failure> {
         let (path, made) = match &self.file {
             NamedFile::None => return Ok(()),
             // Its revocations stay.
@@ -222,71 +215,7 @@ fn create_peers_dir(dir: &Path, server: &VpnServer, config: &Config) -> io::Resu
     durable::create_dirs(dir, 0o700)?;
     if geteuid().is_root() {
         let group = fs::metadata(&config.ledger.dir)?.gid();
-        chown(dir, account(server).map(|account| account.user), Some(group))?;
+        chown(dir, Survey::account(server).map(|account| account.user), Some(group))?;
     }
     fs::set_permissions(dir, Permissions::from_mode(0o2750))
-}
-
-/// The file that a server is started with. It may have a key.
-pub(super) struct ServerFile {
-    path: PathBuf,
-    pub(super) text: Zeroizing<Vec<u8>>,
-}
-
-impl ServerFile {
-    pub(super) fn read(server: &VpnServer) -> Result<Self, Failure> {
-        let unreadable = Failure::cannot("read", &server.file, "run this as root");
-        let path = fs::canonicalize(&server.file).map_err(&unreadable)?;
-        Ok(Self { text: input::bytes(&path, input::LIST_MAX).map_err(unreadable)?, path })
-    }
-
-    /// Returns the lines of its block; `None` if it has none.
-    pub(super) fn block(&self) -> Result<Option<Vec<String>>, Failure> {
-        block::lines(&self.text).map_err(|error| self.damaged(&error))
-    }
-
-    /// Creates the files of `additions`, keeps a copy, and adds their lines.
-    pub(super) fn add(
-        &self,
-        additions: &[Addition],
-        server: &VpnServer,
-        config: &Config,
-    ) -> Result<(), Failure> {
-        additions.iter().try_for_each(|addition| addition.prepare(server, config))?;
-        if self.block()?.is_none() {
-            self.write_to(&self.copy(), &self.text)?;
-        }
-        let lines: Vec<_> = additions.iter().map(|addition| addition.line.clone()).collect();
-        self.write(&block::with(&self.text, &lines).map_err(|error| self.damaged(&error))?)
-    }
-
-    /// Takes the block out, but for `crl-verify`.
-    pub(super) fn take_block_out(&self) -> Result<(), Failure> {
-        self.write(&block::without(&self.text).map_err(|error| self.damaged(&error))?)
-    }
-
-    /// Returns the path of the copy. No unit of systemd takes it for a configuration.
-    pub(super) fn copy(&self) -> PathBuf {
-        self.path.with_added_extension("before-jeton")
-    }
-
-    pub(super) fn write(&self, text: &[u8]) -> Result<(), Failure> {
-        self.write_to(&self.path, text)
-    }
-
-    /// Writes a file with the owner and the mode of this one.
-    fn write_to(&self, path: &Path, text: &[u8]) -> Result<(), Failure> {
-        let write = || {
-            let own = fs::metadata(&self.path)?;
-            let aside = durable::write_beside(path, own.mode() & 0o777, text)?;
-            std::os::unix::fs::lchown(&aside, Some(own.uid()), Some(own.gid()))?;
-            durable::rename(&aside, path)
-        };
-        write().map_err(Failure::cannot("write", path, WRITABLE))
-    }
-
-    fn damaged(&self, error: &OpenBlock) -> Failure {
-        let what = format!("the block of jeton in {} is damaged: {error}", self.path.display());
-        Failure::say(what, "add that line after those of jeton")
-    }
 }

@@ -1,7 +1,6 @@
 //! The node that `jeton setup` creates, or the sections that an existing one lacks.
 
 use std::net::{IpAddr, SocketAddr};
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::additions::{self, NodeNeeds};
@@ -82,7 +81,7 @@ pub(super) struct NodePlan {
 
 pub(super) enum NodeWork {
     Create(Box<Plan>),
-    /// Writes this text to jeton.toml.
+    /// Appends this text to jeton.toml.
     Complete(String),
     None,
 }
@@ -185,6 +184,9 @@ impl NodePlan {
         let mut steps =
             vec![format!("create {}, where each download gets {kind}", request.file().display())];
         let mut notes = std::mem::take(&mut found.remarks);
+        notes.extend(is_proxied.then(|| {
+            format!("Another program has port {}, so the node goes behind it.", usual.port())
+        }));
         let acme = if is_proxied { Err(String::new()) } else { request.acme_section(&url)? };
         let check_port = (acme.is_ok() && usual.port() != 443).then_some(80);
         match acme {
@@ -207,14 +209,10 @@ impl NodePlan {
     pub(super) fn existing(request: &SetupRequest<'_>, config: &Config) -> Result<Self, Failure> {
         let url = config.public_url.clone().ok_or_else(|| config.missing("public_url"))?;
         let file = request.file();
-        let old = input::text(&file, input::SETTINGS_MAX).map_err(Failure::cannot(
-            "read",
-            &file,
-            "run this as root",
-        ))?;
+        let old = settings(&file)?;
         let lacks = |section: &str| !old.lines().any(|line| line.trim_start().starts_with(section));
         let (mut text, mut steps, mut files) =
-            (old.clone(), Vec::new(), config.openvpn.config.clone());
+            (String::new(), Vec::new(), config.openvpn.config.clone());
         if files.is_empty() && lacks("[openvpn]") {
             files = request.find(url.host(), url.port())?.servers;
             let names: Vec<_> = files.iter().map(|file| quoted(file)).collect::<Result<_, _>>()?;
@@ -237,7 +235,7 @@ impl NodePlan {
             reads_peers: config.public.port_share_dir.is_some(),
         };
         Ok(Self {
-            work: if text == old { NodeWork::None } else { NodeWork::Complete(text) },
+            work: if text.is_empty() { NodeWork::None } else { NodeWork::Complete(text) },
             servers: files.iter().map(|file| VpnServer::read(file)).collect::<Result<_, _>>()?,
             is_proxied: config.public.plain_http,
             check_port: is_ordered.filter(|is_http| *is_http).map(|_| 80),
@@ -261,14 +259,24 @@ impl NodeWork {
                 }
                 new_node::create(&request.layout, &plan, &SystemClock)?;
             }
-            Self::Complete(text) => file
-                .metadata()
-                .and_then(|old| durable::replace(&file, old.mode() & 0o777, text.as_bytes()))
-                .map_err(Failure::cannot("write", &file, "run this as its owner"))?,
+            Self::Complete(sections) => {
+                // It may have been edited while a question was open.
+                let text = settings(&file)? + &sections;
+                let unwritable = Failure::cannot("write", &file, "run this as its owner");
+                durable::rewrite(&file, text.as_bytes()).map_err(unwritable)?;
+            }
             Self::None => {}
         }
         Ok(Config::load(Some(&file))?)
     }
+}
+
+fn settings(file: &Path) -> Result<String, Failure> {
+    input::text(file, input::SETTINGS_MAX).map_err(Failure::cannot(
+        "read",
+        file,
+        "run this as root",
+    ))
 }
 
 /// Returns where to listen, and behind what. `shared` is where `port-share` leads already.

@@ -3,17 +3,17 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::additions::{self, Addition, ServerFile};
+use super::additions::{self, Addition};
 use super::node::{NodePlan, NodeWork, SetupRequest};
-use super::systemd::{self, SERVICES};
+use super::server_file::ServerFile;
+use super::systemd::{self, SERVICES, ServerStart};
 use super::{firewall, proxy};
 use crate::acme::AcmeSettings;
 use crate::client::health::{self, ProxyHeader};
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::input;
-use crate::setup::doctor::{self, DoctorCheck};
+use crate::setup::doctor::{self, CheckResult, DoctorCheck};
 use crate::text::shell;
 use crate::token::url::PublicUrl;
 use crate::vpn::findings::Survey;
@@ -22,6 +22,12 @@ use crate::vpn::server::{VpnServer, port_number};
 /// How long to wait for the first certificate, and how often to look.
 const ORDERING: Duration = Duration::from_secs(45);
 const POLL: Duration = Duration::from_millis(200);
+
+/// The checks of `jeton doctor` that a link needs, and what each one shows.
+const NEEDED: [(&str, &str); 2] = [
+    ("links", "recipients reach the links without a warning"),
+    ("handshake", "a profile connects"),
+];
 
 /// The steps from the machine as it is to a link that works.
 pub(crate) struct SetupPlan<'a> {
@@ -52,6 +58,27 @@ pub(crate) struct SetupOutcome {
     pub(crate) mint: String,
 }
 
+impl SetupOutcome {
+    /// Returns what a link needs and no check has shown.
+    pub(crate) fn unproven(&self) -> Vec<&'static str> {
+        let is_proven = |name: &str| {
+            let mut own = self.checks.iter().filter(|check| check.name == name).peekable();
+            own.peek().is_some() && own.all(|check| check.result == CheckResult::Ok)
+        };
+        NEEDED.iter().filter(|(name, _)| !is_proven(name)).map(|(_, what)| *what).collect()
+    }
+
+    /// Returns the checks to read: faults, warnings, and why one that a link needs was not made.
+    pub(crate) fn remarkable(&self) -> Vec<DoctorCheck> {
+        let is_remarkable = |check: &&DoctorCheck| match check.result {
+            CheckResult::Ok => false,
+            CheckResult::NotTested => NEEDED.iter().any(|(name, _)| *name == check.name),
+            CheckResult::Warning | CheckResult::Fault => true,
+        };
+        self.checks.iter().filter(is_remarkable).cloned().collect()
+    }
+}
+
 impl<'a> SetupPlan<'a> {
     /// Plans a new node with links at `url`.
     pub(crate) fn new(request: &'a SetupRequest<'a>, url: PublicUrl) -> Result<Self, Failure> {
@@ -69,7 +96,7 @@ impl<'a> SetupPlan<'a> {
     fn around(request: &'a SetupRequest<'a>, mut node: NodePlan) -> Result<Self, Failure> {
         let mut servers = Vec::new();
         for server in std::mem::take(&mut node.servers) {
-            let file = ServerFile::read(&server)?;
+            let file = ServerFile::read(&server.file)?;
             let additions = additions::of(&server, &node.needs, &mut node.notes);
             let unit = systemd::unit_of(&server).filter(|unit| systemd::is_active(unit));
             let survey = Survey::of(server);
@@ -172,7 +199,7 @@ impl<'a> SetupPlan<'a> {
 
     /// Returns what a web server and the firewall need.
     fn in_the_way(&self, config: &Config) -> Vec<String> {
-        let NodePlan { url, is_proxied, check_port, .. } = &self.node;
+        let NodePlan { url, is_proxied, .. } = &self.node;
         let mut left = Vec::new();
         if *is_proxied && !doctor::is_reached(url) {
             let sharing = self.servers.iter().filter(|one| one.server.has_tcp_port(url.port()));
@@ -182,13 +209,14 @@ impl<'a> SetupPlan<'a> {
             let program = proxy::program_on(shared.unwrap_or_else(|| url.port()));
             left.push(proxy::lines_for(program.as_deref(), url, config.public.listen));
         }
-        for port in [url.port()].into_iter().chain(*check_port) {
-            let closing = firewall::closing(port);
-            left.extend(
-                closing.map(|(name, command)| format!("{name} closes TCP port {port}: {command}")),
-            );
-        }
+        left.extend(self.closed_ports());
         left
+    }
+
+    /// Returns what to do about each port that the node needs and a firewall closes.
+    pub(crate) fn closed_ports(&self) -> Vec<String> {
+        let ports = [self.node.url.port()].into_iter().chain(self.node.check_port);
+        ports.filter_map(firewall::closing).collect()
     }
 }
 
@@ -196,9 +224,9 @@ impl ServerPlan {
     /// Adds the lines and restarts the server. Returns what the operator has to do instead.
     fn carry_out(&self, config: &Config, may_restart: bool) -> Result<Option<String>, Failure> {
         let Self { server, file, additions, needs_restart, unit } = self;
-        if !additions.is_empty() {
-            file.add(additions, server, config)?;
-        }
+        additions.iter().try_for_each(|addition| addition.prepare(server, config))?;
+        let lines: Vec<_> = additions.iter().map(|addition| addition.line.clone()).collect();
+        let added = (!lines.is_empty()).then(|| file.add(&lines)).transpose()?;
         let unit = match unit {
             _ if !needs_restart => return Ok(None),
             Some(unit) if may_restart => unit,
@@ -214,25 +242,37 @@ impl ServerPlan {
                 )));
             }
         };
-        if systemd::restart_server(unit) {
+        // The handshake of `jeton doctor` shows whether a silent one takes clients.
+        if systemd::restart_server(unit) != ServerStart::Down {
             return Ok(None);
         }
-        // The lines may be from a run that was interrupted.
-        if additions.is_empty() {
-            let copy = file.copy();
-            let unreadable =
-                Failure::cannot("read", &copy, "the VPN server is down: run `jeton setup --undo`");
-            file.write(&input::bytes(&copy, input::LIST_MAX).map_err(unreadable)?)?;
-        } else {
-            file.write(&file.text)?;
+        Err(Failure::say(self.recover(unit, added.as_ref())?, systemd::see_log(unit)))
+    }
+
+    /// Brings up a server that has not started, and returns what has become of it. `added` is its
+    /// file, if this run has changed that.
+    fn recover(&self, unit: &str, added: Option<&ServerFile>) -> Result<String, Failure> {
+        let name = self.server.file.display();
+        if let Some(added) = added {
+            added.put_back(&self.file)?;
+            let state = systemd::restart_server(unit).again();
+            return Ok(format!(
+                "{unit} did not start with the new lines. {name} is put back, and the server {state}"
+            ));
         }
-        let state = if systemd::restart_server(unit) { "runs again" } else { "IS STILL DOWN" };
-        Err(Failure::say(
-            format!(
-                "{unit} did not start with the new lines. {} is put back, and the server {state}",
-                server.file.display()
-            ),
-            format!("`journalctl --unit {unit}` says why"),
+        // The block is from an earlier run, and the copy lacks what the operator has written since.
+        let without = self.file.take_block_out()?;
+        let start = systemd::restart_server(unit);
+        if start == ServerStart::Down {
+            without.put_back(&self.file)?;
+            return Ok(format!(
+                "{unit} IS DOWN: it starts neither with jeton's block nor without. {name} is unchanged"
+            ));
+        }
+        Ok(format!(
+            "{unit} did not start with jeton's block. That is taken out of {name}, but for \
+             `crl-verify`, and the server {}",
+            start.again()
         ))
     }
 }
@@ -274,5 +314,28 @@ fn wait_for_certificate(acme: &AcmeSettings, tell: &impl Fn(&str)) {
     }
     while is_pending() && began.elapsed() < ORDERING {
         sleep(POLL);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use CheckResult::{NotTested, Ok, Warning};
+
+    fn outcome(results: &[(&'static str, CheckResult)]) -> SetupOutcome {
+        let checks = results.iter().map(|(name, result)| result.of(name, "")).collect();
+        SetupOutcome { checks, left: Vec::new(), mint: String::new() }
+    }
+
+    #[test]
+    fn only_passed_checks_prove_a_link() {
+        let [links, connects] = NEEDED.map(|(_, what)| what);
+        let passed = [("links", Ok), ("handshake", Ok), ("login", NotTested)];
+        assert_eq!(outcome(&passed).unproven(), [""; 0]);
+        assert!(outcome(&passed).remarkable().is_empty());
+        assert_eq!(outcome(&[]).unproven(), [links, connects]);
+        assert_eq!(outcome(&[("links", Warning), ("handshake", Ok)]).unproven(), [links]);
+        let one_of_two = outcome(&[("links", Ok), ("handshake", Ok), ("handshake", NotTested)]);
+        assert_eq!((one_of_two.unproven(), one_of_two.remarkable().len()), (vec![connects], 1));
     }
 }

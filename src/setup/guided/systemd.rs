@@ -68,21 +68,49 @@ pub(super) fn unit_of(server: &VpnServer) -> Option<String> {
     is_running().then(|| format!("{template}@{name}"))
 }
 
-/// Restarts a VPN server, and returns `true` once it takes clients.
-pub(super) fn restart_server(unit: &str) -> bool {
+/// What has become of a VPN server that was restarted.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum ServerStart {
+    Serving,
+    /// It runs, and has not said that it takes clients. It may wait for a passphrase, or cannot
+    /// reach systemd from its `chroot`.
+    Silent,
+    Down,
+}
+
+impl ServerStart {
+    /// Returns what can be said of the server after a second attempt.
+    pub(super) const fn again(self) -> &'static str {
+        match self {
+            Self::Serving => "runs again",
+            Self::Silent => "has started, but not reported that it takes clients",
+            Self::Down => "IS STILL DOWN",
+        }
+    }
+}
+
+/// Restarts a VPN server, and waits until it takes clients.
+pub(super) fn restart_server(unit: &str) -> ServerStart {
     // A unit that has failed too often in a row would not be started.
     let _ = run(&["reset-failed"], &[unit]);
     if run(&["restart"], &[unit]).is_err() {
-        return false;
+        return ServerStart::Down;
     }
     // OpenVPN reports that it is ready before it opens its files and sockets.
     let (process, began) = (property(unit, "MainPID"), Instant::now());
     while is_active(unit) && property(unit, "MainPID") == process {
-        if property(unit, "StatusText").contains("Sequence Completed") || began.elapsed() > STARTING
-        {
-            return true;
+        if property(unit, "StatusText").contains("Sequence Completed") {
+            return ServerStart::Serving;
+        }
+        if began.elapsed() > STARTING {
+            return ServerStart::Silent;
         }
         sleep(POLL);
     }
-    false
+    ServerStart::Down
+}
+
+/// Returns the hint for a VPN server that does not start.
+pub(super) fn see_log(unit: &str) -> String {
+    format!("`journalctl --unit {unit}` says why")
 }

@@ -7,9 +7,9 @@ use std::path::Path;
 
 use serde::Deserialize;
 
-use super::additions::ServerFile;
 use super::block;
-use super::systemd::{self, SERVICES};
+use super::server_file::ServerFile;
+use super::systemd::{self, SERVICES, ServerStart};
 use crate::config::{Config, ProfilesConfig};
 use crate::failure::Failure;
 use crate::humanize::counted;
@@ -51,7 +51,7 @@ impl UndoPlan {
             is_gated |= server.asks_gate();
             warnings.extend(dependencies(&server));
             revoked.extend(Survey::of(server.clone()).revoked_users);
-            let file = ServerFile::read(&server)?;
+            let file = ServerFile::read(&server.file)?;
             if let Some(mut lines) = file.block()? {
                 lines.retain(|line| !block::is_kept(line));
                 blocks.push((server, file, lines));
@@ -91,20 +91,28 @@ impl UndoPlan {
             .collect()
     }
 
-    /// Carries it out. The files that the lines have named stay, as a running server uses them.
-    pub(crate) fn carry_out(&self, may_restart: bool) -> Result<(), Failure> {
-        self.blocks.iter().try_for_each(|(_, file, _)| file.take_block_out())?;
+    /// Carries it out, and returns what the operator has to do or to check. The files that the lines
+    /// have named stay, as a running server uses them.
+    pub(crate) fn carry_out(&self, may_restart: bool) -> Result<Vec<String>, Failure> {
+        self.blocks.iter().try_for_each(|(_, file, _)| file.take_block_out().map(drop))?;
         if self.stops_services {
             systemd::run(&["disable", "--now"], &SERVICES)?;
         }
-        let restarts = if may_restart { self.restarts() } else { Vec::new() };
-        let failed = restarts.into_iter().find(|unit| !systemd::restart_server(unit));
-        failed.map_or(Ok(()), |unit| {
-            Err(Failure::say(
-                format!("{unit} did not start"),
-                format!("`journalctl --unit {unit}` says why"),
-            ))
-        })
+        let mut left = Vec::new();
+        for unit in self.restarts() {
+            match may_restart.then(|| systemd::restart_server(&unit)) {
+                None => left.push(format!("{unit} keeps those lines until it is restarted.")),
+                Some(ServerStart::Serving) => {}
+                Some(silent @ ServerStart::Silent) => {
+                    left.push(format!("{unit} {}: connect to it once.", silent.again()));
+                }
+                Some(ServerStart::Down) => {
+                    let what = format!("{unit} did not start");
+                    return Err(Failure::say(what, systemd::see_log(&unit)));
+                }
+            }
+        }
+        Ok(left)
     }
 }
 

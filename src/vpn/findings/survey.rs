@@ -143,7 +143,7 @@ impl Survey {
     }
 
     /// Returns the user and the group of the server, if it gives up those of root.
-    pub(super) fn account(server: &VpnServer) -> Option<Account> {
+    pub(crate) fn account(server: &VpnServer) -> Option<Account> {
         let group = server.group.as_ref().map(|group| group.value.as_str());
         Account::after_change(&server.user.as_ref()?.value, group)
     }

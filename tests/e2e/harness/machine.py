@@ -55,10 +55,12 @@ class Machine:
     def file(self, path):
         return self.root / path.lstrip("/")
 
+    def inside(self, command):
+        """Returns what runs a shell command as root, in root's directory."""
+        return ["nsenter", "--target", self.pid, *NAMESPACES, "bash", "-c", f"cd; {command}"]
+
     def run(self, command, **options):
-        """Runs a shell command as root, in root's directory."""
-        inside = ["nsenter", "--target", self.pid, *NAMESPACES, "bash", "-c", f"cd; {command}"]
-        return run(inside, env=ENVIRONMENT, **options)
+        return run(self.inside(command), env=ENVIRONMENT, **options)
 
     def must(self, command, **options):
         done = self.run(f"set -e; {command}", **options)

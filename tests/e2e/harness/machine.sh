@@ -10,11 +10,11 @@ make_root() {
     [ ! -e "$root/made" ] || return 0
     rm -rf "$root"
     local packages=systemd,systemd-sysv,acl,curl,easy-rsa,iproute2,logrotate,man-db,openvpn,procps,rpm
-    packages+=,caddy,certbot,haproxy,nftables,nginx-light,pebble,python3,socat
+    packages+=,caddy,certbot,firewalld,haproxy,nftables,nginx-light,pebble,python3,socat,ufw
     mmdebstrap --quiet --variant=apt --include="$packages" \
         bookworm "$root" "deb http://deb.debian.org/debian bookworm main"
     # A test starts what it needs.
-    chroot "$root" systemctl --quiet disable caddy certbot.timer haproxy nginx openvpn
+    chroot "$root" systemctl --quiet disable caddy certbot.timer firewalld haproxy nginx openvpn
     touch "$root/made"
 }
 

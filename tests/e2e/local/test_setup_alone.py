@@ -1,9 +1,7 @@
 """`jeton setup` without systemd: its questions, its block in the server, and runs that are killed."""
 
 import os
-import pty
 import re
-import select
 import shutil
 import socket
 import subprocess
@@ -13,7 +11,8 @@ from pathlib import Path
 
 import installers
 from fixtures import Case
-from processes import ENVIRONMENT, JETON, TIMEOUT_S, free_port, must, run, wait_until
+from processes import ENVIRONMENT, JETON, free_port, must, run, wait_until
+from terminal import converse, rows
 
 
 def state(directory):
@@ -76,6 +75,7 @@ class Setup(Case):
         self.assertIn(f"jeton mint --config {place.config} --user alice --qr", done.stdout)
         self.assertTrue(place.conf.read_text().startswith(original))
         self.assertEqual((place.server / "server.conf.before-jeton").read_text(), original)
+        self.assertEqual((place.server / "server.conf.before-jeton").stat().st_mode & 0o777, 0o600)
         self.assertEqual((place.server / "jeton-sockets").stat().st_mode & 0o777, 0o700)
         self.assertIn("BEGIN X509 CRL", (place.server / "jeton-crl.pem").read_text())
         self.assertIn("self-signed", place.jeton("mint", "--user", "bob").stderr)
@@ -119,30 +119,16 @@ class Setup(Case):
 
     def test_a_terminal_answers_its_questions_on_one_screen(self):
         place = Place(self, self.installed)
-        ours, theirs = pty.openpty()
-        self.addCleanup(os.close, ours)
-        streams = {"stdin": theirs, "stdout": theirs, "stderr": theirs}
-        process = subprocess.Popen(place.command, env=ENVIRONMENT, **streams)
-        self.addCleanup(process.kill)
-        self.addCleanup(os.close, theirs)
-        screen = ""
-        for awaited, answer in (
+        dialogue = (
             ("links [https://vpn.example.com]: ", "https://two words\n"),
             ("links [https://vpn.example.com]: ", f"{place.url.removeprefix('https://')}\n"),
             ("Go ahead? [y/N] ", "Y\n"),
             ("--qr\r\n", ""),
-        ):
-            new = ""
-            while not new.endswith(awaited):
-                self.assertTrue(select.select([ours], [], [], TIMEOUT_S)[0], screen + new)
-                new += os.read(ours, 4096).decode()
-            screen += new
-            os.write(ours, answer.encode())
-        self.assertEqual(process.wait(TIMEOUT_S), 0, screen)
+        )
+        code, screen = converse(place.command, ENVIRONMENT, dialogue)
+        self.assertEqual(code, 0, screen)
         self.assertIn(f'public_url = "{place.url}"', place.config.read_text())
-        dialogue = screen[screen.rindex("Address") : screen.index("Go ahead")]
-        rows = sum(len(line) // 100 + 1 for line in dialogue.splitlines())
-        self.assertLessEqual(rows, 24, screen)
+        self.assertLessEqual(rows(screen[screen.rindex("Address") : screen.index("Go ahead")]), 24, screen)
 
     def test_goes_behind_a_web_server_that_has_the_port(self):
         place = Place(self, self.installed)
@@ -166,7 +152,10 @@ class Setup(Case):
 
         text = place.config.read_text().replace("127.0.0.1:8444", f"127.0.0.1:{free_port()}")
         place.config.write_text(re.sub("(?m)^rules = .*", 'rules = "gate.rules"', text))
-        script.write_text("#!/bin/sh\n")
+        # The script stands for the default file, which all nodes of this machine share.
+        rules = place.node / "gate.rules"
+        direct = f'"{JETON} gate --rules {rules}"'
+        place.conf.write_text(place.conf.read_text().replace(str(script), direct))
         serve = [JETON, "serve", "--config", place.config]
         node = subprocess.Popen(serve, env=ENVIRONMENT, stderr=subprocess.DEVNULL)
         self.addCleanup(node.wait)
@@ -177,6 +166,5 @@ class Setup(Case):
         token = minted.stdout.strip().rpartition("/")[2]
         must(["curl", "-fsk", f"{place.url}/rest/GetProfileViaToken?token={token}"])
         place.jeton("revoke", "--downloads", "--wait", "0", token)
-        rules = place.node / "gate.rules"
         wait_until("the rule", lambda: rules.exists() and rules.read_text().count("\n") > 2)
         self.assertIn("easyrsa revoke alice\n", place.setup("--undo", "--dry-run").stderr)

@@ -7,14 +7,16 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 import installers
 import vpn
 from fixtures import Case
-from machine import NAME, Machine
+from machine import ENVIRONMENT, NAME, Machine
 from pebble import Pebble
 from processes import must, run, wait_until
+from terminal import converse, rows
 from test_guides import made_by
 
 FILES = "find /etc/jeton /etc/openvpn /etc/systemd -type f ! -name ipp.txt -printf '%p %T@\\n' | sort"
@@ -58,7 +60,7 @@ class Installed(Case):
         file.write_text(text)
 
     def set_up(self, host):
-        """Runs `setup` twice, and returns the share link of alice."""
+        """Runs `setup`, and returns the share link of alice."""
         said = self.must(f"{self.setup} 2>&1")
         self.assertRegex(said, r"jeton doctor: \d+ checks ok")
         self.assertIsNone(re.search("FAULT|warning|not tested: .*(handshake|download)", said), said)
@@ -120,11 +122,19 @@ class ThreeCommands(Installed):
 
     def test_with_an_address_and_a_second_run(self):
         self.install(installers.nyr)
-        self.block_while_connected(self.download(self.set_up("127.0.0.1")))
+        link = self.set_up("127.0.0.1")
+        self.assert_a_second_run_changes_nothing()
+        self.block_while_connected(self.download(link))
+        self.assert_a_second_run_changes_nothing()
+
+    def assert_a_second_run_changes_nothing(self):
         state = f"{FILES}; systemctl show --property MainPID jeton jeton-enforce {self.unit}"
-        before = self.must(state)
-        self.assertIn("Nothing needs to change.", self.must("jeton setup"))
-        self.assertEqual((self.must(state), self.pebble.orders), (before, 1))
+        before = self.must(state).splitlines()
+        self.assertRegex(self.must("jeton setup"), "(?s)^Nothing needs to change.*run `jeton doctor`")
+        # The services would follow within this time.
+        time.sleep(1.5)
+        self.assertEqual(self.must(state).splitlines(), before)
+        self.assertEqual(self.pebble.orders, 1)
 
     def test_with_pivpns_layout_on_tcp_443_and_then_a_purge(self):
         def edit():
@@ -147,28 +157,102 @@ class ThreeCommands(Installed):
 
 
 class Trouble(Installed):
+    def refuse_to_start_with(self, pattern):
+        """Has the VPN server fail while a line of its configuration matches."""
+        override = self.file(f"/etc/systemd/system/{self.unit}.service.d/refuse.conf")
+        override.parent.mkdir(exist_ok=True)
+        override.write_text(f"[Service]\nExecStartPre=/bin/sh -c '! grep -q {pattern} server.conf'\n")
+        self.must("systemctl daemon-reload")
+
     def test_puts_the_configuration_back_and_names_what_is_in_the_way(self):
         self.install(installers.nyr)
-        # This server does not start with a management socket.
-        refusal = "[Service]\nExecStartPre=/bin/sh -c '! grep -q ^management server.conf'\n"
-        override = self.file("/etc/systemd/system/openvpn-server@server.service.d/refuse.conf")
-        override.parent.mkdir()
-        override.write_text(refusal)
-        self.must("systemctl daemon-reload")
+        self.refuse_to_start_with("^management")
         site = "server { listen 443; }"
         self.must(f"echo '{site}' > /etc/nginx/conf.d/site.conf; systemctl start nginx")
         self.assert_failed(self.machine.run(self.setup), "is put back, and the server runs again")
         self.assertEqual(self.conf.read_text(), self.original)
 
-        override.unlink()
-        chain = "chain input { type filter hook input priority 0; policy drop; iif lo accept; }"
-        self.must(f"systemctl daemon-reload; nft 'table inet wall {{ {chain}; }}'")
-        said = self.machine.run(self.setup).stderr
-        self.assertIn("proxy_pass http://127.0.0.1:8080;", said)
-        opening = re.search("nftables closes TCP port 443: (.*)", said)[1]
-        self.assertNotIn("closes TCP port", self.machine.run(f"{opening}; {self.setup}").stderr)
+        self.refuse_to_start_with("^nothing")
+        self.assertIn("proxy_pass http://127.0.0.1:8080;", self.machine.run(self.setup).stderr)
         self.assertEqual(self.pebble.orders, 0)
 
         gate = 'script-security 2\ntls-crypt-v2-verify "/usr/bin/jeton gate"\n'
         self.conf.write_text(self.conf.read_text() + gate)
         self.assertIn("refuses everyone", self.must("dpkg --remove jeton 2>&1"))
+
+    def test_restarts_only_after_a_yes_and_keeps_later_edits_if_that_fails(self):
+        self.install(installers.nyr)
+        process = f"systemctl show --property MainPID {self.unit}"
+        before = self.must(process)
+        question = f"Restart {self.unit} for that? Its users reconnect. [y/N] "
+        dialogue = (
+            ("links [https://127.0.0.1]: ", "\n"),
+            ("Go ahead? [y/N] ", "y\n"),
+            (question, "\n"),
+            ("--qr\r\n", ""),
+        )
+        asking = self.machine.inside("jeton setup --no-acme")
+        code, screen = converse(asking, ENVIRONMENT, dialogue)
+        self.assertEqual((code, self.must(process)), (0, before), screen)
+        self.assertLessEqual(rows(screen[: screen.index(question)]), 23, screen)
+        self.assertIn(f"systemctl restart {self.unit}", screen)
+
+        with_block = self.conf.read_text()
+        self.conf.write_text(f"{with_block}no-such-option\n")
+        restarting = "jeton setup --no-acme --yes --restart-openvpn"
+        self.assert_failed(self.machine.run(restarting), "IS DOWN: it starts neither with")
+        self.assertEqual(self.conf.read_text(), f"{with_block}no-such-option\n")
+
+        self.conf.write_text(with_block)
+        self.must(f"systemctl reset-failed; systemctl restart {self.unit}; sleep 0.1")
+        self.conf.write_text(f"mute 5\n{with_block}mute-replay-warnings\n")
+        self.refuse_to_start_with("^management")
+        self.assert_failed(self.machine.run(restarting), "and the server runs again")
+        self.assertEqual(self.conf.read_text(), f"mute 5\n{self.original}mute-replay-warnings\n")
+
+        self.refuse_to_start_with("^nothing")
+        before = self.must(process)
+        code, screen = converse(asking, ENVIRONMENT, (dialogue[1], (question, "y\n"), dialogue[3]))
+        self.assertEqual(code, 0, screen)
+        self.assertNotEqual(self.must(process), before)
+        # The certificate is self-signed.
+        self.assertIn("It is not shown that recipients reach the links without a warning", screen)
+        self.assertNotIn("Ready", screen)
+
+    def test_names_a_firewall_if_and_only_if_it_closes_the_port(self):
+        self.install(installers.nyr)
+        self.must(
+            "ip netns add world; ip link add wan type veth peer wan netns world\n"
+            "ip address add 192.0.2.1/24 dev wan; ip -n world address add 192.0.2.2/24 dev wan\n"
+            "ip link set wan up; ip -n world link set wan up; ip route add default via 192.0.2.2\n"
+            f"jeton setup --yes --restart-openvpn --no-acme --public-url https://{NAME}"
+        )
+
+        def named(command="jeton setup --no-acme --dry-run"):
+            return re.search(r"(\w+) closes TCP port 443: (.*)", self.must(f"{command} 2>&1"))
+
+        def is_open():
+            knock = "socat -u /dev/null TCP:192.0.2.1:443,connect-timeout=0.5"
+            return self.machine.run(f"ip netns exec world {knock}").returncode == 0
+
+        chain = "chain input { type filter hook input priority 0; policy drop; iif lo accept; }"
+        ufw, firewalld = "ufw --force reset; ufw --force enable", "firewall-cmd --complete-reload"
+        rich = "firewall-cmd --add-rich-rule"
+        for closer, rules in (
+            ("nftables", f"nft 'table inet wall {{ {chain}; }}'"),
+            ("ufw", f"nft flush ruleset; {ufw}; ufw allow in on tun0 to any port 443 proto tcp"),
+            ("ufw", "ufw deny 443/tcp"),
+            ("ufw", f"{ufw}; ufw deny 400:500/tcp"),
+            (None, f"{ufw}; ufw allow to 192.0.2.1 port 443 proto tcp"),
+            ("firewalld", "ufw disable; systemctl start firewalld"),
+            ("firewalld", "firewall-cmd --zone=dmz --add-interface=wan"),
+            (None, f"{firewalld}; {rich} 'rule service name=https accept' --zone=work"
+                   "; firewall-cmd --zone=work --change-interface=wan"),
+        ):  # fmt: skip
+            with self.subTest(rules):
+                self.must(rules)
+                said = named("jeton setup --no-acme") if closer == "nftables" else named()
+                self.assertEqual((said and said[1], is_open()), (closer, closer is None))
+                if said:
+                    self.must(said[2])
+                    self.assertEqual((named(), is_open()), (None, True), said[2])

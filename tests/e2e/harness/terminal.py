@@ -1,0 +1,38 @@
+"""A person at a terminal, who answers the questions of a command."""
+
+import os
+import pty
+import select
+import subprocess
+from collections.abc import Iterable, Mapping, Sequence
+
+from processes import TIMEOUT_S
+
+
+def converse(
+    command: Sequence[str | os.PathLike[str]],
+    environment: Mapping[str, str],
+    dialogue: Iterable[tuple[str, str]],
+) -> tuple[int, str]:
+    """Waits for the end of each question, and types its answer. Returns the exit code and the screen."""
+    ours, theirs = pty.openpty()
+    process = subprocess.Popen(command, env=environment, stdin=theirs, stdout=theirs, stderr=theirs)
+    screen = ""
+    try:
+        for awaited, answer in dialogue:
+            new = ""
+            while not new.endswith(awaited):
+                assert select.select([ours], [], [], TIMEOUT_S)[0], screen + new
+                new += os.read(ours, 4096).decode()
+            screen += new
+            os.write(ours, answer.encode())
+        return process.wait(TIMEOUT_S), screen
+    finally:
+        process.kill()
+        os.close(ours)
+        os.close(theirs)
+
+
+def rows(screen: str) -> int:
+    """Returns how many rows of 100 columns the text takes."""
+    return sum(len(line) // 100 + 1 for line in screen.splitlines())
