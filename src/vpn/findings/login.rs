@@ -55,15 +55,17 @@ fn password(pair: &Pairing<'_>) -> Option<VpnFinding> {
 }
 
 fn certificate(pair: &Pairing<'_>) -> Option<VpnFinding> {
-    (!pair.client.has_certificate() && pair.server.login.certificate_optional.is_none()).then(
-        || {
-            VpnFinding::stop(
-                FindingName::CertificateRequired,
-                "the server needs a certificate, but the profile has none",
-                "hand out user-locked profiles, or give the server `verify-client-cert optional`",
-            )
-        },
-    )
+    let login = &pair.server.login;
+    (!pair.client.has_certificate() && login.certificate_optional.is_none()).then(|| {
+        // OpenVPN does not start with that line unless something checks passwords.
+        let remedy = if login.checker.is_some() {
+            "hand out user-locked profiles, or give the server `verify-client-cert optional`"
+        } else {
+            "hand out user-locked profiles"
+        };
+        let cause = "the server needs a certificate, but the profile has none";
+        VpnFinding::stop(FindingName::CertificateRequired, cause, remedy)
+    })
 }
 
 /// Returns the finding of a script that has to admit each client, and that the server may not run.

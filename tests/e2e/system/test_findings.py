@@ -4,6 +4,7 @@ spent, and the advice that jeton prints mends it."""
 import json
 import re
 import shlex
+import shutil
 import signal
 import unittest
 from collections.abc import Callable
@@ -106,8 +107,13 @@ def follow(site: Site, finding: str) -> None:
         site.node.process.send_signal(signal.SIGHUP)
 
 
-def story(name: str, change: Callable[[Site], object], *init: str) -> Callable[[Site], None]:
-    """After `change` of the server, no profile connects."""
+def story(
+    name: str,
+    change: Callable[[Site], object],
+    *init: str,
+    mend: Callable[[Site, str], object] = follow,
+) -> Callable[[Site], None]:
+    """After `change` of the server, no profile connects. `mend` is for advice that leaves a choice."""
 
     def run(site: Site) -> None:
         begin(site, *init)
@@ -118,7 +124,7 @@ def story(name: str, change: Callable[[Site], object], *init: str) -> Callable[[
         wait_until("the refusal", lambda: site.get(link, "--head") == 503)
         assert site.get(link) == 503
         assert not site.connects(old, wait_s=SILENCE_S), finding
-        follow(site, finding)
+        mend(site, finding)
         gone(site, name)
         wait_until("the link", lambda: site.get(link, "--head") == 200)
         assert site.get(link, to=site.dir / "new.ovpn") == 200
@@ -160,6 +166,147 @@ def closed_authorities(site: Site) -> None:
 def closed_rules(site: Site) -> None:
     rules_by_name(site)
     (site.vpn / "ccd").chmod(0o700)
+
+
+def foreign_certificate(site: Site) -> None:
+    other = site.dir / "other" / "pki"
+    other.parent.mkdir()
+    for words in ["init-pki"], ["--req-cn=Other", "build-ca", "nopass"]:
+        sites.easy_rsa(other, *words)
+    sites.easy_rsa(other, "build-server-full", "gateway", "nopass")
+    for name in "issued/gateway.crt", "private/gateway.key":
+        shutil.copy(other / name, site.vpn)
+
+
+def trust_it_in_the_template(site: Site, finding: str) -> None:
+    assert f"`<ca>` in {template(site)}" in finding
+    authorities = "".join((pki / "ca.crt").read_text() for pki in (site.pki, site.dir / "other/pki"))
+    site.add(f"<ca>\n{authorities}</ca>", to=template(site))
+
+
+def correct_the_remote(site: Site, finding: str) -> None:
+    assert f"correct `remote` in {template(site)}" in finding
+    site.edit("remote ", "remote 127.0.0.2 21194", of=template(site))
+
+
+def take_all_names(site: Site, finding: str) -> None:
+    assert "change `verify-x509-name`" in finding
+    site.edit("verify-x509-name ", "")
+    site.start_vpn()
+
+
+def the_gate_cannot_run(site: Site) -> None:
+    site.use_tls_crypt_v2()
+    story("gate-cannot-run", lambda site: site.edit("script-security ", ""))(site)
+
+
+def the_remote_is_a_placeholder(site: Site) -> None:
+    begin(site)
+    link = site.mint("mira")
+    site.edit("remote ", "remote YOUR_SERVER_IP 21194", of=template(site))
+    assert f"there, in {template(site)}" in noticed(site, "remote-no-host")
+    wait_until("the refusal", lambda: site.get(link, "--head") == 503)
+    site.edit("remote ", "remote 127.0.0.1 21194", of=template(site))
+    gone(site, "remote-no-host")
+    assert site.get(link) == 200
+
+
+def only_the_list_knows_of_a_revocation(site: Site) -> None:
+    begin(site)
+    old, index = site.download("noor"), (site.pki / "index.txt").read_text()
+    kept = shutil.copytree(site.pki, site.dir / "kept")
+    sites.easy_rsa(kept, "revoke", "noor")
+    sites.easy_rsa(kept, "gen-crl")
+    site.write("crl.pem", (kept / "crl.pem").read_text())
+    assert (site.pki / "index.txt").read_text() == index
+    assert "noor" in noticed(site, "client-revoked", "warning")
+    assert not site.connects(old, wait_s=SILENCE_S)
+    assert site.get(site.mint("noor")) == 404
+    assert site.connects(site.download("mira"))
+
+
+def no_one_checks_the_password(site: Site) -> None:
+    begin(site)
+    configure(site, "profiles", 'passwords = "with-certificate"')
+    site.node.process.send_signal(signal.SIGHUP)
+    finding = noticed(site, "password-unchecked", "warning")
+    assert site.connects(site.download("mira"), "--auth-user-pass", site.write("login", "any\nthing\n"))
+    follow(site, finding)
+    gone(site, "password-unchecked")
+    assert site.connects(site.download("mira"))
+
+
+def a_profile_has_no_certificate(site: Site) -> None:
+    begin(site)
+    profile = site.by_hand("mira")
+    text = re.sub("(?s)<cert>.*</key>\n", "", profile.read_text())
+    profile.write_text(f"{text}<auth-user-pass>\nmira\nsesame\n</auth-user-pass>\n")
+    diagnosis = site.doctor(profile)
+    assert diagnosis.results("certificate-required") == ["fault"], diagnosis
+    # The server would not start with it.
+    assert "verify-client-cert" not in str(diagnosis)
+    site.add("script-security 2", "auth-user-pass-verify /bin/true via-file")
+    site.start_vpn()
+    assert not site.connects(profile, wait_s=SILENCE_S)
+    site.add(re.findall("give the server `(.*?)`", str(site.doctor(profile)))[0])
+    site.start_vpn()
+    assert not site.doctor(profile).has_fault
+    assert site.connects(profile)
+
+
+def the_service_cannot_write_the_list(site: Site) -> None:
+    begin_as_service(site, "--issue")
+    site.node.stop()
+    configure(site, "gate", 'crl = "ledger/crl.pem"')
+    site.serve(*AS_NODE)
+    profile = site.download("mira")
+    site.jeton("revoke", "--downloads", "--user", "mira", "--wait", "0")
+    assert "start `jeton enforce`" in noticed(site, "crl-file-differs")
+    assert site.connects(profile)
+    site.start("enforce", site.program, "enforce", "--config", site.config)
+    wait_until("the list", lambda: not checked(site)["faults"])
+    assert not site.connects(profile, wait_s=SILENCE_S)
+
+
+def the_rules_are_closed(site: Site) -> None:
+    site.use_tls_crypt_v2()
+    begin(site)
+    profile = site.download("mira")
+    said(site.jeton("revoke", "--downloads", "--user", "mira"), 0)
+    said(site.run("chmod", "700", "/var/cache/jeton"), 0)
+    (finding,) = checked(site)["faults"]
+    assert finding.startswith("gate-rules-unread: "), finding
+    follow(site, finding)
+    assert checked(site)["faults"] == []
+    assert not site.connects(profile, wait_s=SILENCE_S)
+    assert site.connects(site.download("noor"))
+
+
+def the_authority_could_certify_a_server(site: Site) -> None:
+    begin(site, "--issue")
+    site.node.stop()
+    own, request = site.config.parent / "ca", site.pki / "reqs/open.req"
+    must(["openssl", "req", "-new", "-key", own / "ca.key", "-subj", "/CN=open", "-out", request])
+    site.easy_rsa("sign-req", "ca", "open")
+    must(["openssl", "x509", "-in", site.pki / "issued/open.crt", "-out", own / "ca.crt"])
+    site.add((site.pki / "ca.crt").read_text(), to=own / "ca.crt")
+    site.serve()
+    assert "Replace the authority" in noticed(site, "authority-signs-servers", "warning")
+    said(site.jeton("ca", "new", "--parent", site.pki, "--dir", site.config.parent / "ca2"), 0)
+    configure(site, "profiles", 'ca_cert = "ca2/ca.crt"')
+    configure(site, "profiles", 'ca_key = "ca2/ca.key"')
+    site.node.process.send_signal(signal.SIGHUP)
+    gone(site, "authority-signs-servers")
+    assert site.connects(site.download("mira"))
+
+
+def an_included_file_is_missing(site: Site) -> None:
+    begin(site)
+    site.add("config more.conf")
+    assert "more.conf" in noticed(site, "server-unreadable", "warning")
+    assert site.connects(site.download("mira"))
+    site.write("more.conf", "verb 3\n")
+    gone(site, "server-unreadable")
 
 
 def tls_auth_story(name: str, change: Callable[[Site], object]) -> Callable[[Site], None]:
@@ -428,6 +575,16 @@ class Findings(unittest.TestCase):
             ),
             "script-cannot-run": story("script-cannot-run", closed_script),
             "client-config-unreadable": story("client-config-unreadable", closed_rules),
+            "tls-differs": story("tls-differs", adding("tls-ciphersuites TLS_AES_128_CCM_SHA256")),
+            "address-differs": story("address-differs", adding("local 127.0.0.2"), mend=correct_the_remote),
+            "server-not-trusted": story(
+                "server-not-trusted", foreign_certificate, mend=trust_it_in_the_template
+            ),
+            "client-name-refused": story(
+                "client-name-refused", adding("verify-x509-name Staff- name-prefix"), mend=take_all_names
+            ),
+            "gate-cannot-run": the_gate_cannot_run,
+            "remote-no-host": the_remote_is_a_placeholder,
             "crl-expired": story("crl-expired", expired_list, "--issue"),
             "crl-invalid": story("crl-invalid", lambda site: site.write("crl.pem", "text\n")),
             "name-rules-bypassed": story("name-rules-bypassed", rules_by_name, "--issue"),
@@ -446,6 +603,12 @@ class Findings(unittest.TestCase):
             revoked_in_the_pki,
             a_second_authority,
             one_users_trouble,
+            only_the_list_knows_of_a_revocation,
+            no_one_checks_the_password,
+            a_profile_has_no_certificate,
+            the_authority_could_certify_a_server,
+            the_rules_are_closed,
+            an_included_file_is_missing,
         ]
         curves = {groups: keys_follow_the_groups(groups) for groups in ("secp521r1", "X25519")}
         sites.each(self, {one.__name__: one for one in plain} | curves)
@@ -454,6 +617,7 @@ class Findings(unittest.TestCase):
         stories = [
             the_service_gets_no_secret,
             access_lasts,
+            the_service_cannot_write_the_list,
             a_link_leads_to_no_file_of_root,
             advice_keeps_the_service_working,
         ]
