@@ -18,6 +18,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -135,7 +136,9 @@ class Process:
         self.process.wait(TIMEOUT_S)
 
     def kill(self) -> None:
-        self.process.kill()
+        """Kills what it has started, too."""
+        if self.process.returncode is None:
+            os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait(TIMEOUT_S)
 
 

@@ -48,8 +48,9 @@ class Result(unittest.TextTestResult):
 
 # Files in a network of their own have the same ports and addresses without a conflict. Without an
 # address like the second one, aria2 looks up no names. With mounts of their own, the containers of
-# one keep no file system that another unmounts.
-NETWORK = 'ip link set lo up && ip address add 192.0.2.1/32 dev lo && exec "$@"'
+# one keep no file system that another unmounts, and no node takes over the gate's rules of another.
+NETWORK = "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mkdir -p /var/cache/jeton"
+NETWORK += ' && mount -t tmpfs -o mode=755 none /var/cache/jeton && exec "$@"'
 IN_ITS_OWN_NETWORK = ["unshare", "--net", "--mount", "sh", "-c", NETWORK, "sh"]
 
 
