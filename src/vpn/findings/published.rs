@@ -153,3 +153,18 @@ impl PublishedSurvey {
         Some(Self { survey, is_current, due })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_and_writes_version_1() {
+        let stored = include_str!("../../../tests/data/published-1.json");
+        let all: Publication = serde_json::from_str(stored).unwrap();
+        let [(file, Ok(survey))] = &all.servers[..] else { panic!("one server is published") };
+        assert_eq!((all.version, file), (VERSION, &survey.server.file));
+        assert_eq!(survey.server.crl_file(), Some(&"/etc/openvpn/server/crl.pem".into()));
+        assert_eq!(serde_json::to_string(&all).unwrap(), stored);
+    }
+}
