@@ -119,10 +119,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         return args.undo(&request.layout, existing.as_ref());
     }
     let plan = match &existing {
-        Some(config) => {
-            args.check_url(config)?;
-            SetupPlan::existing(&request, config)?
-        }
+        Some(config) => SetupPlan::existing(&request, args.public_url.as_ref(), config)?,
         None => SetupPlan::new(&request, args.url(&request)?)?,
     };
     plan.notes().iter().for_each(|note| say(note));
@@ -138,7 +135,8 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
 fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
     let with = |result| outcome.checks.iter().filter(move |check| check.result == result);
     if !outcome.checks.is_empty() {
-        let untested: Vec<_> = with(CheckResult::NotTested).map(|check| check.name).collect();
+        let mut untested: Vec<_> = with(CheckResult::NotTested).map(|check| check.name).collect();
+        untested.dedup();
         let untested = if untested.is_empty() { "nothing".to_owned() } else { untested.join(", ") };
         let passed = counted(with(CheckResult::Ok).count(), "check");
         let shown = doctor::text(&outcome.remarkable());
@@ -153,6 +151,9 @@ fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
     let unproven = outcome.unproven().join(", nor that ");
     let then = if !outcome.left.is_empty() {
         "Then send a link".to_owned()
+    } else if unproven.is_empty() && outcome.has_spared_handshake() {
+        "This run has changed no file, so it has tried no download: `jeton doctor` does.\nSend a link"
+            .to_owned()
     } else if unproven.is_empty() {
         "Ready. Send a link".to_owned()
     } else {
@@ -192,16 +193,6 @@ impl SetupArgs {
         })?;
         say(&format!("Links begin with {url}; --public-url changes that."));
         Ok(url)
-    }
-
-    fn check_url(&self, config: &Config) -> Result<(), Failure> {
-        match &self.public_url {
-            Some(url) if config.public_url.as_ref() != Some(url) => Err(Failure::say(
-                format!("{} exists, and has another `public_url`", config.name()),
-                "change it there, restart the node, and run this again",
-            )),
-            Some(_) | None => Ok(()),
-        }
     }
 
     /// Shows a plan and gets consent. Returns whether VPN servers may restart; `None` for a dry run.

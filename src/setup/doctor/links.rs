@@ -142,8 +142,12 @@ pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<Li
         return (say(result, &format!("is not reached from here: {error}")).hint(proxy), None);
     };
     let seen = "browsers show recipients a security warning, and apps may refuse the link";
-    let hint = "get a certificate for this host from a public authority: run `jeton setup`, or see \
-                \"Certificate of the links\" in the guide";
+    let hint = if config.acme.is_some() {
+        "see the check `certificate`; of a private directory, recipients must trust the root"
+    } else {
+        "get a certificate for this host from a public authority: run `jeton setup`, or see \
+         \"Certificate of the links\" in the guide"
+    };
     let is_wrong = matches!(
         refused,
         CertificateError::Expired

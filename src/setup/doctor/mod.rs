@@ -53,12 +53,7 @@ pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<Doct
 
 /// Does as much of [`diagnose`] as changes no file: it downloads and ends nothing.
 pub(crate) fn diagnose_without_changes(config: &Config) -> Vec<DoctorCheck> {
-    let is_skipped = |check: &DoctorCheck| {
-        check.name == "handshake" && check.result == CheckResult::NotTested && check.hint.is_none()
-    };
-    let hint = "this run changes no file, and so has issued no certificate: run `jeton doctor`";
-    let checks = examine(config, None).into_iter();
-    checks.map(|check| if is_skipped(&check) { check.hint(hint) } else { check }).collect()
+    examine(config, None)
 }
 
 /// Signs no token without `passphrase`.

@@ -3,10 +3,11 @@
 //! A `plan` holds what is still wrong: the `node` to create or complete, and the `additions` that each
 //! server lacks, which go into a `block` of its `server_file`. Each step can be repeated, so a run
 //! that is killed is finished by the next. `systemd` starts the services and restarts the servers.
-//! `proxy` and `firewall` notice what else is in the way, and `undo` takes it all back.
+//! `conflicts`, `proxy` and `firewall` notice what is in the way, and `undo` takes it all back.
 
 mod additions;
 mod block;
+mod conflicts;
 mod firewall;
 mod node;
 mod plan;

@@ -7,7 +7,7 @@ use super::additions::{self, Addition};
 use super::node::{NodePlan, NodeWork, SetupRequest};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
-use super::{firewall, proxy};
+use super::{conflicts, firewall, proxy};
 use crate::acme::AcmeSettings;
 use crate::client::health::{self, ProxyHeader};
 use crate::config::Config;
@@ -24,10 +24,9 @@ const ORDERING: Duration = Duration::from_secs(45);
 const POLL: Duration = Duration::from_millis(200);
 
 /// The checks of `jeton doctor` that a link needs, and what each one shows.
-const NEEDED: [(&str, &str); 2] = [
-    ("links", "recipients reach the links without a warning"),
-    ("handshake", "a profile connects"),
-];
+const NEEDED: [(&str, &str); 2] =
+    [("links", "recipients reach the links without a warning"), (HANDSHAKE, "a profile connects")];
+const HANDSHAKE: &str = "handshake";
 
 /// The steps from the machine as it is to a link that works.
 pub(crate) struct SetupPlan<'a> {
@@ -56,14 +55,27 @@ pub(crate) struct SetupOutcome {
     pub(crate) left: Vec<String>,
     /// The command that mints a link.
     pub(crate) mint: String,
+    /// Whether nothing was to be done, so that the checks have changed no file either.
+    is_passive: bool,
 }
 
 impl SetupOutcome {
+    /// Returns `true` for a handshake that would have needed a new certificate.
+    fn is_spared(&self, check: &DoctorCheck) -> bool {
+        self.is_passive && check.name == HANDSHAKE && check.result == CheckResult::NotTested
+    }
+
+    /// Returns `true` if a handshake was left to `jeton doctor`.
+    pub(crate) fn has_spared_handshake(&self) -> bool {
+        self.checks.iter().any(|check| self.is_spared(check))
+    }
+
     /// Returns what a link needs and no check has shown.
     pub(crate) fn unproven(&self) -> Vec<&'static str> {
         let is_proven = |name: &str| {
             let mut own = self.checks.iter().filter(|check| check.name == name).peekable();
-            own.peek().is_some() && own.all(|check| check.result == CheckResult::Ok)
+            own.peek().is_some()
+                && own.all(|check| check.result == CheckResult::Ok || self.is_spared(check))
         };
         NEEDED.iter().filter(|(name, _)| !is_proven(name)).map(|(_, what)| *what).collect()
     }
@@ -72,7 +84,9 @@ impl SetupOutcome {
     pub(crate) fn remarkable(&self) -> Vec<DoctorCheck> {
         let is_remarkable = |check: &&DoctorCheck| match check.result {
             CheckResult::Ok => false,
-            CheckResult::NotTested => NEEDED.iter().any(|(name, _)| *name == check.name),
+            CheckResult::NotTested => {
+                !self.is_spared(check) && NEEDED.iter().any(|(name, _)| *name == check.name)
+            }
             CheckResult::Warning | CheckResult::Fault => true,
         };
         self.checks.iter().filter(is_remarkable).cloned().collect()
@@ -85,12 +99,15 @@ impl<'a> SetupPlan<'a> {
         Self::around(request, NodePlan::new(request, url)?)
     }
 
-    /// Plans what is still wrong with the node of `config`.
+    /// Plans what is still wrong with the node of `config`, whose links are to be at `url`.
     pub(crate) fn existing(
         request: &'a SetupRequest<'a>,
+        url: Option<&PublicUrl>,
         config: &Config,
     ) -> Result<Self, Failure> {
-        Self::around(request, NodePlan::existing(request, config)?)
+        conflicts::check(request, url, config)?;
+        let notes = conflicts::unused(request, config);
+        Self::around(request, NodePlan { notes, ..NodePlan::existing(request, config)? })
     }
 
     fn around(request: &'a SetupRequest<'a>, mut node: NodePlan) -> Result<Self, Failure> {
@@ -194,7 +211,7 @@ impl<'a> SetupPlan<'a> {
         });
         left.extend(self.in_the_way(&config));
         let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
-        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint })
+        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint, is_passive: is_finished })
     }
 
     /// Returns what a web server and the firewall need.
@@ -324,7 +341,7 @@ mod tests {
 
     fn outcome(results: &[(&'static str, CheckResult)]) -> SetupOutcome {
         let checks = results.iter().map(|(name, result)| result.of(name, "")).collect();
-        SetupOutcome { checks, left: Vec::new(), mint: String::new() }
+        SetupOutcome { checks, left: Vec::new(), mint: String::new(), is_passive: false }
     }
 
     #[test]
@@ -337,5 +354,7 @@ mod tests {
         assert_eq!(outcome(&[("links", Warning), ("handshake", Ok)]).unproven(), [links]);
         let one_of_two = outcome(&[("links", Ok), ("handshake", Ok), ("handshake", NotTested)]);
         assert_eq!((one_of_two.unproven(), one_of_two.remarkable().len()), (vec![connects], 1));
+        let second = SetupOutcome { is_passive: true, ..one_of_two };
+        assert!(second.has_spared_handshake() && second.unproven().is_empty());
     }
 }

@@ -88,6 +88,25 @@ class Setup(Case):
         added = place.conf.read_text().removeprefix(original)
         self.assertEqual(re.sub("(?m)^#.*\n", "", added), "crl-verify jeton-crl.pem\n")
 
+    def test_passes_over_no_option_of_a_later_run_in_silence(self):
+        place = Place(self, self.installed)
+        first = "--acme-directory", "https://127.0.0.1:9/typo"
+        self.assertEqual(place.setup("--yes", *first).returncode, 0)
+        before = state(place.dir)
+        self.assertIn("Nothing needs to change.", place.setup(*first).stdout)
+        for options, hint in (
+            (["--acme-directory", "https://127.0.0.1:9/dir"], '`directory = "https://127.0.0.1:9/dir"`'),
+            (["--acme-contact", "it@example.com"], '`contact = "it@example.com"`'),
+            (["--no-acme"], "remove that section"),
+        ):
+            done = place.setup("--yes", *options)
+            self.assert_failed(done, "[acme]")
+            self.assertIn(hint, done.stderr)
+        self.assert_failed(run([*place.command, "--public-url", "https://other.example"]), "public_url")
+        self.assertIn("--template is for a new node", place.setup("--template", place.conf).stderr)
+        self.assertIn("other.conf is left out", place.setup("--openvpn", place.dir / "other.conf").stderr)
+        self.assertEqual(state(place.dir), before)
+
     def test_ends_in_the_same_state_wherever_it_is_killed(self):
         def result(place):
             def general(text):

@@ -1,0 +1,66 @@
+//! Options that an existing configuration contradicts. `setup` changes no setting that is there, and
+//! passes over no option in silence.
+
+use std::path::{Path, absolute};
+
+use super::node::SetupRequest;
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::setup::openvpn_server::quoted;
+use crate::token::url::PublicUrl;
+
+/// Fails if `config` has another address of the links than `url`, or another `[acme]` than is asked.
+pub(super) fn check(
+    request: &SetupRequest<'_>,
+    url: Option<&PublicUrl>,
+    config: &Config,
+) -> Result<(), Failure> {
+    let conflict = |what: &str, remedy: String| {
+        Err(Failure::say(
+            format!("{} exists, and has {what}", config.name()),
+            format!("{remedy}, restart the node, and run this again"),
+        ))
+    };
+    if let Some(url) = url.filter(|url| config.public_url.as_ref() != Some(url)) {
+        return conflict("another `public_url`", format!("write `public_url = \"{url}\"` there"));
+    }
+    let Some(acme) = &config.acme else { return Ok(()) };
+    let Some(wish) = &request.acme else {
+        return conflict("[acme], which --no-acme contradicts", "remove that section".to_owned());
+    };
+    let whole = |file: &Path| absolute(file).unwrap_or_else(|_| file.to_owned());
+    let (wished_file, own_file) = (wish.ca_file.map(whole), acme.ca_file.as_deref().map(whole));
+    let contact = wish.contact.map(|address| address.trim_start_matches("mailto:"));
+    let settings = [
+        ("directory", wish.directory.map(Path::new), Some(Path::new(&acme.directory))),
+        ("ca_file", wished_file.as_deref(), own_file.as_deref()),
+        ("contact", contact.map(Path::new), acme.contact.as_deref().map(Path::new)),
+    ];
+    let mut lines = Vec::new();
+    for (key, wished, own) in settings {
+        if let Some(wished) = wished.filter(|_| wished != own) {
+            lines.push(format!("`{key} = {}`", quoted(wished)?));
+        }
+    }
+    if lines.is_empty() {
+        return Ok(());
+    }
+    conflict("other settings in [acme]", format!("write {} there", lines.join(" and ")))
+}
+
+/// Returns a note for each option that only a new node goes by.
+pub(super) fn unused(request: &SetupRequest<'_>, config: &Config) -> Vec<String> {
+    let name = config.name();
+    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    let known: Vec<_> = config.openvpn.config.iter().map(|file| real(file)).collect();
+    let is_known = |path: &Path| known.iter().any(|file| file.starts_with(real(path)));
+    let servers = request.openvpn.iter().filter(|path| !known.is_empty() && !is_known(path));
+    let servers = servers.map(|path| {
+        format!("{} is left out until you add it to `openvpn.config` in {name}.", path.display())
+    });
+    let options = [("--pki", request.pki), ("--template", request.template)];
+    let options = options.into_iter().filter(|(_, value)| value.is_some());
+    let options = options
+        .map(|(option, _)| format!("{option} is for a new node: {name} keeps its [profiles]."));
+    servers.chain(options).collect()
+}
