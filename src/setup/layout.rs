@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::geteuid;
 
+use crate::failure::Failure;
 use crate::text::shell;
 
 /// The directory of the ledger.
@@ -27,6 +28,11 @@ pub(crate) struct Layout {
     pub(crate) service: bool,
 }
 
+/// Returns `true` if a package has created its directories.
+fn is_installed() -> bool {
+    fs::metadata(STATE).is_ok_and(|state| state.uid() != 0)
+}
+
 impl Layout {
     /// Returns the layout with everything in `dir`.
     pub(crate) fn in_one(dir: &Path) -> Self {
@@ -36,7 +42,6 @@ impl Layout {
     /// Returns the layout for the option `--dir`. Without it, root creates the service of the
     /// packages, if they are installed.
     pub(crate) fn choose(dir: Option<&Path>) -> Self {
-        let is_installed = || fs::metadata(STATE).is_ok_and(|state| state.uid() != 0);
         match dir {
             Some(dir) => Self::in_one(dir),
             None if geteuid().is_root() && is_installed() => {
@@ -44,6 +49,16 @@ impl Layout {
             }
             None => Self::in_one(Path::new(".")),
         }
+    }
+
+    /// Does the same, but refuses the current directory where root would create the service.
+    pub(crate) fn choose_as_root(dir: Option<&Path>) -> Result<Self, Failure> {
+        let layout = Self::choose(dir);
+        if dir.is_none() && !layout.service && is_installed() {
+            let hint = "run this with sudo, or name a directory for a node of your own with --dir";
+            return Err(Failure::say("only root can set up the service of the package", hint));
+        }
+        Ok(layout)
     }
 
     /// Returns the path of the file or directory `name`.

@@ -100,7 +100,7 @@ pub(crate) struct SetupArgs {
 pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     let beside_config = global.config.as_deref().and_then(|file| Some(file.parent()?.join(".")));
     let request = SetupRequest {
-        layout: Layout::choose(args.dir.as_deref().or(beside_config.as_deref())),
+        layout: Layout::choose_as_root(args.dir.as_deref().or(beside_config.as_deref()))?,
         openvpn: &args.openvpn,
         pki: args.pki.as_deref(),
         template: args.template.as_deref(),

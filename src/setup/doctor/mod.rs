@@ -276,7 +276,9 @@ impl DoctorRun<'_> {
             };
             return self.checks.extend(checks);
         }
-        self.checks.push(CheckResult::NotTested.of("handshake", "no user has a profile to try"));
+        let check = CheckResult::NotTested.of("handshake", "no user has a profile to try");
+        self.checks
+            .push(check.hint("create a user, as with the installer's menu, and run this again"));
     }
 
     /// Returns the checks of the handshakes, and those of ending the download.

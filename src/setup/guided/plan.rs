@@ -55,7 +55,7 @@ pub(crate) struct SetupOutcome {
     pub(crate) left: Vec<String>,
     /// The command that mints a link.
     pub(crate) mint: String,
-    /// Whether nothing was to be done, so that the checks have changed no file either.
+    /// Whether a handshake needs a download, which a run that changes nothing does not make.
     is_passive: bool,
 }
 
@@ -210,8 +210,9 @@ impl<'a> SetupPlan<'a> {
             }
         });
         left.extend(self.in_the_way(&config));
+        let is_passive = is_finished && self.node.needs.issues;
         let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
-        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint, is_passive: is_finished })
+        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint, is_passive })
     }
 
     /// Returns what a web server and the firewall need.

@@ -166,6 +166,7 @@ class Trouble(Installed):
 
     def test_puts_the_configuration_back_and_names_what_is_in_the_way(self):
         self.install(installers.nyr)
+        self.assert_failed(self.machine.run("cd /tmp; runuser -u nobody jeton setup"), "only root")
         self.refuse_to_start_with("^management")
         site = "server { listen 443; }"
         self.must(f"echo '{site}' > /etc/nginx/conf.d/site.conf; systemctl start nginx")
