@@ -280,6 +280,8 @@ def three_nodes_of_which_one_is_down(site: Site) -> None:
     learners = [member["node_id"] for member in members if not member["is_this"]]
     wait_until("three voters", lambda: site.jeton("cluster", "promote", *learners).returncode == 0)
     nodes[1].kill()
+    # It has only just joined.
+    wait_until("the second node", lambda: site.get("https://127.0.0.1:21452/readyz") == 200)
     text = revoke(site, 0, "--node", "http://127.0.0.1:21462")
     assert re.search("[0-9a-f]{16}/server.conf: refuses 1 download of mira; 1 tunnel cut", text), text
     assert_cut(cut, other)
