@@ -35,13 +35,16 @@ schemathesis.openapi.format("ip-network", networks().filter(is_not_mapped))
 @schemathesis.hook
 def filter_case(context, case):
     """Skips names that are too long only in bytes, because the schema limits characters
-    and jeton limits bytes, and names with invisible characters that a pattern cannot
-    name. Skips bodies that are too large: schemathesis does not count
+    and jeton limits bytes, and names and mail addresses with invisible characters that a
+    pattern cannot name. Skips bodies that are too large: schemathesis does not count
     their 413 as a rejection."""
     parts = (case.path_parameters, case.query, case.body)
     keys = ("user", "username")
     names = [part.get(key) for part in parts if isinstance(part, dict) for key in keys]
     if any(isinstance(name, str) and is_beyond_the_schema(name) for name in names):
+        return False
+    address = case.body.get("email") if isinstance(case.body, dict) else None
+    if isinstance(address, str) and INVISIBLE.search(address):
         return False
     return not is_too_large(case.body)
 
