@@ -135,7 +135,7 @@ impl RecordArgs {
         if !self.record {
             return Ok(None);
         }
-        let node = AdminClient::open(&global.load()?, self.node.as_ref(), passphrase)?;
+        let node = AdminClient::open(global.loaded()?, self.node.as_ref(), passphrase)?;
         Ok(Some(Recorder::new(node, self.note.clone())))
     }
 }

@@ -55,7 +55,7 @@ use crate::os::file_access::{OpenToOthers, check_writers};
 use crate::os::{input, random};
 use crate::text::percent;
 use crate::token::{
-    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UnixSeconds, UserName,
+    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UserName,
 };
 use endpoint::{Endpoint, NodeUrl};
 pub(crate) use error::ClientError;
@@ -195,16 +195,8 @@ impl AdminClient {
         Ok(())
     }
 
-    /// Revokes tokens; for a user, returns the last second whose tokens are refused.
-    pub(crate) fn revoke(
-        &self,
-        revocation: &NewRevocation,
-    ) -> Result<Option<UnixSeconds>, ClientError> {
-        self.revoke_fully(revocation).map(|info| info.issued_until)
-    }
-
-    /// Does the same, and returns all that the node says of it.
-    pub(crate) fn revoke_fully(&self, new: &NewRevocation) -> Result<RevocationInfo, ClientError> {
+    /// Revokes, and returns what the node says of it.
+    pub(crate) fn revoke(&self, new: &NewRevocation) -> Result<RevocationInfo, ClientError> {
         // An operator may revoke only what the node lists, and only so often.
         self.post(AdminRole::Admin, "revocations", new)
     }
@@ -363,7 +355,7 @@ mod tests {
     use super::*;
     use crate::ledger::TokenState;
     use crate::mint::tests::{mint, order};
-    use crate::token::{Batch, Nonce, Purpose, UntrustedToken};
+    use crate::token::{Batch, Nonce, Purpose, UnixSeconds, UntrustedToken};
 
     fn failure<T: std::fmt::Debug>(response: Result<T, ClientError>) -> String {
         Failure::from(response.unwrap_err()).to_string()
@@ -459,9 +451,15 @@ mod tests {
             (200, r#"{"revoked":"batch 0a1b2c3d"}"#),
         ]);
         let client = node.client();
-        let until = client.revoke(&NewRevocation::user(UserName::new("alice").unwrap())).unwrap();
+        let until = client
+            .revoke(&NewRevocation::user(UserName::new("alice").unwrap()))
+            .unwrap()
+            .issued_until;
         assert_eq!(until, Some(UnixSeconds::new(1_795_438_800)));
-        assert_eq!(client.revoke(&NewRevocation::batch(Batch([10, 27, 44, 61]))).unwrap(), None);
+        assert_eq!(
+            client.revoke(&NewRevocation::batch(Batch([10, 27, 44, 61]))).unwrap().issued_until,
+            None
+        );
         let requests = node.requests();
         assert_eq!(requests[0].line(), "POST /api/v1/revocations HTTP/1.1");
         assert_eq!(requests[0].body(), json!({ "user": "alice" }));

@@ -120,7 +120,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     }
     let mut done = Vec::new();
     let revoked = targets.iter().try_for_each(|target| {
-        let info = node.revoke_fully(target)?;
+        let info = node.revoke(target)?;
         if format == ChangeFormat::Text {
             output::show(&format!("{}\n", describe(target, info.issued_until)))?;
         }

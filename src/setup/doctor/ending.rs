@@ -48,7 +48,7 @@ const SILENCE: Duration = Duration::from_millis(700);
 /// Ends the links and downloads of the reserved name. Returns the last second that this covers,
 /// once it is over, and the position that the servers have to confirm.
 fn end(node: &AdminClient) -> Result<(UnixSeconds, Option<u64>), Failure> {
-    let info = node.revoke_fully(&NewRevocation::user(UserName::doctor()).with_downloads())?;
+    let info = node.revoke(&NewRevocation::user(UserName::doctor()).with_downloads())?;
     let until = info.issued_until.unwrap_or_else(|| SystemClock.now());
     wait(Duration::from_secs(2), || SystemClock.now() > until);
     Ok((until, info.position))
