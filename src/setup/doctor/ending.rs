@@ -58,7 +58,8 @@ fn end(node: &AdminClient) -> Result<(UnixSeconds, Option<u64>), Failure> {
 /// changes none of their files after it is over.
 pub(super) fn clean_up(node: &AdminClient, follow: bool) -> Result<(), Failure> {
     if let Some(position) = end(node)?.1.filter(|_| follow) {
-        confirmation::wait(node, position, position, CONFIRMED_WITHIN)?;
+        // The downloads are ended, whether or not the node answers this.
+        let _ = confirmation::wait(node, position, position, CONFIRMED_WITHIN);
     }
     Ok(())
 }
