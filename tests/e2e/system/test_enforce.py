@@ -143,6 +143,18 @@ def the_other_device_of_the_user_comes_back(site: Site) -> None:
 
 
 @story()
+def enforce_follows_each_edit_of_the_configuration(site: Site) -> None:
+    site.init("--issue")
+    serve_without_rights(site)
+    writer, text = enforce(site), site.config.read_text()
+    assert writer.logs("refuses what is ended")
+    for name in "second", "third":
+        shutil.copy(site.vpn / "server.conf", site.vpn / f"{name}.conf")
+        site.config.write_text(text.replace("/server.conf", f"/{name}.conf"))
+        assert writer.logs(f"{name}.conf")
+
+
+@story()
 def a_node_without_rights_needs_enforce(site: Site) -> None:
     path = add_socket(site)
     site.start_vpn()

@@ -32,7 +32,8 @@ pub(super) fn beside_node(
     ca_cert: Option<&Path>,
     global: &Global,
 ) -> Result<(), Failure> {
-    let (mut config, named) = (global.load()?, checked(named, ca_cert)?);
+    let mut config = global.load()?;
+    let (mut seen, named) = (version(&config), checked(named, ca_cert)?);
     if named.is_empty() && config.openvpn.config.is_empty() {
         let hint = "set `config = [\"/etc/openvpn/server/server.conf\"]` under [openvpn] in jeton.toml, \
                     or name the file with --openvpn";
@@ -43,7 +44,7 @@ pub(super) fn beside_node(
         let ca_cert = ca_cert.or_else(|| config.ca_cert());
         let node = EnforcementClient::local(&config);
         config = enforce_until(files, ca_cert, (&node, true), || {
-            next_configuration(&config, named.is_empty(), global)
+            next_configuration(&config, &mut seen, named.is_empty(), global)
         });
     }
 }
@@ -77,11 +78,20 @@ fn checked(named: &[PathBuf], ca_cert: Option<&Path>) -> Result<Vec<PathBuf>, Fa
     Ok(files)
 }
 
-/// Waits until jeton.toml changes, and returns the new one. A typo in it must not stop revocations.
-/// Meanwhile it `publishes` the servers in it for the node's user.
-fn next_configuration(config: &Config, publishes: bool, global: &Global) -> Config {
-    let version = || config.file.as_deref().and_then(FileVersion::of);
-    let (mut seen, mut is_failing) = (version(), false);
+fn version(config: &Config) -> Option<FileVersion> {
+    config.file.as_deref().and_then(FileVersion::of)
+}
+
+/// Waits until jeton.toml is no longer as it was `seen` before it was loaded, and returns the new
+/// one. A typo in it must not stop revocations. Meanwhile it `publishes` the servers in it for the
+/// node's user.
+fn next_configuration(
+    config: &Config,
+    seen: &mut Option<FileVersion>,
+    publishes: bool,
+    global: &Global,
+) -> Config {
+    let mut is_failing = false;
     let mut publisher = grant::publisher_for_node(config).filter(|_| publishes);
     loop {
         let failed = publisher.as_mut().and_then(|publisher| publisher.refresh().err());
@@ -90,8 +100,8 @@ fn next_configuration(config: &Config, publishes: bool, global: &Global) -> Conf
         }
         is_failing = failed.is_some();
         thread::sleep(WATCH_EVERY);
-        if seen != version() {
-            seen = version();
+        if *seen != version(config) {
+            *seen = version(config);
             match global.load() {
                 Ok(config) => return config,
                 Err(failure) => output::remark(&failure.to_string()),
