@@ -287,9 +287,13 @@ impl ServerPlan {
                 "{unit} IS DOWN: it starts neither with jeton's block nor without. {name} is unchanged"
             ));
         }
+        let has_lost_gate = self.server.asks_gate()
+            && !VpnServer::read(&self.server.file).is_ok_and(|server| server.asks_gate());
+        let loss =
+            if has_lost_gate { ". Without the gate, ENDED DOWNLOADS CONNECT AGAIN" } else { "" };
         Ok(format!(
             "{unit} did not start with jeton's block. That is taken out of {name}, but for \
-             `crl-verify`, and the server {}",
+             `crl-verify`, and the server {}{loss}",
             start.again()
         ))
     }

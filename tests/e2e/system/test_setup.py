@@ -220,6 +220,16 @@ class Trouble(Installed):
         self.assertIn("It is not shown that recipients reach the links without a warning", screen)
         self.assertNotIn("Ready", screen)
 
+    def test_says_that_ended_downloads_connect_when_the_gate_has_to_go(self):
+        self.install(installers.angristan, edit=lambda: self.must("find /etc/openvpn -name ca.key -delete"))
+        restarting = "jeton setup --no-acme --yes --restart-openvpn"
+        self.must(restarting)
+        self.assertIn("tls-crypt-v2-verify", self.conf.read_text())
+        self.conf.write_text(f"{self.conf.read_text()}mute 5\n")
+        self.refuse_to_start_with("^tls-crypt-v2-verify")
+        self.assert_failed(self.machine.run(restarting), "ENDED DOWNLOADS CONNECT AGAIN")
+        self.assertEqual(self.conf.read_text(), f"{self.original}mute 5\n")
+
     def test_names_a_firewall_if_and_only_if_it_closes_the_port(self):
         self.install(installers.nyr)
         self.must(
