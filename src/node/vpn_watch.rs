@@ -24,9 +24,9 @@ use crate::vpn::findings::{
 /// How often to look whether a file has changed.
 const CHECK: Duration = Duration::from_millis(250);
 
-/// After what time to compare again although none has: some causes, such as the permissions of a
-/// directory, are not watched.
-const REFRESH: Duration = Duration::from_secs(10);
+/// After what time, at least and at most, to compare again although none has: some causes, such as
+/// the permissions of a directory, are not watched.
+const REFRESH: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(60));
 
 /// How many times as long as a comparison took to wait before such a one, and before any other.
 /// Downloads come first.
@@ -99,9 +99,9 @@ impl Compared {
     fn is_due(&self, config: &Arc<Config>) -> bool {
         let (rested, Examination { stamps, due, .. }) = (self.ended.elapsed(), &self.result);
         !Arc::ptr_eq(config, &self.config)
-            || rested > REFRESH.max(self.took * REST.0)
             || rested > self.took * REST.1
-                && (due.is_some_and(|due| due <= SystemClock.now())
+                && (rested > (self.took * REST.0).clamp(REFRESH.0, REFRESH.1)
+                    || due.is_some_and(|due| due <= SystemClock.now())
                     || !stamps.iter().all(FileStamp::is_current))
     }
 }

@@ -163,7 +163,7 @@ impl FingerprintServer {
             path: path.to_owned(),
             source: std::io::Error::new(std::io::ErrorKind::InvalidData, what),
         };
-        let list = OptionList::read(path).map_err(|error| match error {
+        let list = OptionList::read(path, |_| {}).map_err(|error| match error {
             ServerError::File(source) | ServerError::Include { source, .. } => source,
             ServerError::Line(line) => invalid(line.to_string()),
             ServerError::NotAServer(_) => ProfileError::NotAServer { path: path.to_owned() },

@@ -42,13 +42,16 @@ pub(crate) struct OptionList {
 }
 
 /// Returns the content of a file.
-pub(crate) type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Zeroizing<Vec<u8>>, ProfileError>;
+pub(crate) type ReadFile<'a> = &'a mut dyn FnMut(&Path) -> Result<Zeroizing<Vec<u8>>, ProfileError>;
 
 impl OptionList {
     /// Reads the server that is started with `path`, in the directory of that file, as the systemd
-    /// units `openvpn-server@` and `openvpn@` start it.
-    pub(crate) fn read(path: &Path) -> Result<Self, ServerError> {
-        Self::read_with(path, &file::read_bytes)
+    /// units `openvpn-server@` and `openvpn@` start it. `opening` gets each file before it is opened.
+    pub(crate) fn read(path: &Path, mut opening: impl FnMut(&Path)) -> Result<Self, ServerError> {
+        Self::read_with(path, &mut |path| {
+            opening(path);
+            file::read_bytes(path)
+        })
     }
 
     /// Does the same with the files that `read` returns.

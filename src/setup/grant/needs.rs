@@ -79,7 +79,7 @@ pub(super) struct ServerSecrets {
     pub(super) sockets: Vec<PathBuf>,
     /// The lines with a management port that has no password.
     pub(super) open_ports: Vec<ConfigLine>,
-    /// The configurations that name them.
+    /// The configurations that name them, or will once they can be read.
     pub(super) configs: Vec<PathBuf>,
     /// The content of each file that has a private key.
     keys: Vec<Zeroizing<Vec<u8>>>,
@@ -88,8 +88,10 @@ pub(super) struct ServerSecrets {
 impl ServerSecrets {
     /// Leaves out a server that cannot be read, which is a finding.
     pub(super) fn of(config: &Config) -> Self {
-        let mut secrets = Self { configs: config.openvpn.config.clone(), ..Self::default() };
-        for server in config.openvpn.config.iter().filter_map(|file| VpnServer::read(file).ok()) {
+        let mut secrets = Self::default();
+        for file in &config.openvpn.config {
+            let note = |path: &Path| secrets.configs.push(path.to_owned());
+            let Ok(server) = VpnServer::read_noting(file, note) else { continue };
             match server.management.map(|line| (line.value, line.place)) {
                 Some((ManagementInterface { connects_out: true, .. }, _)) | None => {}
                 Some((ManagementInterface { address: ManagementAddress::Unix(socket), .. }, _)) => {
@@ -100,7 +102,6 @@ impl ServerSecrets {
                 }
             }
             secrets.files.extend(server.secret_files);
-            secrets.configs.extend(server.files);
         }
         if let Some(ProfilesConfig::EasyRsa { pki, .. }) = &config.profiles {
             secrets.files.push(pki.join("private/ca.key"));

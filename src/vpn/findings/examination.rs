@@ -20,7 +20,7 @@ use crate::redeem::Stops;
 use crate::text::plain_text::error_chain;
 use crate::text::shell;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
-use crate::vpn::server::{VpnServer, key_digest};
+use crate::vpn::server::key_digest;
 
 /// The kinds of profiles. The first that a user has is the one that findings are reported for.
 const KINDS: [ProfileKind; 3] =
@@ -167,7 +167,7 @@ impl Examiner<'_> {
         let mend = "correct that, or `openvpn.config`";
         let (read, is_current, remedy) = match published {
             Some(PublishedSurvey { survey, is_current: true, due: None }) => (survey, true, mend),
-            published => match (VpnServer::read(file).map(Survey::of), published) {
+            published => match (Survey::watching(file, &mut result.stamps), published) {
                 (Ok(own), published) if own.unread.is_empty() || published.is_none() => {
                     (Ok(own), true, if geteuid().is_root() { mend } else { GRANT })
                 }
@@ -408,6 +408,7 @@ impl Examination {
         self.findings.sort_by_key(|finding| (finding.level, !finding.stops, finding.name));
         let mut seen = BTreeSet::new();
         self.findings.retain(|finding| seen.insert(finding.to_string()));
+        // Of each file the first stamp stays, which is older than every reading.
         self.stamps.sort_by(|one, other| one.path.cmp(&other.path));
         self.stamps.dedup_by(|one, other| one.path == other.path);
     }
@@ -434,4 +435,38 @@ fn unreadable_profiles(error: &ProfileError) -> VpnFinding {
         matches!(error, ProfileError::Io { source, .. } if source.kind() == PermissionDenied);
     let remedy = if is_denied { GRANT } else { "`jeton config check` lists every problem" };
     VpnFinding::fault(FindingName::ProfilesUnreadable, cause, remedy)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn an_unreadable_server_is_examined_again_when_its_included_file_changes() {
+        let dir = tempfile::tempdir().unwrap();
+        let (server, more) = (dir.path().join("server.conf"), dir.path().join("more.conf"));
+        fs::write(&server, "dev tun\ntls-server\nconfig more.conf\n").unwrap();
+        let examiner = Examiner {
+            servers: &[server],
+            published: None,
+            ignore: &[],
+            source: Err(&ProfileError::NotUtf8 { path: PathBuf::new() }),
+            template: None,
+            control_key: None,
+            issued: None,
+            written_crl: None,
+            written_rules: None,
+            sampling: Sampling::First(1),
+        };
+        for (is_unreadable, next) in [(true, "port none"), (true, "port 443"), (false, "port 1")] {
+            let Examination { findings, stamps, .. } = examiner.examine(UnixSeconds::new(0));
+            let mut names = findings.iter().map(|finding| finding.name);
+            assert_eq!(names.any(|name| name == FindingName::ServerUnreadable), is_unreadable);
+            assert!(stamps.iter().all(FileStamp::is_current));
+            fs::write(&more, next).unwrap();
+            assert!(!stamps.iter().all(FileStamp::is_current), "{next} is not noticed");
+        }
+    }
 }

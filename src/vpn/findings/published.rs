@@ -14,7 +14,6 @@ use super::survey::{FileStamp, Survey};
 use crate::os::{durable, input};
 use crate::text::plain_text::error_chain;
 use crate::token::UnixSeconds;
-use crate::vpn::server::VpnServer;
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -78,14 +77,9 @@ impl Publisher {
         {
             return Ok(false);
         }
-        let mut stamps: Vec<_> = self.servers.iter().map(|file| FileStamp::of(file)).collect();
-        let mut servers = Vec::new();
+        let (mut stamps, mut servers) = (Vec::new(), Vec::new());
         for file in &self.servers {
-            let survey = VpnServer::read(file).map(Survey::of).map_err(|error| error_chain(&error));
-            if let Ok(survey) = &survey {
-                stamps.extend(survey.stamps.iter().cloned());
-                stamps.extend(survey.older_process.as_deref().map(FileStamp::of));
-            }
+            let survey = Survey::watching(file, &mut stamps).map_err(|error| error_chain(&error));
             servers.push((key(file), survey));
         }
         let text = serde_json::to_vec(&Publication { version: VERSION, servers })?;
@@ -157,6 +151,25 @@ impl PublishedSurvey {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn publishes_again_when_the_included_file_of_an_unreadable_server_changes() {
+        let dir = tempfile::tempdir().unwrap();
+        let (server, more) = (dir.path().join("server.conf"), dir.path().join("more.conf"));
+        fs::write(&server, "dev tun\ntls-server\nconfig more.conf\n").unwrap();
+        let (config, own) = (dir.path().join("jeton.toml"), rustix::process::geteuid().as_raw());
+        let mut publisher = Publisher::new(&config, std::slice::from_ref(&server), own);
+        let mut published = || {
+            assert_eq!([publisher.refresh().unwrap(), publisher.refresh().unwrap()], [true, false]);
+            let now = UnixSeconds::new(0);
+            PublishedSurvey::read(&published_path(&config), &server, now).unwrap().survey
+        };
+        assert!(published().unwrap_err().contains("cannot include"));
+        fs::write(&more, "port none\n").unwrap();
+        assert!(published().unwrap_err().contains("more.conf:1"));
+        fs::write(&more, "port 443\n").unwrap();
+        assert_eq!(published().unwrap().server.files, [server.clone(), more]);
+    }
 
     #[test]
     fn reads_and_writes_version_1() {

@@ -15,7 +15,9 @@ use crate::os::acl::{ENTER, READ};
 use crate::os::input;
 use crate::profile::revoked_users;
 use crate::token::UnixSeconds;
-use crate::vpn::server::{ConfigLine, CrlVerify, Located, PemSource, VpnServer, key_digest};
+use crate::vpn::server::{
+    ConfigLine, CrlVerify, Located, PemSource, ServerError, VpnServer, key_digest,
+};
 
 /// Where installers put the PKI, from the server's directory or the one above it.
 const PKI_PLACES: [&str; 4] = ["easy-rsa/pki", "pki", "easy-rsa/keys", "keys"];
@@ -108,6 +110,17 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
+    /// Reads the server that is started with `file`, and adds to `watched` what the result depends
+    /// on, also if that is an error. Each stamp is older than the reading of its file, so no change
+    /// is missed.
+    pub(super) fn watching(file: &Path, watched: &mut Vec<FileStamp>) -> Result<Self, ServerError> {
+        let survey =
+            Self::of(VpnServer::read_noting(file, |path| watched.push(FileStamp::of(path)))?);
+        watched.extend(survey.stamps.iter().cloned());
+        watched.extend(survey.older_process.as_deref().map(FileStamp::of));
+        Ok(survey)
+    }
+
     /// Reads the files that `server` names, as far as this user may.
     pub(crate) fn of(mut server: VpnServer) -> Self {
         let stamps = server.files.iter().map(|file| FileStamp::of(file)).collect();

@@ -18,7 +18,7 @@ const SECRET: &str = "c2VjcmV0IG9mIHRoZSBzZXJ2ZXI";
 pub fn server_config(data: &[u8]) {
     let key = format!("-----BEGIN PRIVATE KEY-----\n{SECRET}\n-----END PRIVATE KEY-----\n");
     let first = format!("tls-server\n<key>\n{key}</key>\n<cert>\n{key}</cert>\nconfig input\n");
-    let files = |path: &Path| match path.to_str() {
+    let mut files = |path: &Path| match path.to_str() {
         Some("/vpn/server.conf") => Ok(Zeroizing::new(first.as_bytes().to_vec())),
         Some("/vpn/input") => Ok(Zeroizing::new(data.to_vec())),
         _ => {
@@ -27,7 +27,7 @@ pub fn server_config(data: &[u8]) {
         }
     };
     let server =
-        OptionList::read_with(Path::new("/vpn/server.conf"), &files).and_then(|mut list| {
+        OptionList::read_with(Path::new("/vpn/server.conf"), &mut files).and_then(|mut list| {
             known::sift(&mut list.options)?;
             Ok(read::interpret(&list, None)?)
         });

@@ -39,7 +39,13 @@ const RESERVING: [&str; 6] = [
 impl VpnServer {
     /// Reads the server that is started with the file at `path`.
     pub(crate) fn read(path: &Path) -> Result<Self, ServerError> {
-        let mut list = OptionList::read(path)?;
+        Self::read_noting(path, |_| {})
+    }
+
+    /// Does the same, and gives `note` each file before it is opened. Whether the server can be read
+    /// or not, the result holds until one of those changes.
+    pub(crate) fn read_noting(path: &Path, note: impl FnMut(&Path)) -> Result<Self, ServerError> {
+        let mut list = OptionList::read(path, note)?;
         let unknown_options = known::sift(&mut list.options)?;
         let mut server = interpret(&list, None)?;
         if let Some(directory) = paths::other_directory(&server) {
