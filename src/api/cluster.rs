@@ -63,7 +63,7 @@ pub(crate) struct MemberInfo {
 }
 
 /// Exactly one of these.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 #[serde(untagged)]
 pub(crate) enum NewMemberChange {
     Promote(Promotion),
@@ -74,7 +74,7 @@ pub(crate) enum NewMemberChange {
 }
 
 /// Learners become voters, in one change. The number of voters is always odd.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Promotion {
     #[schema(min_items = 1, max_items = 100)]
@@ -82,7 +82,7 @@ pub(crate) struct Promotion {
 }
 
 /// Voters become learners, in one change.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Demotion {
     #[schema(min_items = 1, max_items = 100)]
@@ -90,7 +90,7 @@ pub(crate) struct Demotion {
 }
 
 /// Members are removed for good. Their ledgers can never come back.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Removal {
     #[schema(min_items = 1, max_items = 100)]
@@ -98,7 +98,7 @@ pub(crate) struct Removal {
 }
 
 /// A learner replaces a voter, which is removed for good.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Replacement {
     /// The voter to remove.
@@ -108,7 +108,7 @@ pub(crate) struct Replacement {
 }
 
 /// Another voter becomes the leader.
-#[derive(Serialize, ToSchema)]
+#[derive(Clone, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Leading {
     pub(crate) lead: NodeId,

@@ -35,6 +35,19 @@ pub trait Membership: fmt::Debug + Send + Sync {
     /// counts.
     fn spends_forwarded(&self) -> u64;
 
+    /// Returns once a majority has confirmed its leader and the members, so that a later list by the
+    /// leader has every change that was made before.
+    fn confirm(&self) -> MembershipFuture<'_, ()> {
+        Box::pin(async move {
+            match self.promote(BTreeSet::new()).await {
+                Err(MembershipError::OutcomeUnknown(_)) => {
+                    Err(MembershipError::Unavailable(ChangeUnavailable::NoLeader))
+                }
+                confirmed => confirmed,
+            }
+        })
+    }
+
     /// Adds a node as a learner. Its directory must have been made for joining and must never have
     /// been a member.
     fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()>;

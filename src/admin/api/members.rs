@@ -58,7 +58,12 @@ pub(super) async fn change(
 ) -> Result<Json<MembersChanged>, AdminError> {
     let operator = door.enter(&request, AdminRole::Admin)?;
     let change = Fields::of_body(&request, &body)?.read(NewMemberChange::read)?;
-    let list = door.cluster.members().await;
+    let mut list = door.cluster.members().await;
+    // A leader that was paused or cut off does not know of its successor's changes.
+    if change.clone().split_done(&list).1.is_some() {
+        door.cluster.confirm().await?;
+        list = door.cluster.members().await;
+    }
     // With the two nodes swapped, this would remove the new one for good.
     if let NewMemberChange::Replace(Replacement { by, .. }) = change
         && list.members.iter().any(|one| one.node_id == by && one.role == MemberRole::Voter)

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::future::{Future, ready};
 use std::pin::Pin;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
@@ -26,6 +27,8 @@ use crate::token::AdminRole;
 pub(in crate::admin) struct TwoNodes {
     done: Mutex<Vec<String>>,
     proceed: Notify,
+    /// Whether the second is listed as a voter until the members are confirmed.
+    is_outdated: AtomicBool,
 }
 
 impl TwoNodes {
@@ -51,10 +54,11 @@ impl Membership for TwoNodes {
             clock_offset: is_leader.then_some(0),
             version: Some("0.1.0".to_owned()),
         };
-        let members = vec![
-            member(1, ledger::MemberRole::Voter, true),
-            member(2, ledger::MemberRole::Learner, false),
-        ];
+        let second = match self.is_outdated.load(Ordering::Relaxed) {
+            true => ledger::MemberRole::Voter,
+            false => ledger::MemberRole::Learner,
+        };
+        let members = vec![member(1, ledger::MemberRole::Voter, true), member(2, second, false)];
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
@@ -64,6 +68,11 @@ impl Membership for TwoNodes {
 
     fn spends_forwarded(&self) -> u64 {
         12
+    }
+
+    fn confirm(&self) -> MembershipFuture<'_, ()> {
+        self.is_outdated.store(false, Ordering::Relaxed);
+        Box::pin(ready(Ok(())))
     }
 
     fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
@@ -168,6 +177,15 @@ async fn nodes_that_are_as_requested_are_neither_changed_nor_logged() {
     let changed = format!("promoted {TWO}; {ONE} is a voter already");
     assert_eq!((status, &answer["changed"]), (StatusCode::OK, &changed.into()));
     assert_eq!(world.last_done().await, format!("cluster: promoted {TWO}"));
+    assert_eq!(*world.cluster.done.lock().unwrap(), [format!("promote {{{TWO}}}")]);
+}
+
+#[actix_web::test]
+async fn an_outdated_list_does_not_show_that_nothing_is_to_change() {
+    let world = world();
+    world.cluster.is_outdated.store(true, Ordering::Relaxed);
+    let (_, answer) = world.change(json!({ "promote": [TWO] })).await;
+    assert_eq!(answer["changed"], format!("promoted {TWO}"));
     assert_eq!(*world.cluster.done.lock().unwrap(), [format!("promote {{{TWO}}}")]);
 }
 

@@ -73,6 +73,19 @@ impl Changes {
         }
     }
 
+    /// Commits the members as they are, for a change that seems to be made already. A leader that was
+    /// paused or cut off may have a successor, which has changed them.
+    async fn confirm(&self) -> Result<(), MembershipError> {
+        self.voters()?;
+        match self.propose(ChangeMembers::AddVoterIds(BTreeSet::new())).await {
+            // Nothing was to change, so the caller may ask the next leader.
+            Err(MembershipError::OutcomeUnknown(OutcomeUnknown::LeaderChanged)) => {
+                Err(unavailable(ChangeUnavailable::LeaderChanged))
+            }
+            confirmed => confirmed,
+        }
+    }
+
     /// Records this leader's address in the membership, if that has another one. A lone node needs
     /// no address until another one joins.
     async fn record_address(&self) -> Result<(), MembershipError> {
@@ -93,7 +106,7 @@ impl Changes {
 
     async fn add_learner(&self, id: NodeId, address: String) -> Result<(), MembershipError> {
         match self.view.members().get(&id) {
-            Some(known) if known.address == address => return Ok(()),
+            Some(known) if known.address == address => return self.confirm().await,
             Some(_) => return Err(MembershipError::IsMember(id)),
             // Its incarnation is remembered; what its directory remembers is not known.
             None if self.peers.incarnations.peer(id).is_some() => {
@@ -133,6 +146,8 @@ impl Changes {
         let new = change.voters(&members, &old)?;
         if new != old {
             self.change_voters(&old, &new).await?;
+        } else if change.remove.is_empty() {
+            self.confirm().await?;
         }
         if change.remove.is_empty() {
             return Ok(());
@@ -210,7 +225,7 @@ impl Changes {
         let voters = self.voters()?;
         let target = match to {
             Some(id) if !voters.contains(&id) => return Err(MembershipError::NotAVoter(id)),
-            Some(id) if id == self.own() => return Ok(()),
+            Some(id) if id == self.own() => return self.confirm().await,
             // The cluster would have no leader until it notices.
             Some(id) if !self.view.answers(id) => return Err(MembershipError::Silent(id)),
             Some(id) if !self.is_clock_right(id) => return Err(MembershipError::WrongClock(id)),

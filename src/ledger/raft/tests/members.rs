@@ -120,6 +120,34 @@ fn the_next_leader_finishes_a_change_of_the_voters() {
 }
 
 #[test]
+fn a_former_leader_confirms_no_change_by_what_it_remembers() {
+    simulate(1, |world| async move {
+        world.create_cluster(3).await;
+        world.add_learner(4).await;
+        world.node(1).transfer_leader(Some(NodeId(1))).await.unwrap();
+        world.converged().await;
+        world.isolate(1);
+        wait_secs(5).await;
+        let (former, current) = (world.node(1), world.node(2));
+        current.demote(nodes([1, 3])).await.unwrap();
+        current.remove(nodes([4])).await.unwrap();
+        let (promoted, leads, added) = tokio::join!(
+            former.promote(nodes([1, 2, 3])),
+            former.transfer_leader(Some(NodeId(1))),
+            former.add_learner(NodeId(4), "node-4".to_owned()),
+        );
+        assert_eq!([&promoted, &leads, &added].map(Result::is_ok), [false; 3]);
+        // What it is asked while it learns of its successor is done by that one.
+        let heal = async {
+            wait_secs(1).await;
+            world.heal();
+        };
+        assert_eq!(tokio::join!(former.promote(nodes([1, 2, 3])), heal).0, Ok(()));
+        assert_eq!(current.view.settled_voters(), Some(nodes([1, 2, 3])));
+    });
+}
+
+#[test]
 fn learners_become_voters_only_if_they_answer() {
     simulate(5, |world| async move {
         world.create_cluster(1).await;
