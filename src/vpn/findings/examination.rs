@@ -159,6 +159,9 @@ impl Examiner<'_> {
         let path = self.published.as_deref().filter(|_| !geteuid().is_root());
         result.stamps.extend(path.into_iter().chain([file]).map(FileStamp::of));
         let published = path.and_then(|path| PublishedSurvey::read(path, file, calendar.now));
+        // Root's stamps differ from this user's where a file is out of reach.
+        let of_root = published.iter().flat_map(|one| &one.survey).flat_map(|one| &one.stamps);
+        result.stamps.extend(of_root.map(|stamp| FileStamp::of(&stamp.path)));
         let mut warn = |cause: String, remedy: &str| {
             result
                 .findings
@@ -211,9 +214,6 @@ impl Examiner<'_> {
                 .findings
                 .push(VpnFinding::warning(FindingName::ServerNotRestarted, cause, remedy).at(file));
         }
-        // Root's stamps differ from this user's where a file is out of reach.
-        let watched = survey.stamps.iter().map(|stamp| stamp.path.as_path());
-        result.stamps.extend(watched.chain(survey.older_process.as_deref()).map(FileStamp::of));
         Some((survey, is_current))
     }
 

@@ -111,8 +111,8 @@ pub(crate) struct Survey {
 
 impl Survey {
     /// Reads the server that is started with `file`, and adds to `watched` what the result depends
-    /// on, also if that is an error. Each stamp is older than the reading of its file, so no change
-    /// is missed.
+    /// on, also if that is an error. A file is stamped before it is read, so a change in between
+    /// is noticed.
     pub(super) fn watching(file: &Path, watched: &mut Vec<FileStamp>) -> Result<Self, ServerError> {
         let survey =
             Self::of(VpnServer::read_noting(file, |path| watched.push(FileStamp::of(path)))?);
