@@ -289,8 +289,11 @@ impl ServerPlan {
         }
         let has_lost_gate = self.server.asks_gate()
             && !VpnServer::read(&self.server.file).is_ok_and(|server| server.asks_gate());
-        let loss =
-            if has_lost_gate { ". Without the gate, ENDED DOWNLOADS CONNECT AGAIN" } else { "" };
+        let loss = if has_lost_gate {
+            ". The gate is gone: where only it refused them, ENDED DOWNLOADS CONNECT AGAIN"
+        } else {
+            ""
+        };
         Ok(format!(
             "{unit} did not start with jeton's block. That is taken out of {name}, but for \
              `crl-verify`, and the server {}{loss}",
