@@ -76,6 +76,7 @@ impl Changes {
     /// Commits the members as they are, for a change that seems to be made already. A leader that was
     /// paused or cut off may have a successor, which has changed them.
     async fn confirm(&self) -> Result<(), MembershipError> {
+        // During a change of the voters, the empty one would finish that.
         self.voters()?;
         match self.propose(ChangeMembers::AddVoterIds(BTreeSet::new())).await {
             // Nothing was to change, so the caller may ask the next leader.

@@ -380,6 +380,8 @@ class Joining(Case):
             single.serve()
             (member,) = status(single).values()
             self.assertEqual((member["role"], member["is_leader"]), ("voter", True))
+            for verb in "promote", "lead":
+                self.assertIn("nothing changed", single.must("cluster", verb, member["node_id"]))
             done = single.jeton("cluster", "invite")
             self.assert_failed(done, "does not listen for other nodes")
             self.assertIn("[cluster]", done.stderr)

@@ -82,9 +82,8 @@ fn version(config: &Config) -> Option<FileVersion> {
     config.file.as_deref().and_then(FileVersion::of)
 }
 
-/// Waits until jeton.toml is no longer as it was `seen` before it was loaded, and returns the new
-/// one. A typo in it must not stop revocations. Meanwhile it `publishes` the servers in it for the
-/// node's user.
+/// Waits until jeton.toml is no longer as last `seen`, and returns the new one. A typo in it must not
+/// stop revocations. Meanwhile it `publishes` the servers in it for the node's user.
 fn next_configuration(
     config: &Config,
     seen: &mut Option<FileVersion>,
