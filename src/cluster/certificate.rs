@@ -21,6 +21,8 @@ use crate::net::tls::TlsError;
 use crate::os::clock::Clock;
 use crate::token::UnixSeconds;
 
+const LOG_TARGET: &str = "jeton::cluster::certificate";
+
 /// How long before its expiry a certificate is renewed, in seconds: a third of its lifetime.
 const RENEWED_BEFORE: u64 = 30 * 24 * 60 * 60;
 
@@ -104,9 +106,12 @@ impl NodeCertificate {
             tokio::time::sleep(CHECK_INTERVAL).await;
             match self.renew_if_due(clock.now()) {
                 Ok(false) => {}
-                Ok(true) => tracing::info!("renewed this node's certificate"),
+                Ok(true) => tracing::info!(target: LOG_TARGET, "renewed this node's certificate"),
                 Err(error) => {
-                    tracing::error!(%error, "cannot renew this node's certificate");
+                    tracing::error!(
+                        target: LOG_TARGET,
+                        %error, "cannot renew this node's certificate"
+                    );
                 }
             }
         }

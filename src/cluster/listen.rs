@@ -30,6 +30,8 @@ use super::name;
 use crate::ledger::NodeId;
 use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
+const LOG_TARGET: &str = "jeton::cluster::listen";
+
 /// How long the TLS handshake may take.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(3);
 
@@ -118,7 +120,10 @@ pub async fn run(
                 }
             }
             Err(error) => {
-                tracing::warn!(%error, "the cluster listener cannot accept a connection");
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    %error, "the cluster listener cannot accept a connection"
+                );
                 sleep(ACCEPT_RETRY).await;
             }
         }

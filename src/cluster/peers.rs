@@ -28,6 +28,8 @@ use crate::ledger::NodeId;
 use crate::ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
 use crate::net::tls::TlsError;
 
+const LOG_TARGET: &str = "jeton::cluster::peers";
+
 /// The most bytes of an answer about certificates: a list of five million revoked ones.
 const CRL_LEN_MAX: usize = 256 << 20;
 
@@ -94,10 +96,16 @@ impl PeerNetwork {
         let was_silent = pool.is_silent.swap(answered.is_err(), Ordering::Relaxed);
         match &answered {
             Ok(_) if was_silent => {
-                tracing::info!(node = %to.node_id, address = to.address, "the node answers again");
+                tracing::info!(
+                    target: LOG_TARGET,
+                    node = %to.node_id, address = to.address, "the node answers again"
+                );
             }
             Err(error) if !was_silent => {
-                tracing::warn!(node = %to.node_id, address = to.address, %error, "a node does not answer");
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    node = %to.node_id, address = to.address, %error, "a node does not answer"
+                );
             }
             Ok(_) | Err(_) => {}
         }
@@ -191,7 +199,10 @@ impl Pool {
                 return why;
             }
             if !self.is_silent.load(Ordering::Relaxed) {
-                tracing::warn!(address = self.address, why, "cannot connect to a node");
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    address = self.address, why, "cannot connect to a node"
+                );
             }
             not_accepted(&self.address)
         })

@@ -26,6 +26,8 @@ use crate::redeem::Redeemer;
 use crate::sign_in::SignIn;
 use crate::token::url::PublicUrl;
 
+const LOG_TARGET: &str = "jeton::node::cluster_link";
+
 /// How much longer than a failover a leader that stops waits for the transfer of its leadership.
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
@@ -76,7 +78,10 @@ impl ClusterLink {
         }
         let authority = self.certificate.authority();
         authority.write(&config.ledger.dir)?;
-        tracing::info!(fingerprint = %authority.fingerprint(), "cluster CA created");
+        tracing::info!(
+            target: LOG_TARGET,
+            fingerprint = %authority.fingerprint(), "cluster CA created"
+        );
         Ok(())
     }
 
@@ -181,9 +186,12 @@ pub(super) async fn transfer_leadership(ledger: &RaftLedger) {
     }
     let within = ledger.failover_time() + TRANSFER_MARGIN;
     match tokio::time::timeout(within, ledger.transfer_leader(None)).await {
-        Ok(Ok(())) => tracing::info!("leadership transferred"),
-        Ok(Err(error)) => tracing::warn!(%error, "cannot transfer the leadership"),
-        Err(_) => tracing::warn!("the leadership was not transferred in time"),
+        Ok(Ok(())) => tracing::info!(target: LOG_TARGET, "leadership transferred"),
+        Ok(Err(error)) => tracing::warn!(
+            target: LOG_TARGET,
+            %error, "cannot transfer the leadership"
+        ),
+        Err(_) => tracing::warn!(target: LOG_TARGET, "the leadership was not transferred in time"),
     }
 }
 

@@ -25,6 +25,8 @@ use crate::vpn::enforce::{
 };
 use crate::vpn::server::ManagementSettings;
 
+const LOG_TARGET: &str = "jeton::node::enforcing";
+
 /// How long after its start the node reports no fault: a `jeton enforce` may be about to report.
 const GRACE: Duration = Duration::from_secs(1);
 
@@ -161,6 +163,7 @@ impl StateSource for NodeSource {
     fn adopt(&self, request: &AdoptionRequest) -> Result<(), Failure> {
         self.node.wait_for(self.node.coordinator.adopt(None, request)).inspect_err(|failure| {
             tracing::debug!(
+                target: LOG_TARGET,
                 error = failure.reason(),
                 "cannot import the revocations that a VPN server already has"
             );
@@ -202,7 +205,10 @@ impl NodeSource {
 
         let name = &report.server;
         if self.scope == StateScope::Server {
-            tracing::warn!(server = name, cause, remedy, "a VPN server may admit revoked devices");
+            tracing::warn!(
+                target: LOG_TARGET,
+                server = name, cause, remedy, "a VPN server may admit revoked devices"
+            );
         } else {
             tracing::error!(
                 target: "jeton::node::gate_file",

@@ -4,6 +4,8 @@ use crate::config::Config;
 use crate::mail::Mailer;
 use crate::token::url::PublicUrl;
 
+const LOG_TARGET: &str = "jeton::node::mailer";
+
 /// Opens `[mail]`, if this node has it and a signing key. A node whose mail is broken still serves.
 pub(super) fn open(config: &Config, public_url: &PublicUrl) -> Option<Mailer> {
     if config.mail.is_none() || config.admin.signing_key.is_none() {
@@ -11,6 +13,7 @@ pub(super) fn open(config: &Config, public_url: &PublicUrl) -> Option<Mailer> {
     }
     let mailer = config.mailer(public_url).inspect_err(|failure| {
         tracing::error!(
+            target: LOG_TARGET,
             error = failure.reason(),
             hint = failure.hint(),
             "the admin pages cannot mail links"

@@ -11,6 +11,8 @@ use crate::mint::signing::signing_key;
 use crate::token::url::PublicUrl;
 use crate::token::{KeyPurpose, SigningKey, TrustedKeys as _};
 
+const LOG_TARGET: &str = "jeton::node::minter";
+
 /// Opens `admin.signing_key`, if it is set, with the passphrase in JETON_PASSPHRASE if it is
 /// encrypted. Rejects a key whose tokens `trusted` would reject.
 ///
@@ -25,8 +27,12 @@ pub(crate) fn open(
     };
     if is_gone(path) {
         let path = path.display();
-        tracing::error!(%path, "the file in `admin.signing_key` does not exist, so the admin \
-                                pages and the API cannot mint links");
+        tracing::error!(
+            target: LOG_TARGET,
+            %path,
+            "the file in `admin.signing_key` does not exist, so the admin \
+             pages and the API cannot mint links"
+        );
         return Ok(None);
     }
     let key = read(path, trusted, &PassphraseArgs::default().read()?)?;

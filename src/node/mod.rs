@@ -64,6 +64,8 @@ use crate::token::url::PublicUrl;
 use crate::vpn::client::profile_facts;
 use crate::vpn::enforce::coordinator::Coordinator;
 
+const LOG_TARGET: &str = "jeton::node";
+
 /// The time limit for writing the last lines of the audit log.
 const AUDIT_LOG_TIME: Duration = Duration::from_secs(2);
 
@@ -204,7 +206,7 @@ impl Node {
                 () = stop => Ok(()),
                 why = ledger.stopped() => Err(ledger_stopped(&why, ledger.status().disk)),
             };
-            tracing::info!("stopping: finishing the downloads that have begun");
+            tracing::info!(target: LOG_TARGET, "stopping: finishing the downloads that have begun");
             tell_systemd(NotifyState::Stopping);
             drop(stopping);
             end
@@ -233,7 +235,7 @@ impl Node {
             end.abort();
         }
         services.close().await;
-        tracing::info!("stopped");
+        tracing::info!(target: LOG_TARGET, "stopped");
         served.map_err(|error| Failure::new(&error, "see the log lines above"))?;
         // Both listeners closed because it has ended.
         end.await.unwrap_or(Ok(()))
@@ -242,29 +244,38 @@ impl Node {
     fn announce(&self) {
         let tls = if self.services.certificate.is_some() { "https" } else { "plain http" };
         if let Ok(address) = self.public.local_addr() {
-            tracing::info!(%address, tls, "public listener open");
+            tracing::info!(target: LOG_TARGET, %address, tls, "public listener open");
         }
         match self.operators.address.as_ref().and_then(|socket| socket.local_addr().ok()) {
-            Some(address) => tracing::info!(%address, "admin listener open"),
-            None => tracing::info!("admin listener closed: no admin key is trusted, or it is off"),
+            Some(address) => tracing::info!(target: LOG_TARGET, %address, "admin listener open"),
+            None => tracing::info!(
+                target: LOG_TARGET,
+                "admin listener closed: no admin key is trusted, or it is off"
+            ),
         }
         if let Some(address) =
             self.operators.metrics.as_ref().and_then(|socket| socket.local_addr().ok())
         {
-            tracing::info!(%address, "metrics open");
+            tracing::info!(target: LOG_TARGET, %address, "metrics open");
         }
         if self.operators.socket.is_some() {
             let socket = self.services.config.admin.socket.display();
-            tracing::info!(%socket, "admin listener open to the command line");
+            tracing::info!(target: LOG_TARGET, %socket, "admin listener open to the command line");
         }
         if let Some(link) = &self.services.link {
-            tracing::info!(address = %link.address(), "cluster listener open");
+            tracing::info!(target: LOG_TARGET, address = %link.address(), "cluster listener open");
         }
         let status = self.services.ledger.status();
         if let Some(key_id) = self.services.admin_listener.mints_with() {
-            tracing::info!(%key_id, "the admin pages and the API can mint links");
+            tracing::info!(
+                target: LOG_TARGET,
+                %key_id, "the admin pages and the API can mint links"
+            );
         }
-        tracing::info!(born_at = %status.born_at, node_id = %status.node_id, "ledger ready");
+        tracing::info!(
+            target: LOG_TARGET,
+            born_at = %status.born_at, node_id = %status.node_id, "ledger ready"
+        );
     }
 }
 
@@ -326,7 +337,7 @@ impl Services {
         );
         // Links must work, and be revocable, without a logo.
         let listener = listener.with_sender(self.config.share.open().unwrap_or_else(|failure| {
-            tracing::error!(error = failure.reason(), "the pages have no logo");
+            tracing::error!(target: LOG_TARGET, error = failure.reason(), "the pages have no logo");
             self.config.share.without_logo()
         }));
         let listener = listener.with_sign_in(Arc::clone(&self.admin_listener.sign_in));
@@ -366,7 +377,7 @@ impl Services {
             &self.public_url,
         );
         if let Err(error) = cluster::run(socket, link.tls(), listener, slots, stop).await {
-            tracing::error!(%error, "the cluster listener has closed");
+            tracing::error!(target: LOG_TARGET, %error, "the cluster listener has closed");
         }
     }
 
@@ -382,7 +393,10 @@ impl Services {
         drop((timed, redeemer, admin_listener, link, acme, self.coordinator));
         RaftLedger::close_shared(ledger).await;
         if !log.activity.close_audit_log(AUDIT_LOG_TIME) {
-            tracing::error!("cannot write the last lines of the audit log in time");
+            tracing::error!(
+                target: LOG_TARGET,
+                "cannot write the last lines of the audit log in time"
+            );
         }
     }
 }
@@ -403,7 +417,7 @@ async fn open_ledger(
 /// Returns why a node ends by itself.
 fn ledger_stopped(why: &Unready, disk: Option<DiskFault>) -> Failure {
     let cause = disk.map_or("see the log lines above", DiskFault::remedy);
-    tracing::error!("{why}");
+    tracing::error!(target: LOG_TARGET, "{why}");
     let hint = format!("{cause}. Then start jeton again: it has lost nothing that it confirmed");
     Failure::say(why.to_string(), hint)
 }
@@ -411,6 +425,6 @@ fn ledger_stopped(why: &Unready, disk: Option<DiskFault>) -> Failure {
 /// Reports to systemd, if it has started this node.
 fn tell_systemd(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
-        tracing::warn!(%error, "cannot report to systemd");
+        tracing::warn!(target: LOG_TARGET, %error, "cannot report to systemd");
     }
 }

@@ -17,6 +17,8 @@ use crate::vpn::enforce::instance_names;
 use crate::vpn::findings::check_people;
 use crate::vpn::people_sources::{PeopleSources, PeopleSummary};
 
+const LOG_TARGET: &str = "jeton::node::people_watch";
+
 /// The bounds of the pause between two looks.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
@@ -56,7 +58,7 @@ impl Services {
             if !sightings.is_empty()
                 && let Err(error) = self.timed.register(sightings).await
             {
-                tracing::debug!(%error, "cannot record who was connected");
+                tracing::debug!(target: LOG_TARGET, %error, "cannot record who was connected");
             }
 
             // A single slow look, such as the first reading of the PKI, causes no long pause.

@@ -13,6 +13,8 @@ use crate::config::{Config, ProfilesConfig};
 use crate::text::plain_text::error_chain;
 use crate::vpn;
 
+const LOG_TARGET: &str = "jeton::node::reload";
+
 /// How often to wipe the keys of downloads that no client may repeat any more.
 const WIPED_EVERY: Duration = Duration::from_millis(500);
 
@@ -77,18 +79,24 @@ impl Services {
             Ok(new) => self.reloaded(&new),
             Err(error) => {
                 let error = error_chain(&error);
-                tracing::error!(error, "new configuration rejected, nothing was reloaded");
+                tracing::error!(
+                    target: LOG_TARGET,
+                    error, "new configuration rejected, nothing was reloaded"
+                );
                 return;
             }
         };
         match opening::trusted_keys(&config) {
             Ok(keys) => {
-                tracing::info!(keys = keys.len(), "trusted keys reloaded");
+                tracing::info!(target: LOG_TARGET, keys = keys.len(), "trusted keys reloaded");
                 self.redeemer.replace_keys(keys);
             }
             Err(failure) => {
                 let error = failure.reason();
-                tracing::error!(error, "new keys rejected, the old ones stay in use");
+                tracing::error!(
+                    target: LOG_TARGET,
+                    error, "new keys rejected, the old ones stay in use"
+                );
             }
         }
         self.coordinator.allow_probes(config.openvpn.probe);
@@ -99,7 +107,10 @@ impl Services {
         self.acme.iter().for_each(|acme| acme.hurry());
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {
             let error = error_chain(&error);
-            tracing::error!(error, "new certificate rejected, the old one stays in use");
+            tracing::error!(
+                target: LOG_TARGET,
+                error, "new certificate rejected, the old one stays in use"
+            );
         }
     }
 
@@ -133,6 +144,7 @@ impl Services {
         if !changed.is_empty() {
             let changed = changed.join(", ");
             tracing::warn!(
+                target: LOG_TARGET,
                 changed,
                 "restart jeton to apply the other changes of the configuration"
             );
@@ -152,6 +164,7 @@ impl Services {
             Err(failure) if is_key_gone => {
                 let error = failure.reason();
                 tracing::error!(
+                    target: LOG_TARGET,
                     error,
                     "the CA's key is gone, so this machine no longer signs certificates"
                 );
@@ -160,6 +173,7 @@ impl Services {
             Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(
+                    target: LOG_TARGET,
                     error,
                     "new CA rejected, the old one stays in use unless its certificate was replaced"
                 );
@@ -172,14 +186,17 @@ impl Services {
         }
         match profiles {
             Ok(profiles) => {
-                tracing::info!("profiles reloaded");
+                tracing::info!(target: LOG_TARGET, "profiles reloaded");
                 self.redeemer.replace_profiles(profiles);
                 self.vpn_watch.follow(config);
                 *self.ca_cert.lock() = config.ca_cert().map(Into::into);
             }
             Err(failure) => {
                 let error = failure.reason();
-                tracing::error!(error, "new profiles rejected, the old ones stay in use");
+                tracing::error!(
+                    target: LOG_TARGET,
+                    error, "new profiles rejected, the old ones stay in use"
+                );
             }
         }
     }
@@ -191,18 +208,27 @@ impl Services {
         self.admin_listener.mail_with(super::mailer::open(config, &self.public_url));
         match minter::open(config, &self.redeemer.keys(), &self.public_url) {
             Ok(Some(minter)) => {
-                tracing::info!(key_id = %minter.key_id(), "signing key reloaded");
+                tracing::info!(
+                    target: LOG_TARGET,
+                    key_id = %minter.key_id(), "signing key reloaded"
+                );
                 self.admin_listener.mint_with(Some(minter));
             }
             Ok(None) => {
                 if let Some(key_id) = self.admin_listener.mints_with() {
-                    tracing::info!(%key_id, "the admin pages and the API can no longer mint links");
+                    tracing::info!(
+                        target: LOG_TARGET,
+                        %key_id, "the admin pages and the API can no longer mint links"
+                    );
                 }
                 self.admin_listener.mint_with(None);
             }
             Err(failure) => {
                 let error = failure.reason();
-                tracing::error!(error, "new signing key rejected, the old one stays in use");
+                tracing::error!(
+                    target: LOG_TARGET,
+                    error, "new signing key rejected, the old one stays in use"
+                );
             }
         }
     }

@@ -21,6 +21,8 @@ use crate::vpn::findings::{
 };
 use crate::vpn::people_sources::PeopleSettings;
 
+const LOG_TARGET: &str = "jeton::node::vpn_watch";
+
 /// How often to look whether a file has changed.
 const CHECK: Duration = Duration::from_millis(250);
 
@@ -214,14 +216,23 @@ fn show(listener: &AdminListener, findings: Vec<VpnFinding>) {
         let stops_downloads = finding.stops_downloads;
         let text = finding.to_string();
         if finding.is_fault() {
-            tracing::error!(name, stops_downloads, finding = text, "fault at the VPN server");
+            tracing::error!(
+                target: LOG_TARGET,
+                name, stops_downloads, finding = text, "fault at the VPN server"
+            );
         } else {
-            tracing::warn!(name, finding = text, "warning about the VPN server");
+            tracing::warn!(
+                target: LOG_TARGET,
+                name, finding = text, "warning about the VPN server"
+            );
         }
     }
     for finding in old.iter().filter(|old| findings.iter().all(|finding| finding.name != old.name))
     {
-        tracing::info!(name = finding.name.as_str(), "a finding about the VPN server is gone");
+        tracing::info!(
+            target: LOG_TARGET,
+            name = finding.name.as_str(), "a finding about the VPN server is gone"
+        );
     }
     listener.findings.store(Arc::new(findings));
 }

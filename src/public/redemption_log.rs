@@ -15,6 +15,8 @@ use crate::metrics::Metrics;
 use crate::redeem::{Delivery, Intent};
 use crate::token::{ProfileKind, Purpose, UnixSeconds, VerifiedToken};
 
+const LOG_TARGET: &str = "jeton::public::redemption_log";
+
 /// Records decisions.
 #[derive(Clone, Debug)]
 pub struct RedemptionLog {
@@ -117,10 +119,10 @@ fn write_refusal(denial: &Denial, row: &RefusalRow, context: RequestContext, lef
         };
     }
     match row.severity {
-        Severity::Debug => event!(DEBUG),
-        Severity::Info => event!(INFO),
-        Severity::Warn => event!(WARN),
-        Severity::Error => event!(ERROR),
+        Severity::Debug => event!(target: LOG_TARGET, DEBUG),
+        Severity::Info => event!(target: LOG_TARGET, INFO),
+        Severity::Warn => event!(target: LOG_TARGET, WARN),
+        Severity::Error => event!(target: LOG_TARGET, ERROR),
     }
 }
 

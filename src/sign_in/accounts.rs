@@ -26,6 +26,8 @@ use crate::redeem::Redeemer;
 use crate::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
 use crate::vpn::people_sources::PeopleSources;
 
+const LOG_TARGET: &str = "jeton::sign_in::accounts";
+
 /// How many requests a signed-in user can make at once, and how many changes.
 const USER_BURST: NonZeroU32 = NonZeroU32::new(300).unwrap();
 
@@ -312,6 +314,6 @@ impl Accounts {
 fn logged(account: &ProviderAccount<'_>, refusal: SignInRefusal) -> SignInRefusal {
     let name = account.claimed_name().unwrap_or_default();
     let claimed_name: String = name.chars().take(UserName::LEN_MAX).collect();
-    tracing::warn!(?claimed_name, error = %refusal, "sign-in refused");
+    tracing::warn!(target: LOG_TARGET, ?claimed_name, error = %refusal, "sign-in refused");
     refusal
 }

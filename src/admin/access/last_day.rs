@@ -11,6 +11,8 @@ use crate::admin::listener::AdminListener;
 use crate::ledger::{LastDay, LastDayState, RegistryChange};
 use crate::token::{AdminRole, UnixSeconds, UserName};
 
+const LOG_TARGET: &str = "jeton::admin::access::last_day";
+
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// How long to pause if the ledger has not followed. Its time may be behind this node's clock.
@@ -30,7 +32,10 @@ impl AdminListener {
                 continue;
             }
             if let Err(error) = self.enforce_due(&due).await {
-                tracing::warn!(%error, "cannot act on a last day of access yet");
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    %error, "cannot act on a last day of access yet"
+                );
             }
             if self.due_last_days() == due {
                 sleep(RETRY_AFTER).await;

@@ -15,6 +15,8 @@ use crate::share::Language;
 use crate::text::mail_address::MailAddress;
 use crate::token::UnixSeconds;
 
+const LOG_TARGET: &str = "jeton::admin::api::mailing";
+
 /// An address to mail a link to, at a node that can.
 pub(super) struct MailRequest {
     mailer: Arc<Mailer>,
@@ -47,8 +49,11 @@ impl MailRequest {
         let send = move || {
             let error = letter.and_then(|letter| mailer.send(&letter)).err();
             match &error {
-                None => tracing::info!(%id, "link mailed"),
-                Some(error) => tracing::warn!(%id, error = error.what.as_str(), "link not mailed"),
+                None => tracing::info!(target: LOG_TARGET, %id, "link mailed"),
+                Some(error) => tracing::warn!(
+                    target: LOG_TARGET,
+                    %id, error = error.what.as_str(), "link not mailed"
+                ),
             }
             error
         };
@@ -70,6 +75,7 @@ impl MailRequest {
         let error = web::block(send).await?.err();
         if let Some(error) = &error {
             tracing::warn!(
+                target: LOG_TARGET,
                 device = device.name(),
                 error = error.what.as_str(),
                 "reminder not mailed"

@@ -28,6 +28,8 @@ use crate::share::Language;
 use crate::text::qr::QrDrawing;
 use crate::token::{AdminRole, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 
+const LOG_TARGET: &str = "jeton::admin::api::mint";
+
 /// The resolution of issue times.
 const A_SECOND: Duration = Duration::from_secs(1);
 
@@ -119,7 +121,10 @@ async fn mint_and_record(
         && let Err(error) =
             store_mailing(&*listener.ledger, minted.token.id(), mail.to.clone()).await
     {
-        tracing::warn!(id = %minted.claims.nonce, %error, "address of a mailed link not stored");
+        tracing::warn!(
+            target: LOG_TARGET,
+            id = %minted.claims.nonce, %error, "address of a mailed link not stored"
+        );
     }
 
     let response =

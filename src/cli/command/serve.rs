@@ -13,6 +13,8 @@ use crate::node::process::{check_user, runtime};
 use crate::node::signals::{Hangup, Signals};
 use crate::node::{Node, logging, opening};
 
+const LOG_TARGET: &str = "jeton::cli::command::serve";
+
 /// How often `--wait` looks for a node.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
@@ -52,7 +54,7 @@ pub(crate) fn run(args: &ServeArgs, global: &Global) -> Result<(), Failure> {
         let config = Config::load(global.config.as_deref())?;
         check_user(&config.ledger.dir)?;
         logging::start(global.log_format, global.log_level, &config.log)?;
-        config.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+        config.warnings.iter().for_each(|warning| tracing::warn!(target: LOG_TARGET, "{warning}"));
         let node = Node::open(config).await?;
         Box::pin(signals.serve(node, Hangup::Reloads)).await
     })

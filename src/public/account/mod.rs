@@ -33,6 +33,8 @@ use crate::sign_in::{
     SignInRefusal, SignInTarget,
 };
 
+const LOG_TARGET: &str = "jeton::public::account";
+
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct AccountQuery {
@@ -193,7 +195,10 @@ impl AccountVisit<'_> {
     /// The browser forgets the session even if the ledger cannot revoke it now.
     async fn sign_out(&self, session: SessionText) -> HttpResponse {
         if let Err(error) = self.ask(AccountRequest::SignOut(session)).await {
-            tracing::debug!(%error, "a session was not revoked when its user signed out");
+            tracing::debug!(
+                target: LOG_TARGET,
+                %error, "a session was not revoked when its user signed out"
+            );
         }
         with_cookies(self.back_to_account("sign-out"), &[SessionText::removal()])
     }

@@ -30,6 +30,8 @@ use crate::sign_in::settings::SignInSettings;
 use crate::text::percent;
 use crate::token::UnixSeconds;
 
+const LOG_TARGET: &str = "jeton::sign_in::oidc::provider";
+
 /// How long the provider's configuration and keys are used. A withdrawn key counts for this long.
 const KEPT: Duration = Duration::from_secs(300);
 
@@ -177,7 +179,7 @@ impl OidcProvider {
         let claims = self.read_claims(&discovery, &tokens, proofs, now).await;
         match &claims {
             Ok(_) => self.finished.insert(attempt, Arc::new(())),
-            Err(error) => tracing::warn!(%error, "sign-in refused"),
+            Err(error) => tracing::warn!(target: LOG_TARGET, %error, "sign-in refused"),
         }
         claims
     }
@@ -236,11 +238,11 @@ impl OidcProvider {
             }
             Err(error @ OidcError::ClientRefused) => {
                 if !self.is_client_refused.swap(true, Ordering::Relaxed) {
-                    tracing::error!(%error, "signing in fails");
+                    tracing::error!(target: LOG_TARGET, %error, "signing in fails");
                 }
             }
             // Below the default level, because anyone can cause it.
-            Err(error) => tracing::debug!(%error, "sign-in refused"),
+            Err(error) => tracing::debug!(target: LOG_TARGET, %error, "sign-in refused"),
         }
         tokens
     }
@@ -284,7 +286,7 @@ impl OidcProvider {
             let response = self.get(format!("{issuer}/.well-known/openid-configuration")).await;
             response
                 .and_then(|response| Discovery::parse(&response, &self.settings))
-                .inspect_err(|error| tracing::warn!(%error, "signing in fails"))
+                .inspect_err(|error| tracing::warn!(target: LOG_TARGET, %error, "signing in fails"))
         };
         self.discovery.get(age_max, fetch).await
     }

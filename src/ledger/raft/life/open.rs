@@ -34,6 +34,8 @@ use crate::ledger::{Command, State, StateVersion, snapshot};
 use crate::os::clock::Clock;
 use crate::os::{file_access, random};
 
+const LOG_TARGET: &str = "jeton::ledger::raft::life::open";
+
 /// The file that marks a directory made by joining, until its node is a member.
 pub const JOINED: &str = "joined";
 
@@ -364,9 +366,13 @@ fn boot_id() -> String {
 }
 
 fn report(recovery: &Recovery) {
-    tracing::info!(segments = recovery.segments, frames = recovery.frames, "ledger log replayed");
+    tracing::info!(
+        target: LOG_TARGET,
+        segments = recovery.segments, frames = recovery.frames, "ledger log replayed"
+    );
     if let Some(cut) = &recovery.cut {
         tracing::warn!(
+            target: LOG_TARGET,
             ?cut,
             "discarded an incomplete write at the end of the ledger log, which was never \
              acknowledged"

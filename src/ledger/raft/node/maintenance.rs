@@ -34,6 +34,8 @@ use crate::ledger::raft::spend::Forwarder;
 use crate::ledger::raft::store::{Compactor, Raft};
 use crate::ledger::size::Size;
 
+const LOG_TARGET: &str = "jeton::ledger::raft::node::maintenance";
+
 /// How long the task waits between two runs.
 const PERIOD: Duration = Duration::from_millis(250);
 
@@ -124,11 +126,14 @@ async fn persist_records(view: View, peers: Arc<Peers>) {
         peers.incarnations.follow(peers.applied.version());
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.incarnations.persist()).await {
-            tracing::warn!(%error, "what the other nodes have acknowledged cannot be written");
+            tracing::warn!(
+                target: LOG_TARGET,
+                %error, "what the other nodes have acknowledged cannot be written"
+            );
         }
         let shared = Arc::clone(&peers);
         if let Err(error) = off_thread(move || shared.clock.persist()).await {
-            tracing::warn!(%error, "the file `clock` cannot be written");
+            tracing::warn!(target: LOG_TARGET, %error, "the file `clock` cannot be written");
         }
         sleep(PERSIST_EVERY).await;
     }
@@ -237,7 +242,10 @@ impl MaintenanceLoop {
     fn stop_after_panic(&mut self) {
         if self.node.panics.happened() && !self.is_stopped {
             self.is_stopped = true;
-            tracing::error!("the ledger panicked and counts no use of a link until a restart");
+            tracing::error!(
+                target: LOG_TARGET,
+                "the ledger panicked and counts no use of a link until a restart"
+            );
             let raft = self.node.raft.clone();
             spawn(async move { raft.shutdown().await });
         }
@@ -268,8 +276,8 @@ impl MaintenanceLoop {
         if fault.is_some() != self.is_clock_wrong {
             self.is_clock_wrong = fault.is_some();
             match fault {
-                Some(fault) => tracing::error!("{fault}; correct it (NTP)"),
-                None => tracing::info!("the clock is right again"),
+                Some(fault) => tracing::error!(target: LOG_TARGET, "{fault}; correct it (NTP)"),
+                None => tracing::info!(target: LOG_TARGET, "the clock is right again"),
             }
         }
     }
@@ -280,7 +288,7 @@ impl MaintenanceLoop {
         }
         if let Some(alarm) = self.node.reachability.alarm() {
             self.is_unreached_logged = true;
-            tracing::warn!("{alarm}");
+            tracing::warn!(target: LOG_TARGET, "{alarm}");
         }
     }
 

@@ -21,6 +21,8 @@ use crate::ledger::{
 use crate::os::disk_fault::DiskFault;
 use crate::token::UnixSeconds;
 
+const LOG_TARGET: &str = "jeton::ledger::raft::spend::forward";
+
 /// How long a leader may take with a forwarded batch before it is asked again.
 pub(crate) const FORWARD_WITHIN: Duration = Duration::from_secs(2);
 
@@ -194,7 +196,10 @@ impl Forwarder {
         // Without a report of one of them, this is `None`.
         let supported = others.chain([Some(self.peers.applied.newest_version())]).min().flatten();
         if let Some(version) = supported.filter(|one| *one > self.peers.applied.version()) {
-            tracing::info!(%version, "all nodes support a higher state version");
+            tracing::info!(
+                target: LOG_TARGET,
+                %version, "all nodes support a higher state version"
+            );
             // If it fails, it is tried again soon.
             let upgrade = vec![Command::Upgrade(version)];
             let _ = self.append(None, upgrade, Instant::now() + within).await;
@@ -275,8 +280,12 @@ fn not_written(error: WriteError) -> BatchResult {
         ) => BatchResult::Unknown(OutcomeUnknown::LeaderFailed),
         RaftError::Fatal(error) => {
             // Later commands are rejected before they get here.
-            tracing::error!(%error, "the ledger has stopped and counts no use of a link until a \
-                                     restart");
+            tracing::error!(
+                target: LOG_TARGET,
+                %error,
+                "the ledger has stopped and counts no use of a link until a \
+                 restart"
+            );
             BatchResult::Unknown(OutcomeUnknown::Stopped)
         }
     }

@@ -28,6 +28,8 @@ use super::identity::Identity;
 use crate::ledger::log::{Disk as _, FileDisk, LogError};
 use crate::os::{durable, input};
 
+const LOG_TARGET: &str = "jeton::ledger::raft::store::clone_guard";
+
 const FILE: &str = "place";
 const UNFINISHED: &str = "place.tmp";
 const FIRST_LINE: &[u8] = b"jeton place 1\n";
@@ -130,6 +132,7 @@ pub(crate) fn write_clone_guard(dir: &Path) -> Result<(), OpenError> {
     let write = || {
         if !has_stable_inodes(u32::try_from(statfs(dir)?.f_type).ok()) {
             tracing::warn!(
+                target: LOG_TARGET,
                 dir = %dir.display(),
                 "this file system has no stable inode numbers: the start does not detect that a \
                  ledger was copied or put back"

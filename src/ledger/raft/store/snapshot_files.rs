@@ -29,6 +29,8 @@ use crate::os::disk_fault::DiskFault;
 use crate::text::format_version::NewerFormat;
 use crate::text::plain_text::error_chain;
 
+const LOG_TARGET: &str = "jeton::ledger::raft::store::snapshot_files";
+
 const MAGIC: &[u8] = b"jeton snapshot file 1\n";
 const SUFFIX: &str = ".snapshot";
 const UNFINISHED: &str = "unfinished";
@@ -132,7 +134,10 @@ impl SnapshotFiles {
         if let Err(error) = &saved
             && failure.is_none()
         {
-            tracing::error!(%error, "no snapshot of the ledger can be written; it is tried again");
+            tracing::error!(
+                target: LOG_TARGET,
+                %error, "no snapshot of the ledger can be written; it is tried again"
+            );
         }
         *failure =
             saved.as_ref().err().map(|error| (Arc::clone(error), Instant::now() + AGAIN_AFTER));
@@ -240,7 +245,7 @@ impl SnapshotFiles {
         };
         let why = error_chain(&error);
         self.failure().get_or_insert_with(|| {
-            tracing::error!("{why}; a new snapshot is written");
+            tracing::error!(target: LOG_TARGET, "{why}; a new snapshot is written");
             (Arc::new(io::Error::other(error)), Instant::now())
         });
         Err(io::Error::other(why))

@@ -18,6 +18,8 @@ use crate::api::probe::{
 use crate::ledger::{RevocationPosition, ServerName, State};
 use crate::os::random;
 
+const LOG_TARGET: &str = "jeton::vpn::enforce::coordinator::probing";
+
 /// How long a prepared probe stays usable. An expired certificate would seem to be refused.
 const PREPARED_FOR: Duration = Duration::from_secs(30);
 
@@ -82,7 +84,10 @@ impl Coordinator {
 
         if let ProbeOutcome::Accepted(address) = &result.outcome {
             let server = self.label(&result.server);
-            tracing::warn!(server, address, "a VPN server accepted a revoked test device");
+            tracing::warn!(
+                target: LOG_TARGET,
+                server, address, "a VPN server accepted a revoked test device"
+            );
         }
         server.schedule.finish(result.id, result.outcome, Instant::now());
         self.publish_probes(&mut records).await

@@ -14,6 +14,8 @@ use crate::ledger::raft::peers::transport::{PeerAddress, TransportError};
 use crate::ledger::raft::runtime::{Instant, timeout};
 use crate::ledger::raft::store::Verdict;
 
+const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::calls";
+
 /// How often a request is sent at most: the first answer may demand another format, and two more may
 /// be introductions.
 const SENDS_MAX: usize = 4;
@@ -144,7 +146,10 @@ impl Peers {
         })?;
         let not_understood = |refusal: PeerRefusal| {
             if self.errors.note(to.node_id, refusal.to_string()) {
-                tracing::warn!(node_id = %to.node_id, "an answer is not understood: {refusal}");
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    node_id = %to.node_id, "an answer is not understood: {refusal}"
+                );
             }
             NoAnswer::NotUnderstood(refusal)
         };
@@ -178,13 +183,16 @@ impl Peers {
                 | PeerRefusal::OldDirectory
         ) {
             if is_news {
-                tracing::warn!(node_id = %by, "another node refused: {refusal}");
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    node_id = %by, "another node refused: {refusal}"
+                );
             }
             return;
         }
         let mut refused = self.refused.lock();
         if refused.as_ref() != Some(refusal) {
-            tracing::error!(%by, "the cluster refuses this node: {refusal}");
+            tracing::error!(target: LOG_TARGET, %by, "the cluster refuses this node: {refusal}");
             *refused = Some(refusal.clone());
         }
     }

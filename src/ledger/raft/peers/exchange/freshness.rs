@@ -9,6 +9,8 @@ use crate::ledger::raft::peers::echoes::{LastReceived, MessageId};
 use crate::ledger::raft::peers::message::Envelope;
 use crate::ledger::raft::store::ClockReading;
 
+const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::freshness";
+
 impl Peers {
     /// Notes the number of a message or answer of the running incarnation of `from`, and what it
     /// confirms.
@@ -22,7 +24,10 @@ impl Peers {
             self.applied.freshness().confirm(confirmation.index, sent);
         }
         if head.state_hash.is_some_and(|hash| self.applied.hashes().receive(from, hash)) {
-            tracing::error!(node_id = %from, "the state of a node differs from this node's");
+            tracing::error!(
+                target: LOG_TARGET,
+                node_id = %from, "the state of a node differs from this node's"
+            );
         }
         Ok(())
     }

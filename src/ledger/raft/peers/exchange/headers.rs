@@ -10,6 +10,8 @@ use crate::ledger::NodeId;
 use crate::ledger::raft::peers::message::{Envelope, PeerRefusal, Response};
 use crate::ledger::raft::store::{History, Verdict};
 
+const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::headers";
+
 /// How many forwards of each node are remembered, so that none is carried out twice.
 const FORWARDS_KEPT: usize = 4_096;
 
@@ -84,9 +86,12 @@ impl Peers {
             && self.incarnations.is_shown_old((by, head.incarnation), recorded, now)
             && !self.is_old()
         {
-            tracing::error!(%by, "the cluster refuses this node: {}", PeerRefusal::OldDirectory);
+            tracing::error!(
+                target: LOG_TARGET,
+                %by, "the cluster refuses this node: {}", PeerRefusal::OldDirectory
+            );
             if let Err(error) = self.incarnations.mark_old() {
-                tracing::warn!(%error, "the file `runs` cannot be written");
+                tracing::warn!(target: LOG_TARGET, %error, "the file `runs` cannot be written");
             }
         }
     }
@@ -117,7 +122,7 @@ impl Peers {
             NotDone::OldDirectory
         );
         if self.errors.note(node_id, why.clone()) {
-            tracing::error!(%node_id, "a node is ignored: {why}");
+            tracing::error!(target: LOG_TARGET, %node_id, "a node is ignored: {why}");
         }
     }
 }
