@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_service::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
+
 use super::terminal::output;
-use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
 use crate::client::{self, AdminClient};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::problem::Problem;
 
 /// The option of a command that revokes devices.
 #[derive(Clone, Copy, Debug, clap::Args)]

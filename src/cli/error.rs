@@ -1,6 +1,6 @@
 //! The error of the whole command line.
 
-use crate::failure::Failure;
+use jeton_core::failure::Failure;
 
 /// Why a command line did not succeed.
 #[derive(Debug)]

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_service::base::api::enforcement::EnforcementReport;
+use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
 use tokio_util::sync::CancellationToken;
 
 use super::terminal::output;
-use crate::api::enforcement::EnforcementReport;
-use crate::failure::Failure;
-use crate::vpn::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
 
 /// Prints the state of a service whenever it changes.
 #[derive(Default)]

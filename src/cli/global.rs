@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::sync::{Once, OnceLock};
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_service::node::config::{Config, LogFormat, LogLevel};
 
 use crate::cli::terminal::output;
-use crate::config::{Config, LogFormat, LogLevel};
-use crate::failure::Failure;
 
 /// What `--version` prints: the release, and the commit that `build.rs` found.
 pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILT_FROM"), ")");

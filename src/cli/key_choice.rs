@@ -4,11 +4,12 @@ use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use jeton_core::failure::Failure;
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::signing::signing_key::{load, load_file};
+
 use crate::cli::global::Global;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::signing::signing_key::{load, load_file};
-use crate::token::{KeyId, KeyPurpose, SigningKey};
 
 /// The key that `--key` names.
 #[derive(Clone, Debug, Eq, PartialEq)]

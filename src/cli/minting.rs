@@ -3,6 +3,18 @@
 use std::path::PathBuf;
 
 use clap::ValueHint;
+use jeton_core::failure::Failure;
+use jeton_core::profile::Passwords;
+use jeton_core::text::counted;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{Batch, KeyPurpose, Lifetime, UnixSeconds, UseLimit};
+use jeton_ledger::Note;
+use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::mint::expiry::Expiry;
+use jeton_service::mint::permission::Permissions;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::{Minter, users_file};
+use jeton_service::node::config::{Config, ProfilesConfig};
 
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
@@ -10,20 +22,8 @@ use crate::cli::terminal::output;
 use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
 use crate::client::recording::Recorder;
-use crate::config::{Config, ProfilesConfig};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::ledger::Note;
-use crate::mint::bulk::orders_csv::Orders;
-use crate::mint::expiry::Expiry;
-use crate::mint::permission::Permissions;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::{Minter, users_file};
-use crate::profile::Passwords;
 use crate::setup::check::{SELF_SIGNED, is_self_signed};
 use crate::setup::openvpn_server::one_device_remark;
-use crate::token::url::PublicUrl;
-use crate::token::{Batch, KeyPurpose, Lifetime, UnixSeconds, UseLimit};
 
 #[derive(clap::Args)]
 pub(crate) struct MinterArgs {

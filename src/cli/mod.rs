@@ -2,7 +2,7 @@
 //!
 //! `command/` has one file for each command. Beside it are the options that they share, and
 //! `terminal/` for output. A command writes its result to stdout and remarks for people to stderr.
-//! It fails with a [`Failure`](crate::failure::Failure).
+//! It fails with a [`Failure`](jeton_core::failure::Failure).
 
 mod command;
 mod confirmation;
@@ -22,15 +22,15 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
+use jeton_core::token::{Batch, KeyId};
+use jeton_service::node::core_dump;
 
-use crate::node::core_dump;
-use crate::token::{Batch, KeyId};
 use command::{CliCommand, sacli};
 use global::{Global, VERSION};
 
-#[doc(hidden)]
-pub use crate::mint::bulk::fuzzing;
 pub use error::CliError;
+#[doc(hidden)]
+pub use jeton_service::mint::bulk::fuzzing;
 
 /// Give people their OpenVPN profiles by link, and revoke them again
 #[derive(Parser)]

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use clap::ValueHint;
+use jeton_core::failure::Failure;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
 
 use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
 
 /// The options of a command that asks a node.
 #[derive(Debug, clap::Args)]

@@ -4,13 +4,13 @@
 use std::ffi::{OsStr, OsString};
 use std::io::{self, BufRead, IsTerminal as _, Read};
 
-use crate::failure::Failure;
-use crate::os::input::{self, OverLimit};
-use crate::profile::DownloadName;
-use crate::text::encoding;
-use crate::token::pasted::{self, PASTED_LEN_MAX, PastedLink};
-use crate::token::url::UrlError;
-use crate::token::{ClaimsError, Nonce, UntrustedToken, VerifyError};
+use jeton_core::failure::Failure;
+use jeton_core::os::input::{self, OverLimit};
+use jeton_core::profile::DownloadName;
+use jeton_core::text::encoding;
+use jeton_core::token::pasted::{self, PASTED_LEN_MAX, PastedLink};
+use jeton_core::token::url::UrlError;
+use jeton_core::token::{ClaimsError, Nonce, UntrustedToken, VerifyError};
 
 /// The most bytes of a list of links on stdin: some 100,000 of them.
 const LIST_LEN_MAX: usize = 32 << 20;
@@ -176,8 +176,9 @@ fn first_line(input: &mut impl BufRead) -> Result<Option<String>, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_service::mint::samples::{mint, order};
+
     use super::*;
-    use crate::mint::tests::{mint, order};
 
     fn token(text: &str) -> Result<String, Failure> {
         link(text).map(|link| link.token)

@@ -4,21 +4,21 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::token::UserName;
+use jeton_service::base::api::servers::{ServerConfirmation, ServerInfo};
+use jeton_service::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
+use jeton_service::mint::signing::passphrase::Passphrase;
+use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::confirmation::{self, WaitArgs};
 use super::terminal::output;
-use crate::api::access::{UserAccess, WayIn, WayInKind};
-use crate::api::servers::{ServerConfirmation, ServerInfo};
 use crate::client::{self, AdminClient};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::Passphrase;
-use crate::problem::Problem;
 use crate::setup::local_pki::{self, LocalPki};
-use crate::token::UserName;
-use crate::vpn::enforce::pki::{PkiOutcome, PkiTarget};
 
 /// A command that is about to record its change.
 pub(super) struct Shutout<'a> {

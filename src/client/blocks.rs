@@ -2,14 +2,15 @@
 
 use std::time::Instant;
 
-use super::{AdminClient, ClientError};
-use crate::api::access::{
+use jeton_core::token::{AdminRole, UserName};
+use jeton_service::base::api::servers::WAIT_MAX_S;
+use jeton_service::base::api::users::{BlockInfo, BlockList};
+use jeton_service::base::api::ways_in::{
     DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccess,
     UserAccessList, UserSelection,
 };
-use crate::api::servers::WAIT_MAX_S;
-use crate::api::users::{BlockInfo, BlockList};
-use crate::token::{AdminRole, UserName};
+
+use super::{AdminClient, ClientError};
 
 /// Blocks `users`, and waits for nothing.
 pub(crate) fn block(node: &AdminClient, users: &[UserName]) -> Result<Vec<BlockInfo>, ClientError> {

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use jeton_service::base::api::servers::{ServerConfirmation, WAIT_MAX_S};
+
 use super::{AdminClient, ClientError};
-use crate::api::servers::{ServerConfirmation, WAIT_MAX_S};
 
 /// Returns what is in effect of the revocations from the position `first` to `last`, once waiting
 /// would change nothing, or after `time`.

@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use jeton_core::token::url::PublicUrl;
+use jeton_service::base::net::https_client;
+use jeton_service::base::net::trusted_roots;
 use thiserror::Error;
 use ureq::Agent;
 use ureq::unversioned::resolver::DefaultResolver;
 
 use super::socket_transport::SocketConnector;
-use crate::net::https_client;
-use crate::net::trusted_roots;
-use crate::token::url::PublicUrl;
 
 /// The timeouts for a connection and for a whole response.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -4,24 +4,24 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::token::AdminRole;
+use jeton_ledger::RevocationPosition;
+use jeton_service::base::api::enforcement::{
+    AdoptionRequest, CREDENTIAL_PREFIX, ConnectionReport, DesiredState, DesiredStateQuery,
+    ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
+};
+use jeton_service::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use jeton_service::base::api::ways_in::{PkiQuery, PkiRequests};
+use jeton_service::enforce::{EnforcementSettings, ProbeSource, ReportDelivery, StateSource};
+use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use super::endpoint::{Endpoint, NodeUrl};
 use super::{AdminClient, Credential, own_node};
-use crate::api::access::{PkiQuery, PkiRequests};
-use crate::api::enforcement::{
-    AdoptionRequest, CREDENTIAL_PREFIX, ConnectionReport, DesiredState, DesiredStateQuery,
-    ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
-};
-use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::ledger::RevocationPosition;
-use crate::os::input;
-use crate::token::AdminRole;
-use crate::vpn::enforce::{EnforcementSettings, ProbeSource, ReportDelivery, StateSource};
 
 /// How long one of several nodes may take to begin its answer before the next one is asked.
 const FAILOVER_AFTER: Duration = Duration::from_secs(4);

@@ -2,12 +2,12 @@
 
 use std::io;
 
+use jeton_core::failure::Failure;
+use jeton_service::base::api::error::ErrorBody;
+use jeton_service::mint::MintError;
 use thiserror::Error;
 
 use super::endpoint::Endpoint;
-use crate::api::error::ErrorBody;
-use crate::failure::Failure;
-use crate::mint::MintError;
 
 /// Why a request to a node failed.
 #[derive(Debug, Error)]

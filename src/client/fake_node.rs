@@ -5,10 +5,11 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 
+use jeton_core::token::SigningKey;
+use jeton_service::base::api::tokens::TokenInfo;
+
 use super::AdminClient;
 use super::endpoint::Endpoint;
-use crate::api::tokens::TokenInfo;
-use crate::token::SigningKey;
 
 /// A node's response to a request for its users.
 pub(crate) const USERS: &str = r#"{"users":[{"user":"alice","autologin":true,"profile":true},

@@ -3,14 +3,14 @@
 use std::fs;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::durable;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{Claims, ProfileKind, Purpose, UntrustedToken};
+use jeton_service::certificates::ca::certificate_request;
 use zeroize::Zeroizing;
 
-use crate::ca::certificate_request;
 use crate::client::public::PublicClient;
-use crate::failure::Failure;
-use crate::os::durable;
-use crate::token::url::PublicUrl;
-use crate::token::{Claims, ProfileKind, Purpose, UntrustedToken};
 
 /// Spends a use of `token` at `url`, and writes the profile with its key to the new file `out`.
 pub(crate) fn fetch(url: &PublicUrl, token: &str, out: &Path) -> Result<(), Failure> {

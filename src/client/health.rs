@@ -4,6 +4,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_service::base::net::http_server::TrustedProxies;
+use jeton_service::base::net::https_client;
+use jeton_service::node::config::Public;
 use rustls::crypto::aws_lc_rs;
 use ureq::Agent;
 use ureq::tls::TlsConfig;
@@ -11,10 +14,6 @@ use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{
     ConnectionDetails, Connector, RustlsConnector, TcpConnector, Transport,
 };
-
-use crate::config::Public;
-use crate::net::http_server::TrustedProxies;
-use crate::net::https_client;
 
 /// The time limit for the whole request.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,6 +1,6 @@
 //! The login name of the operator, for the audit log.
 
-use crate::token::NewUserName;
+use jeton_core::token::NewUserName;
 
 /// The variables to read the login name from, in this order.
 const VARIABLES: [&str; 2] = ["USER", "LOGNAME"];

@@ -1,9 +1,10 @@
 //! The members, as the admin API lists them, and how the command line names them.
 
-use crate::api::cluster::{MemberInfo, Members};
+use jeton_core::failure::Failure;
+use jeton_ledger::NodeId;
+use jeton_service::base::api::cluster::{MemberInfo, Members};
+
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::ledger::NodeId;
 
 /// The minimum length of a prefix that identifies a node, in digits.
 const PREFIX_LEN_MIN: usize = 4;

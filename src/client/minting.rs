@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::percent;
+use jeton_core::token::{AdminRole, KeyPurpose};
+use jeton_service::base::api::access_limits::AccessLimits;
+use jeton_service::base::api::renewals::{RenewalPlan, RenewalQuery};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::signing::signing_key;
+use jeton_service::node::config::Config;
 use ureq::http::StatusCode;
 
 use super::{AdminClient, ClientError, own_node};
-use crate::api::access_limits::AccessLimits;
-use crate::api::renewals::{RenewalPlan, RenewalQuery};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::signing::signing_key;
-use crate::text::percent;
-use crate::token::{AdminRole, KeyPurpose};
 
 impl AdminClient {
     /// Creates a client of the node on this machine, without asking for a passphrase.

@@ -36,6 +36,24 @@ use std::path::Path;
 use std::time::Duration;
 use std::{iter, thread};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::file_access::{OpenToOthers, check_writers};
+use jeton_core::os::{input, random};
+use jeton_core::text::percent;
+use jeton_core::token::{
+    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UserName,
+};
+use jeton_ledger::{Cursor, DownloadCursor, Note};
+use jeton_service::base::api::downloads::DownloadList;
+use jeton_service::base::api::inspection::{Forecast, Question};
+use jeton_service::base::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
+use jeton_service::base::api::tokens::{NewRecords, TokenList};
+use jeton_service::base::api::users::{BlockInfo, NewBlock, Permission, UserList};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::signing::signing_key;
+use jeton_service::mint::{self, MintError};
+use jeton_service::node::config::Config;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use ureq::http::Response;
@@ -43,24 +61,6 @@ use ureq::typestate::WithBody;
 use ureq::{Agent, Body, RequestBuilder};
 use zeroize::Zeroizing;
 
-use crate::api::downloads::DownloadList;
-use crate::api::inspection::{Forecast, Question};
-use crate::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
-use crate::api::tokens::{NewRecords, TokenList};
-use crate::api::users::{BlockInfo, NewBlock, Permission, UserList};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::ledger::{Cursor, DownloadCursor, Note};
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::signing::signing_key;
-use crate::mint::{self, MintError};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::file_access::{OpenToOthers, check_writers};
-use crate::os::{input, random};
-use crate::text::percent;
-use crate::token::{
-    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UserName,
-};
 use endpoint::{Endpoint, NodeUrl};
 pub(crate) use error::ClientError;
 use query::{DownloadFilter, TokenFilter};
@@ -187,7 +187,7 @@ impl AdminClient {
     }
 
     /// Records tokens that were minted here, so that they are listed before their first use: at most
-    /// [`RECORDS_MAX`](crate::api::tokens::RECORDS_MAX).
+    /// [`RECORDS_MAX`](jeton_service::base::api::tokens::RECORDS_MAX).
     pub(crate) fn record(&self, tokens: &[Token], note: Option<&Note>) -> Result<(), ClientError> {
         let tokens = tokens.iter().map(|token| token.as_str().to_owned()).collect();
         let records = NewRecords { tokens, note: note.cloned() };
@@ -348,13 +348,13 @@ fn own_node(config: &Config) -> Result<Endpoint, Failure> {
 mod tests {
     use std::slice;
 
+    use jeton_core::token::{Batch, Nonce, Purpose, UnixSeconds, UntrustedToken};
+    use jeton_ledger::TokenState;
+    use jeton_service::mint::samples::{mint, order};
     use serde_json::json;
 
     use super::fake_node::{FakeNode, client_of};
     use super::*;
-    use crate::ledger::TokenState;
-    use crate::mint::tests::{mint, order};
-    use crate::token::{Batch, Nonce, Purpose, UnixSeconds, UntrustedToken};
 
     fn failure<T: std::fmt::Debug>(response: Result<T, ClientError>) -> String {
         Failure::from(response.unwrap_err()).to_string()

@@ -1,14 +1,16 @@
 //! Requests about users and their devices.
 
+use jeton_core::text::percent;
+use jeton_core::token::{AdminRole, UserName};
+use jeton_service::base::api::people::{
+    ChangedUserSettings, DeviceInfo, DeviceList, NewLabel, NewUserSettings,
+};
+use jeton_service::base::api::renewals::NewReminder;
+use jeton_service::base::api::users::{UserDetails, UserList};
 use serde::de::IgnoredAny;
 
 use super::query::DeviceFilter;
 use super::{AdminClient, ClientError};
-use crate::api::people::{ChangedUserSettings, DeviceInfo, DeviceList, NewLabel, NewUserSettings};
-use crate::api::renewals::NewReminder;
-use crate::api::users::{UserDetails, UserList};
-use crate::text::percent;
-use crate::token::{AdminRole, UserName};
 
 impl AdminClient {
     /// Returns the users, and what each can have. With `idle_seconds`, returns only the users who

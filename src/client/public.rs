@@ -1,12 +1,12 @@
 //! A client of the public listener, for commands that need no token of an operator.
 
+use jeton_core::failure::Failure;
+use jeton_core::token::url::PublicUrl;
 use ureq::http::Response;
 use ureq::{Agent, Body};
 use zeroize::Zeroizing;
 
 use super::endpoint::Endpoint;
-use crate::failure::Failure;
-use crate::token::url::PublicUrl;
 
 /// The most bytes of a response: a list of a million revoked certificates has some 50 MB.
 const RESPONSE_LEN_MAX: u64 = 256 << 20;

@@ -1,8 +1,8 @@
 //! Selects the tokens and the downloads that a command lists.
 
-use crate::ledger::StateFilter;
-use crate::text::percent;
-use crate::token::{Batch, Nonce, ProfileKind, UserName};
+use jeton_core::text::percent;
+use jeton_core::token::{Batch, Nonce, ProfileKind, UserName};
+use jeton_ledger::StateFilter;
 
 /// The conditions that a token must meet. The default is a token that may still be used.
 #[derive(Clone, Debug, Default)]
@@ -87,8 +87,9 @@ fn join<const N: usize>(keys: [(&str, Option<String>); N]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use jeton_ledger::TokenState;
+
     use super::*;
-    use crate::ledger::TokenState;
 
     #[test]
     fn a_filter_becomes_query_keys_of_the_api() {

@@ -4,18 +4,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::token::{AdminRole, Token};
+use jeton_ledger::Note;
+use jeton_service::base::api::inspection::Forecast;
+use jeton_service::base::api::tokens::{LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX};
+use jeton_service::mint::Minted;
+use jeton_service::mint::order_check::OrderCheck;
+use jeton_service::mint::permission::Permissions;
 use parking_lot::Mutex;
 use serde::de::IgnoredAny;
 
-use crate::api::inspection::Forecast;
-use crate::api::tokens::{LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX};
 use crate::client::{AdminClient, ClientError};
-use crate::failure::Failure;
-use crate::ledger::Note;
-use crate::mint::Minted;
-use crate::mint::order_check::OrderCheck;
-use crate::mint::permission::Permissions;
-use crate::token::{AdminRole, Token};
 
 /// The most requests under way at once. The node writes what they record to its disk together.
 const WORKERS_MAX: usize = 32;
@@ -155,11 +155,11 @@ fn send_all<T: Sync>(
 
 #[cfg(test)]
 mod tests {
+    use jeton_service::mint::samples::{mint, order};
     use serde_json::json;
 
     use super::*;
     use crate::client::fake_node::FakeNode;
-    use crate::mint::tests::{mint, order};
 
     fn batch() -> Vec<Token> {
         let orders = [(); RECORDS_MAX + 3].map(|()| order("alice"));

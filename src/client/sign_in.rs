@@ -3,12 +3,12 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_service::base::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest, SignInTestResult};
 use serde_json::json;
 
 use super::{AdminClient, ClientError};
-use crate::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest, SignInTestResult};
-use crate::failure::Failure;
-use crate::token::AdminRole;
 
 /// How often the service is asked whether the browser has come back.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

@@ -5,12 +5,11 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use jeton_service::base::net::local_socket;
 use ureq::Error;
 use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
 };
-
-use crate::os::local_socket;
 
 /// Connects to a socket, whatever host a URL names.
 #[derive(Debug)]

@@ -1,11 +1,11 @@
 //! Warnings of names that may be mistyped, from the node's answers. The change is made all the same.
 
-use crate::api::revocations::{
+use jeton_core::problem::Problem;
+use jeton_core::token::{UserName, look_alike};
+use jeton_service::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::api::users::UserInfo;
-use crate::problem::Problem;
-use crate::token::{UserName, look_alike};
+use jeton_service::base::api::users::UserInfo;
 
 /// Returns a warning if the name of a known user looks like `user`.
 pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<Problem> {
@@ -58,8 +58,9 @@ pub(crate) fn kind_and_id(
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::{Batch, KeyId, Nonce, UnixSeconds};
+
     use super::*;
-    use crate::token::{Batch, KeyId, Nonce, UnixSeconds};
 
     #[test]
     fn warns_only_of_a_typed_name_that_the_node_does_not_know() {

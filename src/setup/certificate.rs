@@ -1,10 +1,11 @@
 //! Writes the initial, self-signed certificate.
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UnixSeconds;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::certificates::ca::self_signed;
+
 use super::staging::Staging;
-use crate::ca::self_signed;
-use crate::failure::Failure;
-use crate::token::UnixSeconds;
-use crate::token::url::PublicUrl;
 
 /// Creates a certificate for the host of `url`, and writes it and its private key into `tls`.
 pub(crate) fn write(staging: &Staging, url: &PublicUrl, now: UnixSeconds) -> Result<(), Failure> {

@@ -2,19 +2,22 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
-use crate::cluster::{self, Authority, JoinError, JoinLine, NodeAddress, Welcome};
-use crate::failure::Failure;
-use crate::keyring;
-use crate::ledger::NodeId;
-use crate::ledger::raft::{self, Identity};
-use crate::node::process::runtime;
-use crate::os::clock::{Clock as _, SystemClock};
+use jeton_core::failure::Failure;
+use jeton_core::keyring;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{KeyPurpose, UnixSeconds};
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::{self, Identity};
+use jeton_service::listeners::cluster::{
+    self, Authority, JoinError, JoinLine, NodeAddress, Welcome,
+};
+use jeton_service::node::process::runtime;
+
 use crate::setup::layout::Layout;
 use crate::setup::ledger::draw_node_id;
 use crate::setup::staging::Staging;
 use crate::setup::{certificate, new_node};
-use crate::token::url::PublicUrl;
-use crate::token::{KeyPurpose, UnixSeconds};
 
 /// The files and directories to create. jeton.toml is last, so that a directory with it is
 /// complete.

@@ -4,10 +4,9 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::text::shell;
 use rustix::process::geteuid;
-
-use crate::failure::Failure;
-use crate::text::shell;
 
 /// The directory of the ledger.
 pub(super) const LEDGER: &str = "ledger";

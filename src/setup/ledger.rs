@@ -9,18 +9,17 @@ use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, absolute};
 use std::sync::Arc;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::os::random;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::{self, Identity, LedgerCopy, OpenError};
+use jeton_service::node::config::Config;
+use jeton_service::node::process::runtime;
 use rustix::fs::{CWD, Dir, Mode, OFlags, openat};
 use rustix::io::Errno;
 use rustix::process::geteuid;
-
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::ledger::NodeId;
-use crate::ledger::raft::{self, Identity, LedgerCopy, OpenError};
-use crate::node::process::runtime;
-use crate::os::clock::SystemClock;
-use crate::os::random;
-use crate::token::UnixSeconds;
 
 /// Creates a ledger in the new directory `dir`, completely or not at all. The ledger refuses links
 /// minted before `born_at`.

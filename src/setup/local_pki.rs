@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
+use jeton_core::token::UserName;
+use jeton_openvpn::management::ManagementError;
+use jeton_service::enforce::pki::{
+    Authorization, PkiOutcome, PkiRevoker, PkiTarget, disconnect_users,
+};
+use jeton_service::mint::signing::passphrase::Passphrase;
+use jeton_service::node::config::Config;
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
 
 use super::grant;
-use crate::config::Config;
-use crate::mint::signing::passphrase::Passphrase;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::problem::Problem;
-use crate::token::UserName;
-use crate::vpn::enforce::pki::{
-    Authorization, PkiOutcome, PkiRevoker, PkiTarget, disconnect_users,
-};
-use crate::vpn::management::ManagementError;
 
 /// The PKIs of this machine, locked if this command may revoke in them. A command takes the lock
 /// before it records revocations, so that `jeton enforce` does not count them toward its daily limit.

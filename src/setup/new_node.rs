@@ -4,6 +4,15 @@ use std::fmt::Display;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::keyring;
+use jeton_core::os::clock::Clock;
+use jeton_core::os::random;
+use jeton_core::text::shell;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+use jeton_service::base::net::listener;
+use jeton_service::node::config::ADMIN_LISTEN;
 use zeroize::Zeroizing;
 
 use super::check::SELF_SIGNED;
@@ -11,15 +20,6 @@ use super::layout::Layout;
 use super::openvpn_server::{FoundServer, quoted};
 use super::staging::Staging;
 use super::{authority, certificate, demo, ledger};
-use crate::config::ADMIN_LISTEN;
-use crate::failure::Failure;
-use crate::keyring;
-use crate::net::listener;
-use crate::os::clock::Clock;
-use crate::os::random;
-use crate::text::shell;
-use crate::token::url::PublicUrl;
-use crate::token::{KeyId, KeyPurpose, SigningKey};
 
 /// The directory of the private keys with which commands sign.
 const SIGNING_KEYS: &str = "keys/signing";
@@ -297,9 +297,10 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
 
+    use jeton_core::os::clock::SystemClock;
+    use jeton_service::node::config::{Config, Environment, ProfilesConfig};
+
     use super::*;
-    use crate::config::{Config, Environment, ProfilesConfig};
-    use crate::os::clock::SystemClock;
 
     fn plan(url: &str, demo: bool) -> Plan {
         let public_url: PublicUrl = url.parse().unwrap();

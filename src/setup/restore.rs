@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::keyring::Keyring;
-use crate::ledger::log::LogError;
-use crate::ledger::raft::{LedgerCopy, OpenError};
-use crate::ledger::{AccessChange, CLOCK_OFFSET_MAX, UserSettings};
-use crate::node::opening;
-use crate::os::clock::{Clock as _, SystemClock};
+use jeton_core::failure::Failure;
+use jeton_core::keyring::Keyring;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
+use jeton_ledger::log::LogError;
+use jeton_ledger::raft::{LedgerCopy, OpenError};
+use jeton_ledger::{AccessChange, CLOCK_OFFSET_MAX, UserSettings};
+use jeton_service::node::config::Config;
+use jeton_service::node::opening;
+
 use crate::setup::ledger::{become_owner_above, create_from, explain};
 use crate::setup::takeover::{Takeover, take_over};
-use crate::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
 
 /// A ledger that was restored.
 pub(crate) struct Restored {

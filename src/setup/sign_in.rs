@@ -3,17 +3,18 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::api::people::Overview;
-use crate::api::sign_in::{SignInOverview, SignInTest};
+use jeton_core::failure::Failure;
+use jeton_core::os::file_access::is_readable_by_others;
+use jeton_core::problem::{Level, Problem, Topic};
+use jeton_core::text::shell;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::base::api::people::Overview;
+use jeton_service::base::api::sign_in::{SignInOverview, SignInTest};
+use jeton_service::node::config::Config;
+use jeton_service::node::process::runtime;
+use jeton_service::sign_in::{OidcProvider, SignInSettings, operator_callback};
+
 use crate::client::{AdminClient, ClientError};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::node::process::runtime;
-use crate::os::file_access::is_readable_by_others;
-use crate::problem::{Level, Problem, Topic};
-use crate::sign_in::{OidcProvider, SignInSettings, operator_callback};
-use crate::text::shell;
-use crate::token::url::PublicUrl;
 
 const SECTION: Topic = Topic::Section("sign_in");
 

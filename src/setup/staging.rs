@@ -7,14 +7,14 @@ use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::durable;
 use rustix::fs::{Dir, Mode, OFlags, open};
 use rustix::process::geteuid;
 use tempfile::TempDir;
 
 use super::layout::{LEDGER, Layout};
-use crate::failure::Failure;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::durable;
 use crate::setup::ledger;
 
 /// How the name of a hidden directory begins.

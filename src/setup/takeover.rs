@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::ca::CertificateChain;
-use crate::config::{Config, ControlKey, ProfilesConfig};
-use crate::issuing::{adoption_of_list, adoption_of_rules};
-use crate::ledger::raft::LedgerCopy;
-use crate::ledger::{AccessChange, DownloadRules, IndexGap};
-use crate::os::input;
-use crate::text::plain_text::error_chain;
-use crate::token::UnixSeconds;
-use crate::vpn::enforce::kept_path;
-use crate::vpn::findings::gate_rules;
-use crate::vpn::gate::ROOT_RULES;
-use crate::vpn::pki::follow_link;
-use crate::vpn::server::VpnServer;
+use jeton_core::os::input;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::LedgerCopy;
+use jeton_ledger::{AccessChange, DownloadRules, IndexGap};
+use jeton_openvpn::findings::gate_rules;
+use jeton_openvpn::pki::follow_link;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::certificates::ca::CertificateChain;
+use jeton_service::certificates::issuing::{adoption_of_list, adoption_of_rules};
+use jeton_service::enforce::gate::ROOT_RULES;
+use jeton_service::enforce::kept_path;
+use jeton_service::node::config::{Config, ControlKey, ProfilesConfig};
 
 const DAY: u64 = 24 * 60 * 60;
 

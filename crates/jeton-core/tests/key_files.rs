@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use jeton::keyring::{
+use jeton_core::keyring::{
     Encryption, FILE_LEN_MAX, KeyFileError, Keyring, KeyringError, SigningKeys, decode_any_private,
     decode_private, decode_public, encode_private, encode_public, retire, write_new,
 };
-use jeton::token::{
+use jeton_core::token::{
     Batch, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey,
     UnixSeconds, UseLimit, UserName, VerifyError, sign, verify,
 };

@@ -6,11 +6,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use jeton::profile::{
+use jeton_core::profile::{
     Directory, EasyRsa, EasyRsaFiles, Fingerprint, Passwords, Profile, ProfileError, ProfileSource,
     Rule, SharedFiles, Subject, TlsKeyFile, TlsKeyKind, check_all, lint,
 };
-use jeton::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use tempfile::TempDir;
 
 /// 2027-01-01, when all certificates of the fixtures are valid.

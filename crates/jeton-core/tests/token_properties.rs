@@ -10,7 +10,7 @@ use std::num::NonZeroU32;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use jeton::token::{
+use jeton_core::token::{
     AdminRole, Batch, Claims, IpNetwork, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose,
     SigningKey, TOKEN_LEN_MAX, TrustedKey, TrustedKeys, UnixSeconds, UseLimit, UserName,
     VerifyError, sign, verify,

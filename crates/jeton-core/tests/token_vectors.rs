@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use jeton::keyring::Keyring;
-use jeton::token::{
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{
     AdminRole, Claims, ClaimsError, IpNetwork, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose,
     SigningKey, TimeError, TrustedKey, UnixSeconds, UserName, VerifiedToken, VerifyError,
     VerifyingKey, sign, verify,

@@ -3,11 +3,11 @@
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::token::{KeyId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::{DownloadRule, NodeId};
-use crate::token::{KeyId, UnixSeconds, UserName};
 
 /// How many VPN servers the ledger knows at most.
 pub const SERVERS_MAX: usize = 256;

@@ -4,15 +4,15 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::num::NonZeroU32;
 
+use jeton_core::token::{
+    Batch, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName,
+};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::{
     AccessChange, DeviceOrigin, DownloadRule, NodeId, Note, PkiSerial, PublicKeyHash,
     RegistryChange, StateVersion, TokenRecord,
-};
-use crate::token::{
-    Batch, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName,
 };
 
 /// One entry of the log: commands that share one timestamp.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{DownloadId, Note, PkiSerial, ProfileBasis, ProfileChange};
-use crate::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
 
 /// Identifies a device, which is one certificate.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]

@@ -19,12 +19,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::token::{Batch, KeyId, Nonce, TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::TokenRecord;
-use crate::text::format_version::NewerFormat;
-use crate::token::{Batch, KeyId, Nonce, TokenId, UnixSeconds, UserName};
 
 const FIRST_LINE: &str = "jeton download rules 1";
 const LAST_LINE: &str = "end";
@@ -338,11 +338,11 @@ mod tests {
     fn a_rule_of_a_user_ends_no_new_downloads_after_the_time_was_set_back() {
         let record = TokenRecord {
             token: TOKEN,
-            kind: crate::token::ProfileKind::Autologin,
+            kind: jeton_core::token::ProfileKind::Autologin,
             user: alice(),
             issued_at: at(90),
             expires_at: at(200),
-            uses: crate::token::UseLimit::Unlimited,
+            uses: jeton_core::token::UseLimit::Unlimited,
         };
         let new = TokenId { nonce: Nonce([3; 16]), ..TOKEN };
         let rule = DownloadRule::User { user: alice(), made_until: at(100) };

@@ -2,10 +2,11 @@
 
 mod links;
 
+use jeton_core::token::{TokenId, UnixSeconds, UseLimit};
+
 use super::{
     Command, DownloadRules, Entry, Grant, Outcome, State, StateVersion, TokenQuery, snapshot,
 };
-use crate::token::{TokenId, UnixSeconds, UseLimit};
 
 pub use links::links;
 

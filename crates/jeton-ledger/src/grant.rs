@@ -1,7 +1,8 @@
 //! The proof that a use was spent.
 
+use jeton_core::token::UseLimit;
+
 use super::SpendRefusal;
-use crate::token::UseLimit;
 
 /// One use of a token, spent and durable. Only the ledger creates one; a counted profile is
 /// delivered only for a grant.

@@ -43,8 +43,8 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use crate::os::disk_fault::DiskFault;
-use crate::token::{UnixSeconds, UserName, VerifiedToken};
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::token::{UnixSeconds, UserName, VerifiedToken};
 
 pub use access_change::{
     AccessChange, DownloadSerial, IndexGap, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX,

@@ -1,11 +1,11 @@
 //! What the ledger stores of the credential of a machine with VPN servers. Pure.
 
+use jeton_core::text::hex;
+use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::{RevocationPosition, ServerName, ServerReport};
-use crate::text::hex;
-use crate::token::UnixSeconds;
 
 /// State version 4 stores a credential as a report whose facts are this prefix and the hash.
 const REPORT_PREFIX: &str = "credential ";

@@ -3,9 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::token::text_form::text_form;
 use thiserror::Error;
-
-use crate::token::text_form::text_form;
 
 /// Identifies a node among those that share a ledger.
 ///

@@ -3,11 +3,10 @@
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::text::plain_text::steers;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
-
-use crate::text::plain_text::steers;
 
 /// A note that lists show beside a token, often empty.
 ///
@@ -96,11 +95,12 @@ pub enum NoteError {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::ledger::{Command, Entry, State, TokenRecord, snapshot};
-    use crate::token::{
+    use jeton_core::token::{
         Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName,
     };
+
+    use super::*;
+    use crate::{Command, Entry, State, TokenRecord, snapshot};
 
     #[test]
     fn counts_characters_not_bytes() {

@@ -6,12 +6,12 @@
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use thiserror::Error;
 
 use super::state::token_table::PackedToken;
 use super::{CursorError, State, TokenUse};
-use crate::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
 /// The most digits of the seconds in a cursor. Such a number always fits into 64 bits.
 const SECONDS_LEN_MAX: usize = 19;
@@ -264,9 +264,10 @@ impl<'de> Deserialize<'de> for Cursor {
 mod tests {
     use std::num::NonZeroU32;
 
+    use jeton_core::token::UseLimit;
+
     use super::*;
-    use crate::ledger::{Command, Entry, Note, RequestId, Revocation, Spend, TokenRecord};
-    use crate::token::UseLimit;
+    use crate::{Command, Entry, Note, RequestId, Revocation, Spend, TokenRecord};
 
     const BORN: u64 = 1_000_000;
 

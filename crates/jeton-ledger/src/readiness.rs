@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use jeton_core::os::disk_fault::DiskFault;
 use thiserror::Error;
 
 use super::ClockFault;
-use crate::os::disk_fault::DiskFault;
 
 /// Why a node cannot grant uses now, in the order of the checks.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]

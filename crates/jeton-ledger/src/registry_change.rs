@@ -2,14 +2,14 @@
 
 use std::num::NonZeroU32;
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{
     AccountHash, DeviceId, DeviceRef, MachineCredential, Note, PkiDevice, RevocationCause,
     ServerName, TokenRecord,
 };
-use crate::text::mail_address::MailAddress;
-use crate::token::{TokenId, UnixSeconds, UserName};
 
 /// One change, from [`StateVersion::REGISTRY`](super::StateVersion::REGISTRY) on. A change whose
 /// conditions do not hold does nothing.

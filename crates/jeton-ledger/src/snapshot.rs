@@ -21,6 +21,7 @@
 
 use std::sync::Arc;
 
+use jeton_core::text::format_version::NewerFormat;
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -31,7 +32,6 @@ use super::size::Size;
 use super::state::Parts;
 use super::state::token_table::TokenTable;
 use super::{AccessState, DownloadRecord, State, StateVersion, TokenUse, UnknownStateVersion};
-use crate::text::format_version::NewerFormat;
 
 const MAGIC: &[u8] = b"jeton snapshot 1\n";
 const TAG_PARTS: u8 = 1;

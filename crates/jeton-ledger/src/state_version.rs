@@ -18,9 +18,8 @@
 use std::error::Error;
 use std::fmt;
 
+use jeton_core::text::format_version::NewerFormat;
 use serde::{Deserialize, Serialize};
-
-use crate::text::format_version::NewerFormat;
 
 /// A version of the rules by which nodes apply the log.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]

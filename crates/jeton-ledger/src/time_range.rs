@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::token::{TimeError, UnixSeconds};
+use jeton_core::token::{TimeError, UnixSeconds};
 
 /// How far two clocks may be apart, in seconds, with equality.
 pub const CLOCK_OFFSET_MAX: u64 = 60;

@@ -1,9 +1,9 @@
 //! What the ledger stores of a token: its claims, its uses and the operator's note.
 
+use jeton_core::token::{Claims, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::Note;
-use crate::token::{Claims, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 
 /// What the ledger stores of a token's claims.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]

@@ -1,10 +1,9 @@
 //! What the ledger stores of a user. Pure.
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-
-use crate::text::mail_address::MailAddress;
-use crate::token::UnixSeconds;
 
 /// The settings and history of a user.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

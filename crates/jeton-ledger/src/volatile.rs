@@ -6,6 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use jeton_core::os::clock::Clock;
+use jeton_core::token::{TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken};
+
 use super::{
     AccessChange, CLOCK_OFFSET_MAX, ClockFault, Command, DeviceSpend, DownloadId, DownloadPage,
     DownloadQuery, DownloadRecord, DownloadRule, DownloadRules, Entry, Grant, Issuance, Ledger,
@@ -13,8 +16,6 @@ use super::{
     Revocation, Spend, SpendRefusal, Staleness, Standing, State, StateAt, StateVersion, TimeRange,
     TokenPage, TokenQuery, TokenRecord, TokenUse, Unavailable, Unready,
 };
-use crate::os::clock::Clock;
-use crate::token::{TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken};
 
 /// The state machine behind the [`Ledger`] trait, without durability.
 #[derive(Debug)]

@@ -2,8 +2,8 @@
 //! states, and read each other's snapshots.
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be made fails its test")]
 
-use jeton::ledger::{Command, Entry, Outcome, RequestId, Spend, State, StateVersion, snapshot};
-use jeton::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_ledger::{Command, Entry, Outcome, RequestId, Spend, State, StateVersion, snapshot};
 use sha2::{Digest as _, Sha256};
 
 const BORN: UnixSeconds = UnixSeconds::new(1_800_000_000);

@@ -15,7 +15,7 @@ use std::io::ErrorKind;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use jeton::ledger::log::{
+use jeton_ledger::log::{
     Damage, Disk as _, FileDisk, LedgerId, Log, LogError, LogState, Record, Recovery, SegmentLen,
     Writer,
 };

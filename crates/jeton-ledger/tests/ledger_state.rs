@@ -5,15 +5,15 @@
 use std::collections::{HashMap, HashSet};
 use std::num::NonZeroU32;
 
-use jeton::ledger::{
+use jeton_core::token::{
+    AdminRole, Batch, CLOCK_ALLOWANCE, Claims, KeyId, Lifetime, Nonce, ProfileKind, Purpose,
+    TokenId, UnixSeconds, UseLimit, UserName,
+};
+use jeton_ledger::{
     AccessChange, Command, DownloadId, DownloadRule, DownloadSerial, Entry, IndexGap, Issuance,
     NodeId, Note, Outcome, PublicKeyHash, RequestId, Revocation, RevocationPosition, SERVERS_MAX,
     ServerReport, Spend, SpendRefusal, State, StateVersion, TokenQuery, TokenRecord,
     VERDICT_MEMORY, snapshot, snapshot::SnapshotError,
-};
-use jeton::token::{
-    AdminRole, Batch, CLOCK_ALLOWANCE, Claims, KeyId, Lifetime, Nonce, ProfileKind, Purpose,
-    TokenId, UnixSeconds, UseLimit, UserName,
 };
 use proptest::prelude::*;
 

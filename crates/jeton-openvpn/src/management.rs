@@ -9,14 +9,14 @@ use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
+use jeton_service::base::net::local_socket;
 use socket2::Socket;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
 use super::server::process::ServerProcess;
 use super::server::{ManagementAddress, VpnServer};
-use crate::os::local_socket;
-use crate::token::UnixSeconds;
 
 /// How long the server may be silent. It has one thread, which also runs its scripts.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
@@ -270,9 +270,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Opens a connection to a server that has already said all of `said`.
-    pub(in crate::vpn) fn scripted(
-        said: &str,
-    ) -> (Result<Management, ManagementError>, UnixStream) {
+    pub(crate) fn scripted(said: &str) -> (Result<Management, ManagementError>, UnixStream) {
         let (client, mut server) = UnixStream::pair().unwrap();
         server.write_all(said.as_bytes()).unwrap();
         (Management::greeted(client.into(), || Ok(Some("sesame".to_owned().into()))), server)
@@ -280,7 +278,7 @@ pub(super) mod tests {
 
     #[test]
     fn gives_the_password_and_kills_by_the_listed_id() {
-        let status = include_str!("../../tests/data/openvpn-status-3.log");
+        let status = include_str!("../../../tests/data/openvpn-status-3.log");
         let (open, server) = scripted(&format!(
             "ENTER PASSWORD:SUCCESS: password is correct\r\n>INFO:hello\r\n{status}\
              >CLIENT:ENV,END\r\nERROR: client-kill command failed\r\n"

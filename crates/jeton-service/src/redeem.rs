@@ -2,7 +2,7 @@
 //!
 //! [`Redeemer::redeem`] makes the checks of `docs/reference/token.md`, section *Redemption*, in
 //! that order. A use is spent only after all other checks have passed. A counted profile is delivered
-//! only for a [`Grant`](crate::ledger::Grant). This module does not know HTTP: a request is an
+//! only for a [`Grant`](jeton_ledger::Grant). This module does not know HTTP: a request is an
 //! [`Attempt`].
 
 mod checks;
@@ -22,20 +22,22 @@ use self::key_dates::KeyDates;
 use self::new_device::NewDevice;
 pub use self::refusal::Refusal;
 pub(crate) use self::stops::{NameAdmission, Stops};
-use crate::ca::ClientPublicKey;
-use crate::cache::{CacheSizes, FactsReader, Lookups, RenderedProfiles, VerifiedTokens};
-use crate::issuing::{IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
-use crate::keyring::Keyring;
-use crate::ledger::{
-    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, ProfileBasis,
-    RequestId, Spend, TokenRecord,
+use crate::certificates::ca::ClientPublicKey;
+use crate::certificates::issuing::{
+    IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers,
 };
-use crate::profile::{
+use crate::redeem::cache::{CacheSizes, FactsReader, Lookups, RenderedProfiles, VerifiedTokens};
+use jeton_core::keyring::Keyring;
+use jeton_core::profile::{
     AuthorityId, Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
 };
-use crate::token::{
+use jeton_core::token::{
     Claims, KeyPurpose, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName,
     VerifiedToken, VerifyError,
+};
+use jeton_ledger::{
+    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, ProfileBasis,
+    RequestId, Spend, TokenRecord,
 };
 
 /// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.
@@ -377,7 +379,7 @@ impl Redeemer {
     ///
     /// # Errors
     ///
-    /// As [`token::verify`](crate::token::verify()).
+    /// As [`token::verify`](jeton_core::token::verify()).
     pub fn verify(&self, text: &str) -> Result<Arc<VerifiedToken>, VerifyError> {
         self.tokens.verify(text, &self.keys.load(), |_| true)
     }
@@ -484,16 +486,17 @@ mod tests {
     use std::num::NonZeroU32;
     use std::sync::atomic::{AtomicU32, Ordering};
 
-    use super::*;
-    use crate::ledger::volatile::VolatileLedger;
-    use crate::ledger::{
-        LedgerError, ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
-    };
-    use crate::os::clock::ManualClock;
-    use crate::profile::fake::FakeProfiles;
-    use crate::token::{
+    use jeton_core::os::clock::ManualClock;
+    use jeton_core::token::{
         AdminRole, Batch, KeyPurpose, Lifetime, Nonce, SigningKey, TrustedKey, sign,
     };
+    use jeton_ledger::volatile::VolatileLedger;
+    use jeton_ledger::{
+        LedgerError, ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
+    };
+
+    use super::*;
+    use crate::redeem::fake_profiles::FakeProfiles;
 
     const NOW: u64 = 1_790_000_000;
 

@@ -7,6 +7,15 @@ use std::net::SocketAddr;
 
 use clap::builder::PossibleValue;
 use clap::{ValueEnum, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::random;
+use jeton_core::token::{AdminRole, KeyPurpose, NewUserName, Token, UnixSeconds, url};
+use jeton_service::base::humanize::local_time;
+use jeton_service::mint;
+use jeton_service::mint::expiry::Expiry;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
 use serde_json::{Value, json};
 
 use crate::cli::global::Global;
@@ -15,15 +24,6 @@ use crate::cli::terminal::format::LinkFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
 use crate::client::login_name;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint;
-use crate::mint::expiry::Expiry;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::random;
-use crate::token::{AdminRole, KeyPurpose, NewUserName, Token, UnixSeconds, url};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -202,8 +202,9 @@ impl SignIn {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::{Lifetime, Purpose, SigningKey, UntrustedToken};
+
     use super::*;
-    use crate::token::{Lifetime, Purpose, SigningKey, UntrustedToken};
 
     const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
 

@@ -1,9 +1,9 @@
 //! `jeton completions`: prints shell completions.
 
 use clap_complete::Shell;
+use jeton_core::failure::Failure;
 
 use crate::cli::terminal::output;
-use crate::failure::Failure;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -5,19 +5,19 @@ use std::thread;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_core::text::plain_text::one_line;
+use jeton_service::node::config::{Config, EXAMPLE, Environment};
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::config::{Config, EXAMPLE, Environment};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::os::clock::SystemClock;
-use crate::problem::Problem;
 use crate::setup::check::{self, Use};
 use crate::setup::grant::{Granting, grant};
-use crate::text::plain_text::one_line;
 
 /// Check the configuration, print an example, or grant file access
 #[derive(Args, Debug)]

@@ -4,18 +4,18 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::text::encoding;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::base::api::enforcement::{DesiredState, DesiredStateQuery};
+use jeton_service::enforce::{CrlWriter, EnforcementSettings, StateSource, open_untrusted};
 use parking_lot::Mutex;
 
-use crate::api::enforcement::{DesiredState, DesiredStateQuery};
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::client::public::PublicClient;
-use crate::failure::Failure;
-use crate::os::input;
-use crate::text::encoding;
-use crate::token::url::PublicUrl;
-use crate::vpn::enforce::{CrlWriter, EnforcementSettings, StateSource, open_untrusted};
 
 const EXAMPLES: &str = "\
 Examples:

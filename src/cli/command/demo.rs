@@ -5,18 +5,18 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::text::shell;
+use jeton_service::mint::Minted;
+use jeton_service::node::signals::{Hangup, Signals};
+use jeton_service::node::{Node, logging, process};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::mint::Minted;
-use crate::node::signals::{Hangup, Signals};
-use crate::node::{Node, logging, process};
-use crate::os::clock::SystemClock;
 use crate::setup::demo::{PORT, address, free, link_for_alice, load_config, public_url, temp_dir};
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{self, Front, MintingKey, Plan, Vpn};
-use crate::text::shell;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -5,17 +5,17 @@ use std::path::PathBuf;
 
 use anstyle::{AnsiColor, Style};
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, ConfigError, Environment};
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::config::{Config, ConfigError, Environment};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::setup::doctor::{self, CheckResult, DoctorCheck};
-use crate::vpn::server::VpnServer;
 
 const EXAMPLES: &str = "\
 Examples:

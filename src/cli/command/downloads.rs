@@ -3,9 +3,14 @@
 use std::collections::BTreeMap;
 use std::iter::once;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::profile::DownloadName;
+use jeton_core::token::{Batch, UserName};
+use jeton_service::base::api::downloads::{DownloadInfo, DownloadList};
+use jeton_service::mint::expiry::Expiry;
 use serde_json::Value;
 
-use crate::api::downloads::{DownloadInfo, DownloadList};
 use crate::cli::command::{list, revoke};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
@@ -14,11 +19,6 @@ use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::Table;
 use crate::client::query::DownloadFilter;
 use crate::client::{AdminClient, ClientError};
-use crate::failure::Failure;
-use crate::mint::expiry::Expiry;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::profile::DownloadName;
-use crate::token::{Batch, UserName};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -250,14 +250,15 @@ fn for_programs(downloads: &[DownloadInfo]) -> Table {
 mod tests {
     use std::fs;
 
+    use jeton_core::token::UnixSeconds;
+    use jeton_service::mint::Order;
+    use jeton_service::mint::bulk::orders_csv;
+    use jeton_service::mint::order_check::OrderCheck;
+    use jeton_service::mint::permission::Permissions;
+    use jeton_service::mint::samples::order;
+
     use super::*;
     use crate::client::fake_node::FakeNode;
-    use crate::mint::Order;
-    use crate::mint::bulk::orders_csv;
-    use crate::mint::order_check::OrderCheck;
-    use crate::mint::permission::Permissions;
-    use crate::mint::tests::order;
-    use crate::token::UnixSeconds;
 
     const FIRST: &str = r#"{"downloads":[{"download":"AQEBAQICAgICAgICAgICAg/2","user":"alice",
         "profile_type":"user-locked","made_at":"2026-11-23T12:00:00Z","not_after":"2027-11-23T12:00:00Z",
@@ -304,8 +305,9 @@ mod tests {
         let file = temp.path().join("expiring.csv");
         fs::write(&file, csv).unwrap();
         let check = OrderCheck::offline(Permissions::Unknown);
-        let order_for = |user: &crate::token::NewUserName| order(user.name().as_str());
-        let (options, now) = (crate::mint::bulk::TableOptions::default(), UnixSeconds::new(9));
+        let order_for = |user: &jeton_core::token::NewUserName| order(user.name().as_str());
+        let (options, now) =
+            (jeton_service::mint::bulk::TableOptions::default(), UnixSeconds::new(9));
         let orders = orders_csv::read(&file, &options, order_for, &check, now).unwrap();
         assert!(orders.other_columns.is_empty(), "{:?}", orders.other_columns);
         let fields = |order: &Order| {

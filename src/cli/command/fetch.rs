@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
 
 use crate::cli::pasted;
 use crate::cli::terminal::output;
 use crate::client::fetch::{fetch, file_name};
-use crate::failure::Failure;
 
 const EXAMPLES: &str = "\
 Examples:

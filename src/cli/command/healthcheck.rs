@@ -3,21 +3,21 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::input;
+use jeton_core::problem::Problem;
+use jeton_openvpn::findings::VpnFinding;
+use jeton_service::base::net::tls;
+use jeton_service::node::config::Config;
+use jeton_service::node::opening;
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::health::{ProxyHeader, ask, local};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::net::tls;
-use crate::node::opening;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::input;
-use crate::problem::Problem;
 use crate::setup::check::vpn;
-use crate::vpn::findings::VpnFinding;
 
 const EXAMPLES: &str = "\
 Examples:

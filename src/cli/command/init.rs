@@ -3,18 +3,18 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::SystemClock;
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{
     Front, MintingKey, Plan, Vpn, admin_beside, create, listen, next_steps,
 };
 use crate::setup::openvpn_server::{self, ServerSearch};
-use crate::token::url::PublicUrl;
 
 const EXAMPLES: &str = "\
 Examples:

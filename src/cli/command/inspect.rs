@@ -3,9 +3,18 @@
 use std::path::PathBuf;
 
 use clap::ValueHint;
+use jeton_core::failure::Failure;
+use jeton_core::keyring::Keyring;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::{
+    Claims, KeyId, Purpose, TimeError, UnixSeconds, UntrustedToken, VerifyError, verify,
+};
+use jeton_service::base::api::inspection::{Forecast, Would};
+use jeton_service::base::humanize::{Moment, local_time};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
 use serde_json::{Value, json};
 
-use crate::api::inspection::{Forecast, Would};
 use crate::cli::global::Global;
 use crate::cli::pasted;
 use crate::cli::terminal::facts::Facts;
@@ -14,15 +23,6 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
 use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::{Moment, local_time};
-use crate::keyring::Keyring;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::{
-    Claims, KeyId, Purpose, TimeError, UnixSeconds, UntrustedToken, VerifyError, verify,
-};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -233,8 +233,9 @@ fn describe(forecast: &Forecast) -> String {
 
 #[cfg(test)]
 mod tests {
+    use jeton_service::mint::samples::{mint, order};
+
     use super::*;
-    use crate::mint::tests::{mint, order};
 
     const ISSUED_AT: UnixSeconds = UnixSeconds::new(1_795_435_200);
 

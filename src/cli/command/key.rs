@@ -2,19 +2,19 @@
 
 use clap::builder::PossibleValue;
 use clap::{Subcommand, ValueEnum};
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{self, KeyringError};
+use jeton_core::os::random;
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+use jeton_service::mint::signing::key_files::{self, KeyFile, Place};
+use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
+use jeton_service::node::config::Keys;
 use serde_json::Value;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
-use crate::config::Keys;
-use crate::failure::Failure;
-use crate::keyring::{self, KeyringError};
-use crate::mint::signing::key_files::{self, KeyFile, Place};
-use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
-use crate::os::random;
-use crate::token::{KeyId, KeyPurpose, SigningKey};
 
 const EXAMPLES: &str = "\
 Examples:

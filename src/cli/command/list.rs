@@ -3,8 +3,14 @@
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::processors;
+use jeton_core::text::counted;
+use jeton_core::token::{Batch, ProfileKind, UserName};
+use jeton_ledger::{StateFilter, TokenState};
+use jeton_service::base::api::tokens::{TokenInfo, TokenList};
+use jeton_service::base::humanize::local_time;
 
-use crate::api::tokens::{TokenInfo, TokenList};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ListFormat;
@@ -12,11 +18,6 @@ use crate::cli::terminal::table::{Table, TableParts};
 use crate::cli::terminal::{output, progress};
 use crate::client::query::TokenFilter;
 use crate::client::{AdminClient, ClientError};
-use crate::failure::Failure;
-use crate::humanize::{counted, local_time};
-use crate::ledger::{StateFilter, TokenState};
-use crate::os::processors;
-use crate::token::{Batch, ProfileKind, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

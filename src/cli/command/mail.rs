@@ -1,18 +1,18 @@
 //! `jeton mail test`: tries `[mail]`, and names what is wrong with it.
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::random;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::Nonce;
+use jeton_service::mail::settings::{Carrier, Security};
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::failure::Failure;
-use crate::mail::settings::{Carrier, Security};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::random;
-use crate::text::mail_address::MailAddress;
-use crate::token::Nonce;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueHint;
 use clap_mangen::Man;
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_service::node::config::EXAMPLE;
 
 use crate::cli::terminal::output;
-use crate::config::EXAMPLE;
-use crate::failure::Failure;
-use crate::os::{durable, input};
 
 const EXAMPLES: &str = "\
 Examples:

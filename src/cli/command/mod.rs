@@ -33,9 +33,9 @@ mod status;
 mod user;
 
 use clap::Subcommand;
+use jeton_core::failure::Failure;
 
 use crate::cli::global::Global;
-use crate::failure::Failure;
 
 #[derive(Subcommand)]
 pub(crate) enum CliCommand {

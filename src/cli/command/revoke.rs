@@ -4,11 +4,21 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{slice, thread};
 
+use jeton_core::failure::Failure;
+use jeton_core::keyring::Keyring;
+use jeton_core::os::clock::{Clock, SystemClock};
+use jeton_core::problem::Problem;
+use jeton_core::profile::DownloadName;
+use jeton_core::text::counted;
+use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
+use jeton_service::base::api::revocations::{
+    NewRevocation, RevocationInfo, RevokeDownload, RevokeUser,
+};
+use jeton_service::base::api::servers::ServerConfirmation;
+use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 
 use super::user::block::unendable;
-use crate::api::revocations::{NewRevocation, RevocationInfo, RevokeDownload, RevokeUser};
-use crate::api::servers::ServerConfirmation;
 use crate::cli::confirmation::{self, WaitArgs};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
@@ -17,16 +27,8 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table;
 use crate::client::AdminClient;
-use crate::client::access::ways_in;
+use crate::client::blocks::ways_in;
 use crate::client::typos::{alike_warning, kind_and_id, unmatched_warning};
-use crate::config::ProfilesConfig;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::keyring::Keyring;
-use crate::os::clock::{Clock, SystemClock};
-use crate::problem::Problem;
-use crate::profile::DownloadName;
-use crate::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -354,11 +356,12 @@ fn own_key(id: KeyId) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::keyring::write_new;
+    use jeton_core::os::clock::ManualClock;
+    use jeton_core::token::{KeyPurpose, SigningKey};
+    use jeton_service::mint::samples::{mint, order};
+
     use super::*;
-    use crate::keyring::write_new;
-    use crate::mint::tests::{mint, order};
-    use crate::os::clock::ManualClock;
-    use crate::token::{KeyPurpose, SigningKey};
 
     fn trusted_key() -> (tempfile::TempDir, SigningKey) {
         let temp = tempfile::tempdir().unwrap();

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_ledger::raft::{Identity, IdentityError};
+use jeton_service::node::config::Config;
+use jeton_service::node::process::{check_user, runtime};
+use jeton_service::node::signals::{Hangup, Signals};
+use jeton_service::node::{Node, logging, opening};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::ledger::raft::{Identity, IdentityError};
-use crate::node::process::{check_user, runtime};
-use crate::node::signals::{Hangup, Signals};
-use crate::node::{Node, logging, opening};
 
 const LOG_TARGET: &str = "jeton::cli::command::serve";
 

@@ -3,21 +3,21 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_core::text::plain_text::without_steering;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::doctor;
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::setup::doctor::CheckResult;
 use crate::setup::guided::{
     AcmeOptions, CertificateChoice, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
 };
 use crate::setup::layout::Layout;
 use crate::setup::staging;
-use crate::text::plain_text::without_steering;
-use crate::token::url::PublicUrl;
 
 const EXAMPLES: &str = "\
 Examples:

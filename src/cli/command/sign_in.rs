@@ -3,21 +3,21 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::visible_json;
+use jeton_service::base::api::sign_in::SignInTestResult;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
+use jeton_service::sign_in::{SignInSettings, user_callback};
 use serde::Serialize;
 use url::Url;
 
-use crate::api::sign_in::SignInTestResult;
 use crate::cli::global::Global;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::setup::sign_in;
-use crate::sign_in::{SignInSettings, user_callback};
-use crate::text::plain_text::visible_json;
 
 const EXAMPLES: &str = "\
 Examples:

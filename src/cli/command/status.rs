@@ -1,16 +1,16 @@
 //! `jeton status`: the service, its VPN servers, its users and all problems, on one screen.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_service::base::api::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_service::base::api::servers::ServerState;
 
-use crate::api::people::{Overview, ProblemInfo, ServerOverview};
-use crate::api::servers::ServerState;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
-use crate::failure::Failure;
-use crate::humanize::counted;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -3,8 +3,7 @@
 use std::fmt::Write as _;
 
 use anstyle::Style;
-
-use crate::text::plain_text::without_steering;
+use jeton_core::text::plain_text::without_steering;
 
 /// Labels and values; the values are aligned.
 #[derive(Default)]

@@ -7,12 +7,12 @@ use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::os::fd::AsFd as _;
 
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use serde::Serialize;
 
 use super::format::ChangeFormat;
 use super::table;
-use crate::failure::Failure;
-use crate::problem::Problem;
 
 /// Writes a result, which ends with a line feed, to stdout. A closed pipe, as after `| head`, is
 /// not an error.

@@ -2,9 +2,8 @@
 
 use anstream::stream::RawStream;
 use anstream::{AutoStream, ColorChoice};
-
-use crate::failure::Failure;
-use crate::text::qr::QrDrawing;
+use jeton_core::failure::Failure;
+use jeton_service::base::qr::QrDrawing;
 
 /// Draws `link` as a QR code to write to `stream`.
 ///

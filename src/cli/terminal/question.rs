@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write as _};
 
-use crate::failure::Failure;
+use jeton_core::failure::Failure;
 
 /// Returns `true` if someone can see a question and answer it.
 pub(crate) fn is_possible() -> bool {

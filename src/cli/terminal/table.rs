@@ -4,14 +4,14 @@ use std::borrow::Cow;
 use std::{iter, mem};
 
 use anstyle::Style;
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::{visible_json, without_steering};
+use jeton_core::token::UseLimit;
+use jeton_service::base::cell::as_text;
 use serde::ser::{Serialize, Serializer};
 use serde_json::Value;
 
 use super::format::ListFormat;
-use crate::failure::Failure;
-use crate::text::cell::as_text;
-use crate::text::plain_text::{visible_json, without_steering};
-use crate::token::UseLimit;
 
 /// The blanks between two columns.
 const GAP: usize = 2;

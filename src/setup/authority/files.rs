@@ -3,15 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_access::check_writers;
+use jeton_core::os::{durable, input};
+use jeton_core::token::UnixSeconds;
+use jeton_service::certificates::ca::{CaError, CertificateAuthority, CertificateChain};
+use jeton_service::mint::signing::passphrase::Passphrase;
+use jeton_service::node::config::{Config, ConfigError, ProfilesConfig};
 use rustix::process::geteuid;
-
-use crate::ca::{CaError, CertificateAuthority, CertificateChain};
-use crate::config::{Config, ConfigError, ProfilesConfig};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::Passphrase;
-use crate::os::file_access::check_writers;
-use crate::os::{durable, input};
-use crate::token::UnixSeconds;
 
 /// The names of the files.
 pub(crate) const CERTIFICATE: &str = "ca.crt";

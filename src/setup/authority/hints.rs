@@ -3,11 +3,11 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use crate::ca::CaError;
-use crate::failure::Failure;
-use crate::keyring::{KeyFileError, KeyringError};
-use crate::os::durable;
-use crate::text::shell;
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{KeyFileError, KeyringError};
+use jeton_core::os::durable;
+use jeton_core::text::shell;
+use jeton_service::certificates::ca::CaError;
 
 /// The ways to go on if the CA of a PKI cannot certify jeton's CA.
 const WITHOUT_THIS_CA: &str = "create a second root CA with `jeton ca new --dir DIR`, append \

@@ -7,13 +7,14 @@ pub(crate) mod renewal;
 
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{Encryption, encode_any_private};
+use jeton_core::token::UnixSeconds;
+use jeton_service::certificates::ca::{AuthorityName, NAME_LEN_MAX, NewAuthority};
+
 use self::files::KEY;
 use self::parent::Parent;
-use crate::ca::{AuthorityName, NAME_LEN_MAX, NewAuthority};
-use crate::failure::Failure;
-use crate::keyring::{Encryption, encode_any_private};
 use crate::setup::staging::Staging;
-use crate::token::UnixSeconds;
 
 const DAY: u64 = 24 * 60 * 60;
 

@@ -2,13 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UnixSeconds;
+use jeton_openvpn::pki::{ca_certificate_file, ca_key_file};
+use jeton_service::certificates::ca::{CertificateAuthority, CertificateChain, read_pem};
+use jeton_service::mint::signing::passphrase::Passphrase;
 use zeroize::Zeroizing;
-
-use crate::ca::{CertificateAuthority, CertificateChain, read_pem};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::Passphrase;
-use crate::token::UnixSeconds;
-use crate::vpn::pki::{ca_certificate_file, ca_key_file};
 
 /// The CA of a PKI, with its key.
 pub(crate) struct Parent {

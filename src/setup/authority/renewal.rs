@@ -2,12 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UnixSeconds;
+use jeton_service::certificates::ca::{self, CaError, CertificateChain};
+use jeton_service::mint::signing::passphrase::Passphrase;
+
 use super::files::AuthorityFiles;
 use super::parent::Parent;
-use crate::ca::{self, CaError, CertificateChain};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::Passphrase;
-use crate::token::UnixSeconds;
 
 /// Has `parent`, or a root itself, sign a certificate in place of `old`. Returns the new chain, and
 /// the file in which the old chain is kept.

@@ -4,12 +4,12 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::config::{Config, ProfilesConfig};
-use crate::os::account::Account;
-use crate::os::file_access::{check_writers, is_readable_by_others};
-use crate::problem::Problem;
-use crate::text::shell;
-use crate::vpn::server::VpnServer;
+use jeton_core::os::account::Account;
+use jeton_core::os::file_access::{check_writers, is_readable_by_others};
+use jeton_core::problem::Problem;
+use jeton_core::text::shell;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::node::config::{Config, ProfilesConfig};
 
 /// Returns the warnings: one for all files with private keys that others can read, and one for each
 /// place where others can change what goes into profiles.
@@ -102,8 +102,9 @@ mod tests {
     use std::fs::Permissions;
     use std::os::unix::fs::PermissionsExt as _;
 
+    use jeton_service::node::config::Environment;
+
     use super::*;
-    use crate::config::Environment;
 
     fn mode(path: &Path, mode: u32) {
         fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();

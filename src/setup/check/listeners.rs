@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use crate::config::Config;
-use crate::problem::Problem;
+use jeton_core::problem::Problem;
+use jeton_service::node::config::Config;
 
 /// Returns a fault for each listener that collides with an earlier listener.
 pub(super) fn collisions(config: &Config) -> Vec<Problem> {
@@ -42,8 +42,9 @@ fn covers(bound: IpAddr, address: IpAddr) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use jeton_service::node::config::Environment;
+
     use super::*;
-    use crate::config::Environment;
 
     #[test]
     fn listeners_collide_only_on_a_shared_address() {

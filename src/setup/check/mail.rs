@@ -1,7 +1,7 @@
 //! `[mail]`, as far as it can be checked without a connection.
 
-use crate::config::Config;
-use crate::problem::{Level, Problem, Topic};
+use jeton_core::problem::{Level, Problem, Topic};
+use jeton_service::node::config::Config;
 
 pub(super) fn problems(config: &Config) -> Vec<Problem> {
     let Some(mail) = &config.mail else { return Vec::new() };

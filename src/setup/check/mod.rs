@@ -12,24 +12,24 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use clap::ValueEnum;
+use jeton_core::keyring::{self, KeyFileError, Keyring, KeyringError, SigningKeys};
+use jeton_core::os::clock::Clock;
+use jeton_core::os::{file_access, input};
+use jeton_core::problem::{Level, Problem, Topic};
+use jeton_core::profile::ProfileError;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::text::shell;
+use jeton_core::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
+use jeton_ledger::raft::{self, Identity, OpenError};
+use jeton_openvpn::findings::{FindingName, VpnFinding};
+use jeton_service::certificates::acme;
+use jeton_service::certificates::ca::{CaError, CertificateAuthority};
+use jeton_service::listeners::cluster::Authority;
+use jeton_service::node::config::{Config, ConfigFault, ProfilesConfig, Public, source};
+use jeton_service::node::{audit_target, opening};
 use rustix::fs::{Access, access};
 
-use crate::acme;
-use crate::ca::{CaError, CertificateAuthority};
-use crate::cluster::Authority;
-use crate::config::{Config, ConfigFault, ProfilesConfig, Public, source};
-use crate::keyring::{self, KeyFileError, Keyring, KeyringError, SigningKeys};
-use crate::ledger::raft::{self, Identity, OpenError};
-use crate::node::{audit_target, opening};
-use crate::os::clock::Clock;
-use crate::os::{file_access, input};
-use crate::problem::{Level, Problem, Topic};
-use crate::profile::ProfileError;
 use crate::setup::{openvpn_server, sign_in};
-use crate::text::plain_text::error_chain;
-use crate::text::shell;
-use crate::token::{KeyPurpose, TrustedKeys as _, UnixSeconds};
-use crate::vpn::findings::{FindingName, VpnFinding};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Use {

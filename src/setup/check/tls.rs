@@ -2,15 +2,14 @@
 
 use std::path::Path;
 
+use jeton_core::os::input;
+use jeton_core::problem::Problem;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
+use jeton_service::base::net::tls::{fault_of_file, parse_key, read_chain};
 use rustls::crypto::aws_lc_rs;
 use rustls::sign::CertifiedKey;
-
-use crate::net::tls::{fault_of_file, parse_key, read_chain};
-use crate::os::input;
-use crate::problem::Problem;
-use crate::text::plain_text::error_chain;
-use crate::token::UnixSeconds;
-use crate::x509::Certificate;
 
 /// Returns the faults of the certificate in `cert` and its key in `key`: a file cannot be read, they
 /// do not match, or clients of `host` refuse the certificate now.

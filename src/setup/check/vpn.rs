@@ -4,17 +4,17 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
+use jeton_core::keyring::SigningKeys;
+use jeton_core::token::UnixSeconds;
+use jeton_openvpn::findings::{FindingName, Sampling, VpnFinding, published_path};
+use jeton_service::base::api::node::NodeFindings;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
+use jeton_service::node::vpn_watch::examine;
 use rustix::process::geteuid;
 
-use crate::api::node::NodeFindings;
 use crate::client::AdminClient;
-use crate::config::Config;
-use crate::keyring::SigningKeys;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::node::vpn_watch::examine;
 use crate::setup::grant::{Lack, lacks};
-use crate::token::UnixSeconds;
-use crate::vpn::findings::{FindingName, Sampling, VpnFinding, published_path};
 
 /// How long to wait for the node. A node that hangs must not hold up the check of its files.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);

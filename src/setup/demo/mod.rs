@@ -8,16 +8,15 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::random;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{Lifetime, NewUserName, ProfileKind, SigningKey, UseLimit};
+use jeton_service::mint::{Minted, Minter, Order};
+use jeton_service::node::Node;
+use jeton_service::node::config::{Config, Environment};
 use tempfile::TempDir;
-
-use crate::config::{Config, Environment};
-use crate::failure::Failure;
-use crate::mint::{Minted, Minter, Order};
-use crate::node::Node;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::random;
-use crate::token::url::PublicUrl;
-use crate::token::{Lifetime, NewUserName, ProfileKind, SigningKey, UseLimit};
 
 /// The preferred port.
 pub(crate) const PORT: u16 = 8443;

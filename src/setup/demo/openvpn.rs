@@ -3,10 +3,10 @@
 
 use std::fmt::Write as _;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::random;
 use zeroize::Zeroizing;
 
-use crate::failure::Failure;
-use crate::os::random;
 use crate::setup::staging::Staging;
 
 /// Writes `server.conf`, `client-template.txt` and `tls-crypt.key` into `dir`, beside the directory

@@ -5,16 +5,16 @@
 
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::random;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::params::certificate_params;
 use rcgen::{
     BasicConstraints, CertificateRevocationListParams, CertifiedIssuer, ExtendedKeyUsagePurpose,
     IsCa, KeyIdMethod, KeyPair, KeyUsagePurpose, RevokedCertParams, SerialNumber, date_time_ymd,
 };
 
-use crate::ca::params::certificate_params;
-use crate::failure::Failure;
-use crate::os::random;
 use crate::setup::staging::Staging;
-use crate::token::UnixSeconds;
 
 const DAY: u64 = 24 * 60 * 60;
 

@@ -1,10 +1,9 @@
 //! One line of the doctor's report.
 
+use jeton_core::failure::Failure;
+use jeton_core::problem::{Level, Problem, Topic};
+use jeton_core::text::plain_text::one_line;
 use serde::Serialize;
-
-use crate::failure::Failure;
-use crate::problem::{Level, Problem, Topic};
-use crate::text::plain_text::one_line;
 
 /// How a check ended.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]

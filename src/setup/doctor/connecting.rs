@@ -4,11 +4,12 @@
 
 use std::time::Duration;
 
+use jeton_openvpn::probe::routes::{self, Locality, RouteAttempt, SILENCE, VpnRoute};
+use jeton_openvpn::probe::{Handshake, Probe};
+use jeton_openvpn::server::{ConfigLine, VpnServer};
+
 use super::check::CheckResult::{Fault, NotTested, Warning};
 use super::check::{CheckResult, DoctorCheck};
-use crate::vpn::probe::routes::{self, Locality, RouteAttempt, SILENCE, VpnRoute};
-use crate::vpn::probe::{Handshake, Probe};
-use crate::vpn::server::{ConfigLine, VpnServer};
 
 /// The remedy for a refusal whose reason the client does not learn.
 pub(super) const SEE_LOG: &str = "the log of the VPN server has the reason";

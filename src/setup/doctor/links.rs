@@ -4,6 +4,13 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use jeton_core::os::input;
+use jeton_core::token::url::{PublicUrl, REST_PATH};
+use jeton_core::token::{Token, UnixSeconds};
+use jeton_openvpn::probe::routes;
+use jeton_service::base::net::https_client;
+use jeton_service::base::net::trusted_roots;
+use jeton_service::node::config::Config;
 use rustls::CertificateError;
 use ureq::Agent;
 use ureq::tls::TlsConfig;
@@ -12,13 +19,6 @@ use zeroize::Zeroizing;
 use super::check::CheckResult::{Fault, NotTested, Warning};
 use super::check::{CheckResult, DoctorCheck};
 use crate::client::health::{self, ProxyHeader};
-use crate::config::Config;
-use crate::net::https_client;
-use crate::net::trusted_roots;
-use crate::os::input;
-use crate::token::url::{PublicUrl, REST_PATH};
-use crate::token::{Token, UnixSeconds};
-use crate::vpn::probe::routes;
 
 /// How long a name and a connection may take, each.
 const CONNECTING: Duration = Duration::from_secs(2);

@@ -19,9 +19,9 @@ use std::fs::{File, TryLockError};
 use std::path::Path;
 use std::time::Duration;
 
+use jeton_openvpn::probe::{self, Probe, routes};
 use zeroize::Zeroizing;
 
-use crate::vpn::probe::{self, Probe, routes};
 use check::CheckResult::{Fault, NotTested, Warning};
 pub(crate) use check::{CheckResult, DoctorCheck};
 use connecting::{Connecting, ProfileOwner};
@@ -29,17 +29,18 @@ use links::LinkClient;
 pub(crate) use links::is_reached;
 use supply::Supply;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::input;
+use jeton_core::profile::{self, Clients, Rule, Subject};
+use jeton_core::token::SigningKey;
+use jeton_openvpn::findings::{self, ServerInspection};
+use jeton_openvpn::server::VpnServer;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, ProfilesConfig, source};
+
 use super::check::{Use, node_problems, vpn as check_vpn};
 use crate::client::AdminClient;
-use crate::config::{Config, ProfilesConfig, source};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::input;
-use crate::profile::{self, Clients, Rule, Subject};
-use crate::token::SigningKey;
-use crate::vpn::findings::{self, ServerInspection};
-use crate::vpn::server::VpnServer;
 
 /// How long to wait for another run, whose revocation would cover the devices of this run.
 const OTHER_RUN: Duration = Duration::from_secs(20);

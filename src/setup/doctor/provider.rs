@@ -1,8 +1,9 @@
 //! Whether the sign-in provider answers.
 
+use jeton_service::node::config::Config;
+
 use super::check::{CheckResult, DoctorCheck};
 use crate::client::AdminClient;
-use crate::config::Config;
 use crate::setup::sign_in;
 
 const NAME: &str = "sign-in";

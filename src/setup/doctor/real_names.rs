@@ -3,17 +3,18 @@
 //! A `tls-verify` script may admit only listed names, which is fine. It may also limit the depth of
 //! the chain, or look up the serial number, and then no device of jeton connects.
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::profile::{Download, DownloadName, UseNumber};
+use jeton_core::token::{KeyId, Nonce, ProfileKind, UserName};
+use jeton_ledger::TimeRange;
+use jeton_openvpn::findings::Sampling;
+use jeton_openvpn::probe::Probe;
+use jeton_service::certificates::issuing::ProbeCertificate;
+use jeton_service::node::config::{Config, source};
+use jeton_service::node::opening;
+use jeton_service::node::vpn_watch::examine_source;
+
 use crate::client::AdminClient;
-use crate::config::{Config, source};
-use crate::issuing::ProbeCertificate;
-use crate::ledger::TimeRange;
-use crate::node::opening;
-use crate::node::vpn_watch::examine_source;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::profile::{Download, DownloadName, UseNumber};
-use crate::token::{KeyId, Nonce, ProfileKind, UserName};
-use crate::vpn::findings::Sampling;
-use crate::vpn::probe::Probe;
 
 /// The most users whose names are tried.
 const USERS_MAX: usize = 7;

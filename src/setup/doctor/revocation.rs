@@ -6,17 +6,18 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_openvpn::probe::Probe;
+use jeton_openvpn::probe::routes::{self, ControlledAttempt, RevocationProof, VpnRoute, wait};
+use jeton_service::base::api::revocations::NewRevocation;
+
 use super::check::CheckResult::{Fault, NotTested};
 use super::check::{CheckResult, DoctorCheck};
 use super::connecting::Connecting;
 use super::supply::Supply;
-use crate::api::revocations::NewRevocation;
 use crate::client::{AdminClient, confirmation};
-use crate::failure::Failure;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::{UnixSeconds, UserName};
-use crate::vpn::probe::Probe;
-use crate::vpn::probe::routes::{self, ControlledAttempt, RevocationProof, VpnRoute, wait};
 
 pub(super) const NAME: &str = "revocation";
 

@@ -1,20 +1,21 @@
 //! Where the doctor gets the profiles that it tries.
 
+use jeton_core::failure::Failure;
+use jeton_core::os::random;
+use jeton_core::profile::{Download, DownloadName, Profile, ProfileSource, UseNumber};
+use jeton_core::token::{
+    self, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey,
+    UnixSeconds, UseLimit, UserName,
+};
+use jeton_openvpn::probe::Probe;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::signing::signing_key;
+use jeton_service::node::config::Config;
+
 use super::check::CheckResult::Fault;
 use super::check::DoctorCheck;
 use super::links::LinkClient;
 use crate::client::AdminClient;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::signing::signing_key;
-use crate::os::random;
-use crate::profile::{Download, DownloadName, Profile, ProfileSource, UseNumber};
-use crate::token::{
-    self, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey,
-    UnixSeconds, UseLimit, UserName,
-};
-use crate::vpn::probe::Probe;
 
 /// How long a link of the doctor is valid, in seconds. No one else sees it.
 const LINK_LIFETIME: u32 = 60;

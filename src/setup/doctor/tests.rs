@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
+use jeton_core::problem::{Problem, Topic};
+use jeton_openvpn::probe::Handshake::{self, Dropped, Silent, Unresolved};
+use jeton_openvpn::probe::Probe;
+use jeton_openvpn::probe::routes::Locality::{self, Elsewhere, Loopback, ThisMachine};
+use jeton_openvpn::probe::routes::{self, ControlledAttempt, RouteAttempt};
+use jeton_openvpn::server::VpnServer;
+
 use super::check::CheckResult::{Fault, NotTested, Ok as Passes, Warning};
 use super::check::{CheckResult, DoctorCheck};
 use super::connecting::{Connecting, ProfileOwner};
 use super::{lint, revocation};
-use crate::problem::{Problem, Topic};
-use crate::vpn::probe::Handshake::{self, Dropped, Silent, Unresolved};
-use crate::vpn::probe::Probe;
-use crate::vpn::probe::routes::Locality::{self, Elsewhere, Loopback, ThisMachine};
-use crate::vpn::probe::routes::{self, ControlledAttempt, RouteAttempt};
-use crate::vpn::server::VpnServer;
 
 const PASSED: Handshake = Handshake::Passed(Duration::ZERO);
 const REFUSED: Handshake = Handshake::Refused(None);

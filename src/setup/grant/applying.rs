@@ -5,16 +5,17 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::account::Account;
+use jeton_core::os::file_access::check_writers;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_service::node::config::Config;
+
 use super::copying::CopyStore;
 use super::needs::Need;
 use super::plan::GrantPlan;
 use super::reach::{Unreachable, reach};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::os::account::Account;
-use crate::os::file_access::check_writers;
-use crate::problem::Problem;
 
 const NEEDS_ACL: &str = "run this as root, on a file system with access control lists; or have a \
                          group of the service's user own the files, with mode 640";

@@ -9,12 +9,13 @@ use std::fs::{self, Metadata};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::account::Account;
+use jeton_core::os::acl::{self, Acl, ENTER, READ, WRITE};
+use jeton_core::os::file_access::STICKY;
+use jeton_core::os::{durable, input};
+
 use super::reach::{directories_to, reach};
 use super::secrets::{ServerSecrets, has_key};
-use crate::os::account::Account;
-use crate::os::acl::{self, Acl, ENTER, READ, WRITE};
-use crate::os::file_access::STICKY;
-use crate::os::{durable, input};
 
 /// How many levels of directories are searched for keys. easy-rsa's revoked keys are five levels
 /// below `/etc/openvpn`.

@@ -7,13 +7,13 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::acl::{Acl, READ};
+use jeton_core::os::file_access::check_writers;
+use jeton_core::os::{copies, durable, input};
+use jeton_service::node::config::Config;
 use rustix::fs::{Access, access};
 
 use super::reach::OpenEntry;
-use crate::config::Config;
-use crate::os::acl::{Acl, READ};
-use crate::os::file_access::check_writers;
-use crate::os::{copies, durable, input};
 
 /// The mode of a directory that is copied as a whole, and of one that only leads to a copy.
 const LISTED: u32 = 0o755;

@@ -28,12 +28,12 @@ use self::needs::{Need, NeededBy};
 use self::plan::GrantPlan;
 pub(crate) use self::removal::take_back;
 use self::secrets::ServerSecrets;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::os::account::Account;
-use crate::os::file_version::FileWatch;
-use crate::problem::Problem;
-use crate::vpn::findings::Publisher;
+use jeton_core::failure::Failure;
+use jeton_core::os::account::Account;
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::problem::Problem;
+use jeton_openvpn::findings::Publisher;
+use jeton_service::node::config::Config;
 
 /// After what time all files are looked at again although no watched path has changed.
 const REFRESH: Duration = Duration::from_secs(60);

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use crate::config::{Config, ControlKey, ProfilesConfig, source};
-use crate::failure::Failure;
-use crate::keyring::Keyring;
-use crate::os::acl::{ENTER, READ};
-use crate::os::copies;
-use crate::sign_in::SignInSettings;
-use crate::token::{KeyPurpose, ProfileKind, UserName};
+use jeton_core::failure::Failure;
+use jeton_core::keyring::Keyring;
+use jeton_core::os::acl::{ENTER, READ};
+use jeton_core::os::copies;
+use jeton_core::token::{KeyPurpose, ProfileKind, UserName};
+use jeton_service::node::config::{Config, ControlKey, ProfilesConfig, source};
+use jeton_service::sign_in::SignInSettings;
 
 const HINT: &str = "`jeton config check` lists every problem";
 

@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::account::Account;
+use jeton_core::os::acl::ENTER;
+use jeton_core::os::durable;
+use jeton_service::node::config::Config;
+
 use super::closing::{ClosingSearch, Closings};
 use super::copying::CopyStore;
 use super::needs::{AccessMethod, Need, NeededBy, Needs, working_paths};
 use super::reach::{OpenEntry, Unreachable, reach};
 use super::secrets::ServerSecrets;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::os::account::Account;
-use crate::os::acl::ENTER;
-use crate::os::durable;
 
 /// What a grant has to do.
 #[derive(Default)]

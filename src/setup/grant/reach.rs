@@ -9,15 +9,14 @@ use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf, absolute};
 
+use jeton_core::os::acl::Acl;
+use jeton_core::os::file_access::{LINKS_MAX, STICKY, others_can_write};
+use jeton_core::os::input;
+use jeton_core::text::shell;
 use rustix::fs::{CWD, Mode, OFlags, openat, readlinkat};
 use rustix::process::geteuid;
 use thiserror::Error;
 use zeroize::Zeroizing;
-
-use crate::os::acl::Acl;
-use crate::os::file_access::{LINKS_MAX, STICKY, others_can_write};
-use crate::os::input;
-use crate::text::shell;
 
 /// Why root changes no permission at a path.
 #[derive(Debug, Error)]

@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::acl::Acl;
+use jeton_core::os::durable;
+use jeton_service::node::config::Config;
+
 use super::closing::DEPTH_MAX;
 use super::copying::CopyStore;
 use super::needs::Needs;
 use super::plan::own_dir;
 use super::reach::{directories_to, reach};
 use super::secrets::ServerSecrets;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::os::acl::Acl;
-use crate::os::durable;
 
 const AS_ROOT: &str = "run this as root";
 

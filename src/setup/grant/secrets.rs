@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::{durable, input};
+use jeton_openvpn::pki;
+use jeton_openvpn::server::process::path_in_container;
+use jeton_openvpn::server::{ConfigLine, ManagementAddress, VpnServer};
+use jeton_service::node::config::{Config, ProfilesConfig};
 use memchr::memmem;
 use zeroize::Zeroizing;
 
 use super::reach::OpenEntry;
-use crate::config::{Config, ProfilesConfig};
-use crate::os::{durable, input};
-use crate::vpn::pki;
-use crate::vpn::server::process::path_in_container;
-use crate::vpn::server::{ConfigLine, ManagementAddress, VpnServer};
 
 /// What only the VPN servers may open.
 #[derive(Default)]

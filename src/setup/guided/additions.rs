@@ -8,15 +8,16 @@ use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::acl::{ENTER, WRITE};
+use jeton_core::os::{durable, input};
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::server::{ConfigLine, ControlChannelKind, VpnServer};
+
 use super::block::LinePosition;
 use super::ca_directory::{self, DeviceCa};
 use super::confinement::{self, Confinement};
 use super::left_out::{LeftOut, RUN, SHARED_MEMORY, unchangeable};
 use super::named_file::NamedFile;
-use crate::os::acl::{ENTER, WRITE};
-use crate::os::{durable, input};
-use crate::vpn::findings::ServerInspection;
-use crate::vpn::server::{ConfigLine, ControlChannelKind, VpnServer};
 
 const CRL: &str = "jeton-crl.pem";
 const PEERS: &str = "jeton-peers";

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+
 use super::block::LinePosition;
 use super::program::output;
 use super::server_file::{ServerFile, WRITABLE};
-use crate::failure::Failure;
-use crate::os::{durable, input};
 
 const LOADED_PROFILES: &str = "/sys/kernel/security/apparmor/profiles";
 const PARSER: &str = "apparmor_parser";

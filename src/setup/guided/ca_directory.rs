@@ -8,15 +8,16 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_core::x509::{Certificate, Crl, name_hash};
+use jeton_openvpn::pki::{ca_certificate_file, certificates_at, read_certificates};
+use jeton_openvpn::probe::openvpn_program;
+use jeton_openvpn::server::process::ServerProcess;
+use jeton_openvpn::server::{PemSource, VpnServer};
+use jeton_service::node::config::Config;
+
 use super::server_file::WRITABLE;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::os::{durable, input};
-use crate::vpn::pki::{ca_certificate_file, certificates_at, read_certificates};
-use crate::vpn::probe::openvpn_program;
-use crate::vpn::server::process::ServerProcess;
-use crate::vpn::server::{PemSource, VpnServer};
-use crate::x509::{Certificate, Crl, name_hash};
 
 pub(super) const NAME: &str = "jeton-cas";
 
@@ -151,9 +152,10 @@ fn file_for(ca: &Certificate, dir: &Path) -> Option<PathBuf> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::UnixSeconds;
+    use jeton_service::certificates::ca::NewAuthority;
+
     use super::*;
-    use crate::ca::NewAuthority;
-    use crate::token::UnixSeconds;
 
     fn new_ca() -> Certificate {
         let now = UnixSeconds::new(1_790_000_000);

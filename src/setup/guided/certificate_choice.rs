@@ -1,11 +1,12 @@
 //! Chooses between a certificate of jeton's CA for each device, and the PKI's own certificates.
 
-use crate::ca::CaError;
-use crate::failure::Failure;
+use jeton_core::failure::Failure;
+use jeton_core::x509::Certificate;
+use jeton_openvpn::pki::{ca_certificate_file, read_certificates};
+use jeton_openvpn::server::{ConfigLine, VpnServer};
+use jeton_service::certificates::ca::CaError;
+
 use crate::setup::openvpn_server::{FoundServer, SearchError};
-use crate::vpn::pki::{ca_certificate_file, read_certificates};
-use crate::vpn::server::{ConfigLine, VpnServer};
-use crate::x509::Certificate;
 
 /// Where the certificates in profiles come from.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -3,14 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::input;
+use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::process::ServerProcess;
 use rustix::fs::{StatVfsMountFlags, statvfs};
 
 use super::apparmor::{self, LocalRules};
 use super::sandbox::UnitSandbox;
 use super::systemd;
-use crate::os::input;
-use crate::vpn::server::VpnServer;
-use crate::vpn::server::process::ServerProcess;
 
 const SELINUX_MODE: &str = "/sys/fs/selinux/enforce";
 

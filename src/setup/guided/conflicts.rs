@@ -3,12 +3,13 @@
 
 use std::path::{Path, absolute};
 
+use jeton_core::failure::Failure;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::node::config::Config;
+
 use super::certificate_choice::CertificateChoice;
 use super::node::SetupRequest;
-use crate::config::Config;
-use crate::failure::Failure;
 use crate::setup::openvpn_server::quoted;
-use crate::token::url::PublicUrl;
 
 /// Fails if `config` has another address of the links than `url`, or a setting that `request`
 /// contradicts.

@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
+use jeton_core::os::durable;
+use jeton_openvpn::server::VpnServer;
 use rustix::fs::{Access, access};
 
 use super::ca_directory::CaPathObstacle;
-use crate::os::durable;
 use crate::setup::openvpn_server::copy_warning;
-use crate::vpn::server::VpnServer;
 
 /// OpenVPN's packages create this directory at each boot, and SELinux allows sockets in it.
 pub(super) const RUN: &str = "/run/openvpn-server";

@@ -6,20 +6,20 @@ use std::io;
 use std::os::unix::fs::{PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::account::Account;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::{durable, input};
+use jeton_core::text::shell;
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::node::config::Config;
+use jeton_service::node::opening;
 use rustix::fs::{Mode, OFlags, open};
 use rustix::process::geteuid;
 
 use super::ca_directory;
 use super::server_file::{ServerFile, WRITABLE};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::node::opening;
-use crate::os::account::Account;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::{durable, input};
-use crate::text::shell;
-use crate::vpn::findings::ServerInspection;
-use crate::vpn::server::VpnServer;
 
 /// The first CRL is dated so many seconds back, so that the node's own CRLs are newer.
 const BACKDATED: u64 = 3_600;

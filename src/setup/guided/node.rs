@@ -3,22 +3,23 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::os::{durable, input};
+use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::certificates::acme::LETS_ENCRYPT;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, Environment, ProfilesConfig, source};
+
 use super::additions::{self, NodeNeeds};
 use super::ca_directory::DeviceCa;
 use super::certificate_choice::{self, CertificateChoice};
 use super::{managed, pki_offer, proxy};
-use crate::acme::LETS_ENCRYPT;
-use crate::config::{Config, Environment, ProfilesConfig, source};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::SystemClock;
-use crate::os::{durable, input};
 use crate::setup::check::is_self_signed;
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{self, Front, MintingKey, Plan, Vpn, admin_beside};
 use crate::setup::openvpn_server::{self, FoundServer, SearchError, ServerSearch, quoted};
-use crate::token::url::PublicUrl;
-use crate::vpn::server::VpnServer;
 
 /// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
 const SERVERS: &str = "/etc/openvpn";
@@ -185,8 +186,9 @@ impl SetupRequest<'_> {
         let trial = format!("public_url = \"{url}\"\n{text}");
         let (config, faults) = Config::parse(&trial, &Environment::default(), Path::new(""));
         let faults = faults.into_iter().map(|fault| fault.what);
-        if let Some(fault) =
-            faults.chain(config.acme.iter().flat_map(crate::acme::check_settings)).next()
+        if let Some(fault) = faults
+            .chain(config.acme.iter().flat_map(jeton_service::certificates::acme::check_settings))
+            .next()
         {
             return Err(Failure::say(fault, "correct the options that begin with --acme"));
         }

@@ -1,8 +1,9 @@
 //! Offers `openvpn.revoke_in_pki` in the plan of a first `jeton setup`.
 
-use crate::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_service::enforce::pki::can_revoke_in;
+
 use crate::setup::openvpn_server::FoundServer;
-use crate::vpn::enforce::pki::can_revoke_in;
 
 const SECTION: &str = "[openvpn]\n";
 const SETTING: &str =

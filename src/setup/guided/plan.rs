@@ -3,20 +3,21 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::shell;
+use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::server::port_number;
+use jeton_service::certificates::acme::AcmeSettings;
+use jeton_service::node::config::Config;
+
 use super::node::{NodePlan, NodeWork, SetupRequest};
 use super::server_plan::ServerPlan;
 use super::systemd::{self, SERVICES};
 use super::{conflicts, firewall, proxy, wording};
-use crate::acme::AcmeSettings;
 use crate::client::health::{self, ProxyHeader};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::doctor::{self, CheckResult, DoctorCheck};
 use crate::setup::grant;
-use crate::text::shell;
-use crate::token::url::PublicUrl;
-use crate::vpn::server::port_number;
 
 /// How long to wait for the first certificate, and how often to look.
 const ORDERING: Duration = Duration::from_secs(45);

@@ -5,8 +5,8 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 
-use crate::os::input;
-use crate::token::url::PublicUrl;
+use jeton_core::os::input;
+use jeton_core::token::url::PublicUrl;
 
 /// The tests run the examples of this page.
 const GUIDE: &str = include_str!("../../../docs/guide/proxies.md");

@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_service::enforce::OpenWriter;
+
 use super::block::{self, LinePosition, OpenBlock, SecretText};
 use super::managed;
-use crate::failure::Failure;
-use crate::os::{durable, input};
-use crate::vpn::enforce::OpenWriter;
 
 pub(super) const WRITABLE: &str = "run this as root, and check that the disk is not full";
 

@@ -2,6 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::enforce::gate::ROOT_RULES;
+use jeton_service::node::config::Config;
+
 use super::additions::{self, Addition, NodeNeeds};
 use super::apparmor::LocalRules;
 use super::confinement::Confinement;
@@ -10,11 +16,6 @@ use super::server_file::ServerFile;
 use super::systemd::{self, ServerStart};
 use super::task_limit::TaskLimitDropIn;
 use super::{block, ca_directory, wording};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::vpn::findings::ServerInspection;
-use crate::vpn::gate::ROOT_RULES;
-use crate::vpn::server::VpnServer;
 
 pub(super) struct ServerPlan {
     pub(super) server: VpnServer,

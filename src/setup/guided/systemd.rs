@@ -4,10 +4,11 @@ use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_openvpn::server::VpnServer;
+
 use super::program::output;
 use super::sandbox::UnitSandbox;
-use crate::failure::Failure;
-use crate::vpn::server::VpnServer;
 
 /// The services to enable. `jeton` starts and stops `jeton-grant`.
 pub(super) const SERVICES: [&str; 2] = ["jeton", "jeton-enforce"];

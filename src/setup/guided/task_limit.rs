@@ -5,15 +5,15 @@
 
 use std::path::PathBuf;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::durable;
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::server::VpnServer;
 use rustix::process::geteuid;
 
 use super::confinement::Confinement;
 use super::server_file::WRITABLE;
 use super::{systemd, wording};
-use crate::failure::Failure;
-use crate::os::durable;
-use crate::vpn::findings::ServerInspection;
-use crate::vpn::server::VpnServer;
 
 /// The lowest limit that is left as it is.
 const ENOUGH: usize = 256;

@@ -1,9 +1,9 @@
 //! What a profile needs to accept the server's certificate.
 
-use crate::vpn::client::handshake;
-use crate::vpn::pki::certificates_at;
-use crate::vpn::server::VpnServer;
-use crate::x509::{Certificate, SERVER_AUTH, SignatureCheck};
+use jeton_core::x509::{Certificate, SERVER_AUTH, SignatureCheck};
+use jeton_openvpn::client::handshake;
+use jeton_openvpn::pki::certificates_at;
+use jeton_openvpn::server::VpnServer;
 
 pub(super) fn to_pem<'a>(certificates: impl IntoIterator<Item = &'a Certificate>) -> String {
     certificates.into_iter().map(Certificate::to_pem).collect()

@@ -4,12 +4,13 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::text::shell;
+use jeton_openvpn::server::process::{container_configs, path_in_container};
+use jeton_openvpn::server::{IMAGE_SETTINGS, VpnListener, VpnServer};
+
 use super::error::SearchError;
-use crate::failure::Failure;
-use crate::os::input;
-use crate::text::shell;
-use crate::vpn::server::process::{container_configs, path_in_container};
-use crate::vpn::server::{IMAGE_SETTINGS, VpnListener, VpnServer};
 
 const USE_A_VOLUME: &str = "put the server's configuration and PKI on a volume, and name that with \
                             --openvpn; see \"OpenVPN in Docker\" in the guide";

@@ -1,7 +1,7 @@
 //! Why jeton cannot be set up for the servers of this machine.
 
-use crate::failure::Failure;
-use crate::vpn::server::ServerError;
+use jeton_core::failure::Failure;
+use jeton_openvpn::server::ServerError;
 
 /// Why the search for the servers and their files failed.
 #[derive(Debug)]

@@ -5,17 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use zeroize::Zeroizing;
-
-use super::template::ClientTemplate;
-use crate::profile::server::syntax::ConfigOption;
-use crate::profile::{ClientOptions, Rule, Subject, lint, with_blank_tls_auth};
-use crate::vpn::client::data_channel::{COMPRESSION_OPTIONS, server_digest};
-use crate::vpn::client::{ProfileFix, RULES, handshake};
-use crate::vpn::server::{
+use jeton_core::profile::server::syntax::ConfigOption;
+use jeton_core::profile::{ClientOptions, Rule, Subject, lint, with_blank_tls_auth};
+use jeton_openvpn::client::data_channel::{COMPRESSION_OPTIONS, server_digest};
+use jeton_openvpn::client::{ProfileFix, RULES, handshake};
+use jeton_openvpn::server::{
     ControlChannelKey, ControlChannelKind, DEFAULT_MTU, DeviceType, VpnProtocol, VpnServer,
     key_digest,
 };
+use zeroize::Zeroizing;
+
+use super::template::ClientTemplate;
 
 /// The TLS groups that every client offers.
 const USUAL_GROUPS: [&str; 3] = ["x25519", "secp256r1", "secp384r1"];

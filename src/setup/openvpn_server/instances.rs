@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use jeton_core::failure::Failure;
+use jeton_core::text::shell;
+use jeton_openvpn::pki::{certificates_at, share_a_key};
+use jeton_openvpn::server::{ServerError, VpnServer};
+
 use super::container;
 use super::error::SearchError;
-use crate::failure::Failure;
-use crate::text::shell;
-use crate::vpn::pki::{certificates_at, share_a_key};
-use crate::vpn::server::{ServerError, VpnServer};
 
 const NAME_THE_FILE: &str = "name the file that the server is started with, such as server.conf";
 

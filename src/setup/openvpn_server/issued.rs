@@ -1,7 +1,7 @@
 //! Whether a server accepts the certificates that jeton issues. Pure.
 
-use crate::failure::Failure;
-use crate::vpn::server::{ConfigLine, VpnServer};
+use jeton_core::failure::Failure;
+use jeton_openvpn::server::{ConfigLine, VpnServer};
 
 /// The key usage of jeton's certificates, as `remote-cert-ku` spells it: `digitalSignature`.
 const KEY_USAGE: u32 = 0x80;

@@ -27,6 +27,15 @@ mod tls_key;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::shell;
+use jeton_openvpn::client::login;
+use jeton_openvpn::pki::{ca_key_file, certificates_at, follow_link};
+use jeton_openvpn::server::{VpnServer, port_number};
+use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use zeroize::Zeroizing;
 
 use self::instances::Instances;
@@ -35,18 +44,9 @@ use self::template::ClientTemplate;
 use self::template_choice::{TEMPLATE, TemplateChoice, TemplateNeeds};
 use self::tls_key::KeySupply;
 use super::layout::Layout;
-use crate::ca::{AuthorityName, NewAuthority};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::authority;
 use crate::setup::authority::files::CERTIFICATE;
 use crate::setup::authority::parent::Parent;
-use crate::text::plain_text::without_steering;
-use crate::text::shell;
-use crate::vpn::client::login;
-use crate::vpn::pki::{ca_key_file, certificates_at, follow_link};
-use crate::vpn::server::{VpnServer, port_number};
 
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;

@@ -1,8 +1,8 @@
 //! The common name in the certificates of devices, and what follows from it.
 
-use crate::config::{Config, ProfilesConfig};
-use crate::os::input;
-use crate::vpn::server::{ConfigLine, VpnServer};
+use jeton_core::os::input;
+use jeton_openvpn::server::{ConfigLine, VpnServer};
+use jeton_service::node::config::{Config, ProfilesConfig};
 
 /// Returns the lines of `[profiles]` that choose the common name for `servers`, and says why.
 pub(super) fn choose(servers: &[&VpnServer], remarks: &mut Vec<String>) -> String {

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::failure::Failure;
-use crate::text::shell;
-use crate::vpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, usual_places};
-use crate::vpn::server::VpnServer;
+use jeton_core::failure::Failure;
+use jeton_core::text::shell;
+use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, usual_places};
+use jeton_openvpn::server::VpnServer;
 
 /// Returns the PKI of the clients of `server`, at `named` or else near the server. If jeton
 /// `issues` certificates, it needs only the CA's certificate and key, in any layout. `ca_key`

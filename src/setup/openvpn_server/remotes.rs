@@ -2,9 +2,10 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
+use jeton_openvpn::client::{ClientRemote, Fit, HostKind};
+use jeton_openvpn::server::{IpFamily, VpnListener, VpnServer};
+
 use super::template::ClientTemplate;
-use crate::vpn::client::{ClientRemote, Fit, HostKind};
-use crate::vpn::server::{IpFamily, VpnListener, VpnServer};
 
 /// Returns `true` if one of `remotes` has the port and the protocol of `server`.
 pub(super) fn reach(remotes: &[ClientRemote], server: &VpnServer) -> bool {

@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::profile::Passwords;
+use jeton_core::text::plain_text::without_steering;
+use jeton_openvpn::pki;
+use jeton_openvpn::server::{ControlChannelKind, VpnServer};
+use jeton_service::node::config::GATE_RULES;
+
 use super::tls_key::{KeySupply, is_in_a_home};
 use super::{container, names};
-use crate::config::GATE_RULES;
-use crate::failure::Failure;
-use crate::profile::Passwords;
 use crate::setup::authority::files::{CERTIFICATE, DIR, KEY};
-use crate::text::plain_text::without_steering;
-use crate::vpn::pki;
-use crate::vpn::server::{ControlChannelKind, VpnServer};
 
 /// The name of a copy of the control channel key in the directory of jeton.toml.
 pub(super) const KEY_COPY: &str = "control-channel.key";

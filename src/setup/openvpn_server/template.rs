@@ -3,11 +3,12 @@
 
 use std::path::Path;
 
+use jeton_core::profile::server::syntax::{
+    ConfigOption, RefusedLine, parse_options, readable_options,
+};
+use jeton_core::profile::{ClientOptions, Findings, check_template};
+use jeton_openvpn::client::{self, ClientRemote, ProfileEdit, ProfileFix, connection_options};
 use zeroize::Zeroizing;
-
-use crate::profile::server::syntax::{ConfigOption, RefusedLine, parse_options, readable_options};
-use crate::profile::{ClientOptions, Findings, check_template};
-use crate::vpn::client::{self, ClientRemote, ProfileEdit, ProfileFix, connection_options};
 
 pub(super) struct ClientTemplate {
     lines: Vec<TemplateLine>,

@@ -2,6 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::profile::{Passwords, ProfileError, dropped_lines, read_unchecked_template};
+use jeton_openvpn::client::handshake;
+use jeton_openvpn::pki;
+use jeton_openvpn::server::VpnServer;
 use zeroize::Zeroizing;
 
 use super::certificates::{has_weak_signatures, missing_authorities, name_without_server_usage};
@@ -10,11 +15,6 @@ use super::instances::Instances;
 use super::remotes::{self, RemoteTargets};
 use super::template::ClientTemplate;
 use super::tls_key::{KeySupply, is_in_a_home};
-use crate::failure::Failure;
-use crate::profile::{Passwords, ProfileError, dropped_lines, read_unchecked_template};
-use crate::vpn::client::handshake;
-use crate::vpn::pki;
-use crate::vpn::server::VpnServer;
 
 /// The name of a new template in the directory of jeton.toml.
 pub(super) const TEMPLATE: &str = "client-template.txt";

@@ -1,9 +1,9 @@
 use std::fs;
 
+use jeton_core::token::UnixSeconds;
 use tempfile::TempDir;
 
 use super::*;
-use crate::token::UnixSeconds;
 
 const SERVER: &str = "server 10.8.0.0 255.255.255.0\ndev tun\nca ca.crt\nport 1195\n";
 const CLIENT: &str = "client\ndev tun\nremote vpn.example.com 1195\n";

@@ -2,13 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::profile::TlsKeyKind;
+use jeton_core::profile::server::syntax::parse_options;
+use jeton_openvpn::server::{ControlChannelKey, ControlChannelKind, VpnServer, key_digest};
 use zeroize::Zeroizing;
-
-use crate::failure::Failure;
-use crate::os::input;
-use crate::profile::TlsKeyKind;
-use crate::profile::server::syntax::parse_options;
-use crate::vpn::server::{ControlChannelKey, ControlChannelKind, VpnServer, key_digest};
 
 /// Where profiles get the key from.
 pub(super) enum KeySupply {

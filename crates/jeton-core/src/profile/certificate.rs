@@ -123,8 +123,8 @@ impl Certificate {
 mod tests {
     use super::*;
 
-    const ALICE: &str = include_str!("../../tests/data/pki/issued/alice.crt");
-    const SERVER: &str = include_str!("../../tests/data/pki/issued/server.crt");
+    const ALICE: &str = include_str!("../../../../tests/data/pki/issued/alice.crt");
+    const SERVER: &str = include_str!("../../../../tests/data/pki/issued/server.crt");
 
     fn read(text: &str) -> Certificate {
         Certificate::first_in(text, Path::new("x.crt")).unwrap()
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn tells_its_own_key_from_others() {
-        let own = include_str!("../../tests/data/unsafe-test-alice.key");
+        let own = include_str!("../../../../tests/data/unsafe-test-alice.key");
         assert!(read(ALICE).may_be_of(own));
         assert!(!read(SERVER).may_be_of(own));
         assert!(read(SERVER).may_be_of("no key"));

@@ -158,7 +158,7 @@ mod tests {
     use crate::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
     /// Made by `openvpn --genkey tls-crypt-v2-server`, for this test only.
-    const SERVER: &str = include_str!("../../tests/data/unsafe-test-tls-crypt-v2-server.key");
+    const SERVER: &str = include_str!("../../../../tests/data/unsafe-test-tls-crypt-v2-server.key");
 
     fn alice() -> KeyMetadata {
         KeyMetadata {

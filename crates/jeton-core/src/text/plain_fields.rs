@@ -1,10 +1,10 @@
 //! Text for people, as clients read it: what a node sends may hold what users and other nodes
 //! wrote.
 
+use jeton_ledger::Note;
 use serde::{Deserialize, Deserializer};
 use zeroize::Zeroizing;
 
-use crate::ledger::Note;
 use crate::text::plain_text::without_steering;
 
 /// A type that holds text for people.

@@ -1,13 +1,13 @@
 use super::*;
 
-const CA: &str = include_str!("../../tests/data/pki/ca.crt");
-const ALICE: &str = include_str!("../../tests/data/pki/issued/alice.crt");
-const CRL_VERSION_1: &str = include_str!("../../tests/data/crl-version-1.pem");
-const VERSION_1: &str = include_str!("../../tests/data/x509/version-1.crt");
-const SHA_1: &str = include_str!("../../tests/data/x509/sha-1.crt");
-const RSA_1024: &str = include_str!("../../tests/data/x509/rsa-1024.crt");
-const SECP256K1: &str = include_str!("../../tests/data/x509/secp256k1.crt");
-const ED448: &str = include_str!("../../tests/data/x509/ed448.crt");
+const CA: &str = include_str!("../../../../tests/data/pki/ca.crt");
+const ALICE: &str = include_str!("../../../../tests/data/pki/issued/alice.crt");
+const CRL_VERSION_1: &str = include_str!("../../../../tests/data/crl-version-1.pem");
+const VERSION_1: &str = include_str!("../../../../tests/data/x509/version-1.crt");
+const SHA_1: &str = include_str!("../../../../tests/data/x509/sha-1.crt");
+const RSA_1024: &str = include_str!("../../../../tests/data/x509/rsa-1024.crt");
+const SECP256K1: &str = include_str!("../../../../tests/data/x509/secp256k1.crt");
+const ED448: &str = include_str!("../../../../tests/data/x509/ed448.crt");
 
 fn parse(pem: &str) -> Certificate {
     Certificate::parse_pem(pem.as_bytes()).next().unwrap().unwrap()

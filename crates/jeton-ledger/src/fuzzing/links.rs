@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use crate::ledger::{
+use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+
+use crate::{
     Command, DeviceOrigin, DeviceSpend, Entry, Issuance, NodeId, Note, Outcome, Platform,
     PublicKeyHash, RegistryChange, RequestId, Revocation, Spend, SpendRefusal, State, StateVersion,
     VERDICT_MEMORY, snapshot,
 };
-use crate::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
 /// When the ledger begins, and when the links are minted.
 const START: UnixSeconds = UnixSeconds::new(1_000_000);

@@ -4,11 +4,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use jeton_core::text::format_version::NewerFormat;
 use thiserror::Error;
 
 use super::frame::Mismatch;
 use super::record::OPAQUE_LEN_MAX;
-use crate::text::format_version::NewerFormat;
 
 /// Why the log did not open, or did not accept a record.
 ///

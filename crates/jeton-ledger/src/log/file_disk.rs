@@ -5,8 +5,9 @@ use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt as _, FileExt, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::{durable, input};
+
 use super::{Disk, DiskFile};
-use crate::os::{durable, input};
 
 const LOCK: &str = "lock";
 const FILE_MODE: u32 = 0o600;
@@ -67,7 +68,7 @@ impl FileDisk {
     }
 
     /// Creates an empty file, as [`Disk::create`] does.
-    pub(in crate::ledger) fn create_file(&self, name: &str) -> io::Result<File> {
+    pub(crate) fn create_file(&self, name: &str) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(true).mode(FILE_MODE).open(self.path(name))
     }

@@ -113,10 +113,7 @@ impl Log {
     }
 
     /// Does the first half of [`Log::open`], which changes nothing.
-    pub(in crate::ledger) fn lock_and_read(
-        disk: &mut dyn Disk,
-        ledger: LedgerId,
-    ) -> Result<Replay, LogError> {
+    pub(crate) fn lock_and_read(disk: &mut dyn Disk, ledger: LedgerId) -> Result<Replay, LogError> {
         if replay::list(disk)?.is_empty() {
             return Err(LogError::Missing);
         }
@@ -125,7 +122,7 @@ impl Log {
     }
 
     /// Does the second half of [`Log::open`], on the disk that the first has locked.
-    pub(in crate::ledger) fn continue_from(
+    pub(crate) fn continue_from(
         Replay { state, segments, frames, bytes_since_purge, last, next, cut }: Replay,
         disk: Box<dyn Disk>,
         ledger: LedgerId,

@@ -22,8 +22,8 @@ pub struct Cut {
 
 /// The contents of a directory.
 #[derive(Debug)]
-pub(in crate::ledger) struct Replay {
-    pub(in crate::ledger) state: LogState,
+pub(crate) struct Replay {
+    pub(crate) state: LogState,
     /// All segments, oldest first.
     pub(super) segments: VecDeque<SegmentStart>,
     /// The number of frames, without head frames.

@@ -4,12 +4,13 @@
 use std::sync::Arc;
 use std::{fmt, io};
 
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::text::hex;
+
 use super::error::{damage, lacks_space};
 use super::frame::{self, ALIGN, Found, Link, Mismatch, SECTOR};
 use super::record::{Input, put_u64};
 use super::{Disk, DiskFile, Head, LogError, Record, VERSION};
-use crate::text::format_version::NewerFormat;
-use crate::text::hex;
 
 const MAGIC: [u8; 8] = *b"jetonlog";
 const HEADER_LEN: usize = 2 * ALIGN;

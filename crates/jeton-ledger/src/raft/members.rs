@@ -8,11 +8,11 @@ use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use tokio::sync::Mutex;
 
-use crate::ledger::raft::peers::{MemberChange, Peers, RoleChange, View};
-use crate::ledger::raft::runtime::{Instant, sleep};
-use crate::ledger::raft::store::Raft;
-use crate::ledger::raft::types::{Member, WriteError};
-use crate::ledger::{CLOCK_OFFSET_MAX, ChangeUnavailable, MembershipError, NodeId, OutcomeUnknown};
+use crate::raft::peers::{MemberChange, Peers, RoleChange, View};
+use crate::raft::runtime::{Instant, sleep};
+use crate::raft::store::Raft;
+use crate::raft::types::{Member, WriteError};
+use crate::{CLOCK_OFFSET_MAX, ChangeUnavailable, MembershipError, NodeId, OutcomeUnknown};
 
 /// How long learners may take to catch up once they are to become voters.
 const CATCH_UP_MAX: Duration = Duration::from_secs(5);

@@ -6,7 +6,7 @@ use openraft::errors::{ClientWriteError, RaftError};
 use serde::{Deserialize, Serialize};
 
 use super::runtime::Runtime;
-use crate::ledger::{Entry, NodeId, Outcome};
+use crate::{Entry, NodeId, Outcome};
 
 openraft::declare_raft_types!(
     /// The log contains [`Entry`]s. Applying one returns an [`Outcome`] for each of its commands.

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::token::{UnixSeconds, UserName};
+
 use super::State;
 use super::registry::DAY;
-use crate::ledger::{
-    DownloadRule, LastDay, LastDayState, PkiDevice, PkiRevocation, RevocationCause,
-};
-use crate::token::{UnixSeconds, UserName};
+use crate::{DownloadRule, LastDay, LastDayState, PkiDevice, PkiRevocation, RevocationCause};
 
 /// A longer step of the log's time, in seconds, may come from a wrong clock.
 const LEAP: u64 = DAY;

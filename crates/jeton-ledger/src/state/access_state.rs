@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jeton_core::token::{KeyId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::{
+use crate::{
     DownloadId, DownloadSerial, IndexGap, NodeId, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX,
     ServerName, ServerReport,
 };
-use crate::token::{KeyId, UnixSeconds, UserName};
 
 /// How long a serial number without a download is kept after its expiry, in seconds. The date of
 /// the lists may be set back.

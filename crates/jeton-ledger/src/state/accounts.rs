@@ -1,8 +1,9 @@
 //! Binds accounts at a sign-in provider to users. Pure.
 
+use jeton_core::token::{TokenId, UnixSeconds, UserName};
+
 use super::State;
-use crate::ledger::{AccountHash, Command, Entry, StateVersion};
-use crate::token::{TokenId, UnixSeconds, UserName};
+use crate::{AccountHash, Command, Entry, StateVersion};
 
 /// Why an account cannot be bound to a name, in the order of the checks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

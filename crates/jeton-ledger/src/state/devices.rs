@@ -1,11 +1,12 @@
 //! Keeps the records of devices: their downloads, labels and connections. Pure.
 
+use jeton_core::token::{TokenId, UnixSeconds, UserName};
+
 use super::State;
-use crate::ledger::{
+use crate::{
     DeviceDetails, DeviceId, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, DownloadRecord,
     DownloadRule, Issuance, LinkDetails, Note, PkiDevice, SpendRefusal, TokenRecord,
 };
-use crate::token::{TokenId, UnixSeconds, UserName};
 
 impl State {
     /// Spends one use, and records the device that gets the profile.

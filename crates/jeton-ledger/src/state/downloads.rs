@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest as _, Sha256};
 
 use super::shared_map::SharedMap;
-use crate::ledger::{CursorError, DownloadRule, DownloadRules, NodeId};
-use crate::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use crate::{CursorError, DownloadRule, DownloadRules, NodeId};
 
 /// Identifies a download: the token, and which of its uses it is, from 1.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]

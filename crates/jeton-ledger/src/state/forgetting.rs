@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use jeton_core::token::UnixSeconds;
+
 use super::registry::DAY;
 use super::{SettledTime, State};
-use crate::ledger::{Revocation, StateVersion, TokenRecord};
-use crate::token::UnixSeconds;
+use crate::{Revocation, StateVersion, TokenRecord};
 
 /// Seconds of expiry that share a bucket and are forgotten together.
 const BUCKET: u64 = 60;
@@ -31,7 +32,7 @@ impl State {
     /// All counts stay. Revocations of users end at `to`, or new links for these users would be
     /// refused until the old time has come. Known tokens that were issued later are then revoked
     /// one by one; unknown ones are no longer revoked.
-    pub(in crate::ledger) fn set_time_back(&mut self, to: UnixSeconds) {
+    pub(crate) fn set_time_back(&mut self, to: UnixSeconds) {
         let to = to.max(self.parts.settled.at);
         if self.log_time() <= to {
             return;
@@ -112,9 +113,10 @@ const fn is_over(at: UnixSeconds, settled: u64) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::Nonce;
+
     use super::*;
-    use crate::ledger::{Command, Entry, snapshot};
-    use crate::token::Nonce;
+    use crate::{Command, Entry, snapshot};
 
     #[test]
     fn a_token_that_is_revoked_again_is_in_the_index_at_most_once() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::State;
-use crate::ledger::{MachineCredential, SERVERS_MAX, ServerName, StateVersion};
+use crate::{MachineCredential, SERVERS_MAX, ServerName, StateVersion};
 
 impl State {
     /// Returns the credential of each machine, in any state version.

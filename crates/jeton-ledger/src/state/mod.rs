@@ -23,6 +23,10 @@ pub(super) mod verdicts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jeton_core::token::{
+    Batch, CLOCK_ALLOWANCE, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds,
+    UseLimit, UserName,
+};
 use serde::{Deserialize, Serialize};
 
 use self::access_state::AccessState;
@@ -35,10 +39,6 @@ use super::token_record::left_of;
 use super::{
     Command, DownloadId, DownloadIndex, DownloadRecord, DownloadRules, Entry, Issuance, Note,
     Outcome, RequestId, Revocation, SpendRefusal, StateVersion, TokenRecord, TokenUse,
-};
-use crate::token::{
-    Batch, CLOCK_ALLOWANCE, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds,
-    UseLimit, UserName,
 };
 
 /// Stands for the token in the verdict of a command that names none.
@@ -95,7 +95,7 @@ pub(super) struct Revoked {
 
 /// How far the log's time can be set back. What expired before that is forgotten.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::ledger) struct SettledTime {
+pub(crate) struct SettledTime {
     /// The log's time is never before this again.
     at: UnixSeconds,
     /// The value of `at` once it has been reached for a day.

@@ -1,12 +1,13 @@
 //! Applies each [`RegistryChange`], and keeps the records of links. Pure.
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{TokenId, UnixSeconds};
+
 use super::State;
 use super::registry::Registry;
-use crate::ledger::{
+use crate::{
     DeviceId, DeviceRef, LinkDetails, RegistryChange, SignInLimits, TokenRecord, TokenUse,
 };
-use crate::text::mail_address::MailAddress;
-use crate::token::{TokenId, UnixSeconds};
 
 impl State {
     /// Returns what the ledger knows of users and devices.

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use jeton_core::token::{TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::shared_map::SharedMap;
-use crate::ledger::{
+use crate::{
     AccountHash, DeviceDetails, DeviceId, DownloadId, LastDay, LastDayState, LinkDetails,
     MachineCredential, PkiDevice, PkiRecord, PkiSerial, ServerName, UserSettings,
 };
-use crate::token::{TokenId, UnixSeconds, UserName};
 
 /// The seconds of a day.
 pub(super) const DAY: u64 = 24 * 60 * 60;

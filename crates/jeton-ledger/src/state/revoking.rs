@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jeton_core::token::{Nonce, TokenId, UnixSeconds, UserName};
+
 use super::State;
 use super::access_state::{AccessState, CrlDate, Loss, RevokedDates};
-use crate::ledger::{
+use crate::{
     AccessChange, DownloadId, DownloadRecord, DownloadRule, DownloadSerial, IndexGap, Outcome,
     RequestId, Revocation, RevocationPosition, ServerName, ServerReport, StateVersion,
 };
-use crate::token::{Nonce, TokenId, UnixSeconds, UserName};
 
 /// How many positions a second of the log's time has. Positions stay below 2^53, so that programs
 /// can read them from JSON.
@@ -47,7 +48,7 @@ impl State {
 
     /// Returns `true` if the change with this id was applied in the last half minute.
     #[cfg(feature = "raft")]
-    pub(in crate::ledger) fn has_access_change(&self, request_id: RequestId) -> bool {
+    pub(crate) fn has_access_change(&self, request_id: RequestId) -> bool {
         self.parts.verdicts.get(&(request_id, super::NO_TOKEN)).is_some()
     }
 
@@ -63,7 +64,7 @@ impl State {
     }
 
     /// Carries out an access change, whatever the state version is.
-    pub(in crate::ledger) fn change_access(&mut self, change: &AccessChange) {
+    pub(crate) fn change_access(&mut self, change: &AccessChange) {
         let access = &mut self.parts.access;
         match change {
             AccessChange::Barrier => {}

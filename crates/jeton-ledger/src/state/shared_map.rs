@@ -15,7 +15,7 @@ const CHUNK_BYTES: usize = 8 * 1024;
 ///
 /// It is serialized as a list of its entries, which postcard writes like a map.
 #[derive(Clone, Debug)]
-pub(in crate::ledger) struct SharedMap<K, V = ()> {
+pub(crate) struct SharedMap<K, V = ()> {
     /// In their order. None is empty.
     chunks: Vec<Chunk<K, V>>,
 }
@@ -35,24 +35,24 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
     };
 
     /// Returns the value of `key`.
-    pub(in crate::ledger) fn get(&self, key: &K) -> Option<&V> {
+    pub(crate) fn get(&self, key: &K) -> Option<&V> {
         let entries = &self.chunks.get(self.chunk_of(key))?.entries;
         let at = entries.binary_search_by(|(other, _)| other.cmp(key)).ok()?;
         entries.get(at).map(|(_, value)| value)
     }
 
     /// Returns all entries.
-    pub(in crate::ledger) fn iter(&self) -> impl Iterator<Item = &(K, V)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(K, V)> {
         self.chunks.iter().flat_map(|chunk| chunk.entries.iter())
     }
 
     /// Returns the number of entries.
-    pub(in crate::ledger) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.chunks.iter().map(|chunk| chunk.entries.len()).sum()
     }
 
     /// Returns the entries from `start` on.
-    pub(in crate::ledger) fn range_from(&self, start: K) -> impl Iterator<Item = &(K, V)> {
+    pub(crate) fn range_from(&self, start: K) -> impl Iterator<Item = &(K, V)> {
         let number = self.chunk_of(&start);
         let before = self
             .chunks
@@ -63,10 +63,7 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
 
     /// Returns the keys from the last to the first, without the last ones for which `is_after` is
     /// `true`. It must be `false` for all others.
-    pub(in crate::ledger) fn rev_skip_while(
-        &self,
-        is_after: impl Fn(&K) -> bool,
-    ) -> impl Iterator<Item = &K> {
+    pub(crate) fn rev_skip_while(&self, is_after: impl Fn(&K) -> bool) -> impl Iterator<Item = &K> {
         let whole = self.chunks.partition_point(|chunk| !is_after(&chunk.start));
         let chunks = self.chunks.iter().take(whole).rev();
         let keys = chunks.flat_map(|chunk| chunk.entries.iter().rev()).map(|(key, _)| key);
@@ -75,7 +72,7 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
 
     /// Returns the number of keys for which `is_before` is `true`. It must be `true` only for the
     /// first ones. Looks into one chunk.
-    pub(in crate::ledger) fn count_while(&self, is_before: impl Fn(&K) -> bool) -> usize {
+    pub(crate) fn count_while(&self, is_before: impl Fn(&K) -> bool) -> usize {
         let begun = self.chunks.partition_point(|chunk| is_before(&chunk.start));
         let Some((last, whole)) = self.chunks.get(..begun).and_then(<[_]>::split_last) else {
             return 0;
@@ -92,7 +89,7 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
 
 impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     /// Returns the value of `key`, to change it.
-    pub(in crate::ledger) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+    pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         // Looked up first, so that a missing key copies no shared chunk.
         self.get(key)?;
         let at = self.chunk_of(key);
@@ -102,7 +99,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     }
 
     /// Adds or replaces a value.
-    pub(in crate::ledger) fn insert(&mut self, key: K, value: V) {
+    pub(crate) fn insert(&mut self, key: K, value: V) {
         let number = self.chunk_of(&key);
         let Some(chunk) = self.chunks.get_mut(number) else {
             self.chunks.push(Chunk { start: key, entries: Arc::new(vec![(key, value)]) });
@@ -134,20 +131,20 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     }
 
     /// Removes `key`.
-    pub(in crate::ledger) fn remove(&mut self, key: &K) {
+    pub(crate) fn remove(&mut self, key: &K) {
         if self.get(key).is_some() {
             self.retain(self.chunk_of(key), |other, _| other != key);
         }
     }
 
     /// Returns all values, to change them. Copies each shared chunk.
-    pub(in crate::ledger) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
         let entries = self.chunks.iter_mut().flat_map(|chunk| Arc::make_mut(&mut chunk.entries));
         entries.map(|(_, value)| value)
     }
 
     /// Removes the entries that match. Copies only the shared chunks that change.
-    pub(in crate::ledger) fn remove_where(&mut self, matches: impl Fn(&K, &V) -> bool) {
+    pub(crate) fn remove_where(&mut self, matches: impl Fn(&K, &V) -> bool) {
         let has_match =
             |chunk: &Chunk<K, V>| chunk.entries.iter().any(|(key, value)| matches(key, value));
         // From the end, because a chunk that becomes empty is removed.
@@ -160,7 +157,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
 
     /// Removes the keys that are not `kept` from the chunk whose `turn` it is, so that no call takes
     /// long. Returns how many these were.
-    pub(in crate::ledger) fn sweep(&mut self, turn: usize, kept: impl Fn(&K) -> bool) -> usize {
+    pub(crate) fn sweep(&mut self, turn: usize, kept: impl Fn(&K) -> bool) -> usize {
         let number = turn % self.chunks.len().max(1);
         let keys = self.chunks.get(number).into_iter().flat_map(Chunk::keys);
         let removed = keys.filter(|key| !kept(key)).count();
@@ -183,7 +180,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     }
 
     /// Removes and returns the first keys, as long as `is_taken` holds.
-    pub(in crate::ledger) fn take_while(&mut self, is_taken: impl Fn(&K) -> bool) -> Vec<K> {
+    pub(crate) fn take_while(&mut self, is_taken: impl Fn(&K) -> bool) -> Vec<K> {
         let begun = self.chunks.partition_point(|chunk| is_taken(&chunk.start));
         // The keys of a chunk are before the start of the next one.
         let whole = self.chunks.drain(..begun.saturating_sub(1));
@@ -289,7 +286,7 @@ where
 
 /// Reads a list into a collection, without a vector of all entries in between: the verdicts can be
 /// millions.
-pub(in crate::ledger) fn collect_list<'de, T, C, D>(from: D) -> Result<C, D::Error>
+pub(crate) fn collect_list<'de, T, C, D>(from: D) -> Result<C, D::Error>
 where
     T: Deserialize<'de>,
     C: FromIterator<T>,

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use jeton_core::token::{TokenId, UnixSeconds};
 use serde::ser::SerializeSeq as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::shared_map::{SharedMap, collect_list};
-use crate::ledger::{Outcome, RequestId};
-use crate::token::{TokenId, UnixSeconds};
+use crate::{Outcome, RequestId};
 
 /// How long a verdict is kept at least, in seconds of the log's time. Retries end with the
 /// request's deadline, which is far shorter.
@@ -30,7 +30,7 @@ type Request = (RequestId, TokenId);
 /// a snapshot goes on sharing the older ones.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(transparent)]
-pub(in crate::ledger) struct Verdicts(BTreeMap<u64, Bucket>);
+pub(crate) struct Verdicts(BTreeMap<u64, Bucket>);
 
 /// The verdicts that are forgotten together. A snapshot has them as one sorted list.
 #[derive(Clone, Debug, Default)]
@@ -42,17 +42,12 @@ struct Bucket {
 
 impl Verdicts {
     /// Returns the outcome of a request.
-    pub(in crate::ledger) fn get(&self, request: &Request) -> Option<Outcome> {
+    pub(crate) fn get(&self, request: &Request) -> Option<Outcome> {
         self.0.values().find_map(|bucket| bucket.get(request))
     }
 
     /// Remembers the outcome of a new request until at least [`VERDICT_MEMORY`] after `from`.
-    pub(in crate::ledger) fn insert(
-        &mut self,
-        request: Request,
-        outcome: Outcome,
-        from: UnixSeconds,
-    ) {
+    pub(crate) fn insert(&mut self, request: Request, outcome: Outcome, from: UnixSeconds) {
         let bucket = self.0.entry(from.get() / BUCKET).or_default();
         if outcome == FIRST_USE {
             bucket.first_uses.insert(request, ());
@@ -62,7 +57,7 @@ impl Verdicts {
     }
 
     /// Forgets the buckets that ended at least [`VERDICT_MEMORY`] before `now`.
-    pub(in crate::ledger) fn forget(&mut self, now: UnixSeconds) {
+    pub(crate) fn forget(&mut self, now: UnixSeconds) {
         self.0.retain(|bucket, _| {
             let end = bucket.saturating_add(1).saturating_mul(BUCKET);
             now.get() < end.saturating_add(VERDICT_MEMORY)
@@ -70,7 +65,7 @@ impl Verdicts {
     }
 
     /// Sets the time back to `to`. All verdicts are kept for as long as new ones.
-    pub(in crate::ledger) fn set_time_back(&mut self, to: UnixSeconds) {
+    pub(crate) fn set_time_back(&mut self, to: UnixSeconds) {
         if !self.0.is_empty() {
             let all = self.0.values().flat_map(Bucket::iter).collect();
             self.0 = BTreeMap::from([(to.get() / BUCKET, all)]);
@@ -127,10 +122,10 @@ impl<'de> Deserialize<'de> for Bucket {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::{KeyId, Nonce};
     use sha2::{Digest as _, Sha256};
 
     use super::*;
-    use crate::token::{KeyId, Nonce};
 
     fn random_request(number: u32) -> Request {
         let id = RequestId(*Sha256::digest(number.to_be_bytes()).first_chunk().unwrap());

@@ -11,7 +11,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use jeton::ledger::log::{Disk, DiskFile};
+use jeton_ledger::log::{Disk, DiskFile};
 
 const SECTOR: usize = 512;
 

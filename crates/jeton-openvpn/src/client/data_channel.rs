@@ -2,10 +2,11 @@
 //!
 //! Source: OpenVPN 2.6, `ssl_ncp.c`, `comp.c` and `compstub.c`.
 
+use jeton_core::profile::ClientOptions;
+
 use super::mismatch::{Mismatch, ProfileFix};
 use super::remote::{ClientRemote, remotes};
-use crate::profile::ClientOptions;
-use crate::vpn::server::{
+use crate::server::{
     Compression, DEFAULT_MTU, DeviceType, VpnServer, compresses, offered_ciphers, parse_version,
 };
 

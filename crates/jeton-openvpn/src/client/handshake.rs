@@ -3,9 +3,10 @@
 //!
 //! Source: OpenVPN 2.6, `options.c` and `ssl_openssl.c`.
 
+use jeton_core::profile::ClientOptions;
+
 use super::mismatch::{Mismatch, ProfileFix};
-use crate::profile::ClientOptions;
-use crate::vpn::server::{ControlChannelKind, VpnServer};
+use crate::server::{ControlChannelKind, VpnServer};
 
 /// The suites for TLS 1.3 that OpenSSL offers by default.
 const DEFAULT_SUITES: &str =

@@ -1,8 +1,9 @@
 //! What a profile has to ask its user for. Pure.
 
+use jeton_core::profile::{ClientOptions, Passwords};
+
 use super::mismatch::{Mismatch, ProfileFix};
-use crate::profile::{ClientOptions, Passwords};
-use crate::vpn::server::VpnServer;
+use crate::server::VpnServer;
 
 /// Returns `profiles.passwords` for `server`. Where a password is optional, the `template` decides.
 pub(crate) fn passwords(template: Option<&ClientOptions>, server: &VpnServer) -> Passwords {

@@ -17,8 +17,9 @@ pub(crate) use host::HostKind;
 pub(crate) use mismatch::{Mismatch, ProfileEdit, ProfileFix};
 pub(crate) use remote::{ClientRemote, Fit, connection_options, remotes};
 
-use crate::profile::ClientOptions;
-use crate::vpn::server::VpnServer;
+use jeton_core::profile::ClientOptions;
+
+use crate::server::VpnServer;
 
 /// Compares one aspect of a profile with a server.
 pub(crate) type ProfileRule = fn(&ClientOptions, &VpnServer) -> Option<Mismatch>;

@@ -8,9 +8,10 @@
 //!
 //! Source: `add_option`, `options_postprocess_mutate` and `connection_entry_load_re` in `options.c`.
 
+use jeton_core::profile::server::syntax::{ConfigOption, readable_options};
+
 use super::mismatch::ProfileFix;
-use crate::profile::server::syntax::{ConfigOption, readable_options};
-use crate::vpn::server::{
+use crate::server::{
     DEFAULT_MTU, DEFAULT_PORT, IpFamily, VpnListener, VpnProtocol, VpnServer, port_number,
 };
 

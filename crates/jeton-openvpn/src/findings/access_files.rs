@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::facts::{AccessFiles, EasyRsaRecipe};
-use super::judge::blank_fingerprint;
-use crate::ca::is_jeton_crl;
-use crate::os::input;
-use crate::vpn::pki::{self, PkiCommands};
-use crate::vpn::server::VpnServer;
-use crate::x509::Crl;
+use jeton_core::os::input;
+use jeton_core::x509::Crl;
+use jeton_core::x509::is_jeton_crl;
+use jeton_service::people::ways_in::facts::{AccessFiles, EasyRsaRecipe};
+use jeton_service::people::ways_in::judge::blank_fingerprint;
+
+use crate::pki::{self, PkiCommands};
+use crate::server::VpnServer;
 
 impl AccessFiles {
     /// Reads the facts about `server`, which trusts `pki`, as far as this user may.

@@ -3,16 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, Crl};
+use jeton_ledger::PkiSerial;
+use jeton_service::people::ways_in::AccessFacts;
+
 use super::authority::{first_in, is_from_former_ca, replaced_certificates};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::loading::LoadedServers;
 use super::pair::Calendar;
-use crate::ledger::PkiSerial;
-use crate::text::shell;
-use crate::token::UnixSeconds;
-use crate::vpn::access::{AccessFacts, FormerCa, ServerAdmission};
-use crate::vpn::server::CrlVerify;
-use crate::x509::{Certificate, Crl};
+use crate::findings::{FormerCa, ServerAdmission};
+use crate::server::CrlVerify;
 
 /// For how many seconds after the date of its last CRL a CA may have signed certificates. A CRL is
 /// dated a minute back, and is renewed once a minute.

@@ -3,12 +3,13 @@
 use std::fs;
 use std::path::Path;
 
+use jeton_core::os::{durable, input};
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::is_jeton_crl;
+use jeton_core::x509::{Certificate, Crl, SERVER_AUTH};
+
 use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;
-use crate::ca::is_jeton_crl;
-use crate::os::{durable, input};
-use crate::token::UnixSeconds;
-use crate::x509::{Certificate, Crl, SERVER_AUTH};
 
 /// The remedy for a CA that cannot stay.
 pub(super) const REPLACE: &str = "follow \"Replace the CA\" in docs/guide/authority.md";

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
+use jeton_core::os::input;
+use jeton_core::profile::ClientOptions;
+use jeton_core::token::UnixSeconds;
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::{Calendar, ClientSide, Pairing, ServerSide};
 use super::transport::Fit;
 use super::{gate, login, negotiation, transport, trust};
-use crate::os::input;
-use crate::profile::ClientOptions;
-use crate::token::UnixSeconds;
 
 /// The options of a profile that may name a file in place of a block.
 const FILES: [&str; 6] = ["ca", "cert", "extra-certs", "tls-auth", "tls-crypt", "tls-crypt-v2"];

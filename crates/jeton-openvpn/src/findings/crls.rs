@@ -3,12 +3,13 @@
 //!
 //! Source: OpenVPN 2.6, `verify_callback`, `tls_verify_crl_missing` and `tls_ctx_reload_crl`.
 
+use jeton_core::x509::{Certificate, Crl};
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::FileObstacle;
 use super::pair::Pairing;
 use super::{authority, revocation};
-use crate::vpn::server::CrlVerify;
-use crate::x509::{Certificate, Crl};
+use crate::server::CrlVerify;
 
 /// Reports a server that has `crl-verify` but no CRL at all, and so refuses every client.
 pub(super) fn missing(pair: &Pairing<'_>) -> Option<VpnFinding> {

@@ -4,6 +4,14 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind::PermissionDenied;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::account::Account;
+use jeton_core::os::file_version::FileStamp;
+use jeton_core::os::input;
+use jeton_core::profile::{ClientOptions, Profile, ProfileError, ProfileSource};
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::x509::KeyCurve;
+
 use super::comparison::ProfileComparison;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
@@ -12,15 +20,8 @@ use super::pair::{Calendar, ClientSide, IssuedLeaf, ServerSide};
 use super::revocation::{self, RevocationMethod, check_revocation};
 use super::users::{self, UserProfiles};
 use super::{authority, instance, login, lost_revocations, negotiation, stopping};
-use crate::ca::KeyCurve;
-use crate::os::account::Account;
-use crate::os::file_version::FileStamp;
-use crate::os::input;
-use crate::profile::{ClientOptions, Profile, ProfileError, ProfileSource};
-use crate::redeem::Stops;
-use crate::text::plain_text::error_chain;
-use crate::token::{ProfileKind, UnixSeconds, UserName};
-use crate::vpn::server::{ControlChannelKind, key_digest};
+use crate::findings::Stops;
+use crate::server::{ControlChannelKind, key_digest};
 
 /// The kinds of profile, the most usual kind first.
 const KINDS: [ProfileKind; 3] =

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use crate::api::node::FindingInfo;
-use crate::problem::{Level, Problem, Topic};
+use jeton_core::problem::{Level, Problem, Topic};
+use jeton_service::base::api::node::FindingInfo;
 
 /// Defines the names of findings.
 macro_rules! names {
@@ -272,7 +272,7 @@ mod tests {
 
     #[test]
     fn the_guide_has_each_finding_and_no_other() {
-        let guide = include_str!("../../../docs/guide/troubleshooting.md");
+        let guide = include_str!("../../../../docs/guide/troubleshooting.md");
         let (_, section) = guide.split_once("\n## Findings\n").unwrap();
         let rows = section.split("\n## ").next().unwrap().lines();
         let named = rows.filter_map(|row| Some(row.strip_prefix("| `")?.split_once('`')?.0));

@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use super::access::{cannot_run, open_up};
+use jeton_core::os::acl::READ;
+use jeton_core::os::file_version::FileStamp;
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::Pairing;
-use crate::os::acl::READ;
-use crate::os::file_version::FileStamp;
-use crate::vpn::server::{ControlChannelKind, VpnServer};
+use crate::findings::permissions::{cannot_run, open_up};
+use crate::server::{ControlChannelKind, VpnServer};
 
 /// Where `jeton gate` looks for its rules by default.
 pub(crate) const GATE_RULES: &str = "/var/cache/jeton/gate.rules";

@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use jeton_core::os::account::Account;
+use jeton_core::os::acl::{ENTER, READ};
+use jeton_core::os::file_version::FileStamp;
+use jeton_core::os::input;
+use jeton_core::profile::{RevokedEntry, revoked_certificates, revoked_users};
+use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::tmp_dir;
 use super::x509::{certificates_in, crls_in, decimal_serial};
-use crate::os::account::Account;
-use crate::os::acl::{ENTER, READ};
-use crate::os::file_version::FileStamp;
-use crate::os::input;
-use crate::profile::{RevokedEntry, revoked_certificates, revoked_users};
-use crate::token::UnixSeconds;
-use crate::vpn::access::AccessFiles;
-use crate::vpn::pki;
-use crate::vpn::server::process::ServerProcess;
-use crate::vpn::server::{ConfigLine, CrlVerify, PemSource, ServerError, VpnServer, key_digest};
+use crate::findings::AccessFiles;
+use crate::pki;
+use crate::server::process::ServerProcess;
+use crate::server::{ConfigLine, CrlVerify, PemSource, ServerError, VpnServer, key_digest};
 
 /// The most entries of a directory that are looked at.
 const ENTRIES_MAX: usize = 200_000;

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use jeton_core::os::account::Account;
+use jeton_core::os::acl::{self, ENTER};
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
-use crate::os::account::Account;
-use crate::os::acl::{self, ENTER};
-use crate::vpn::server::process::path_in_container;
-use crate::vpn::server::{ManagementAddress, VpnServer};
+use crate::server::process::path_in_container;
+use crate::server::{ManagementAddress, VpnServer};
 
 /// Checks a server. `service` is the account of jeton's service, if that is not root.
 pub(super) fn findings(

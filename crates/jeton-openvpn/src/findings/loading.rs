@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::file_version::FileStamp;
+use jeton_core::text::plain_text::error_chain;
 use rustix::process::geteuid;
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::Calendar;
 use super::published::PublishedInspection;
-use crate::os::file_version::FileStamp;
-use crate::text::plain_text::error_chain;
 
 /// The remedy for a file that the service may not read.
 pub(super) const GRANT: &str = "run `jeton config grant` as root; with the packages, \

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::access::{cannot_run, open_up};
+use jeton_core::problem::Problem;
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::{Pairing, some_of};
-use crate::problem::Problem;
-use crate::redeem::NameAdmission;
-use crate::vpn::client;
-use crate::vpn::server::VpnServer;
+use crate::client;
+use crate::findings::NameAdmission;
+use crate::findings::permissions::{cannot_run, open_up};
+use crate::server::VpnServer;
 
 const PLAIN_NAMES: &str = "set `profiles.common_name = \"user\"`, and reload jeton";
 

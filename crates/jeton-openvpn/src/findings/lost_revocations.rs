@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use jeton_core::text::counted;
+use jeton_core::text::shell;
+use jeton_core::x509::{Certificate, Crl};
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::FileObstacle;
 use super::pair::{Calendar, ServerSide, is_same_file, some_of};
-use crate::humanize::counted;
-use crate::text::shell;
-use crate::vpn::server::CrlVerify;
-use crate::x509::{Certificate, Crl};
+use crate::server::CrlVerify;
 
 pub(super) fn findings(side: &ServerSide<'_>, calendar: &Calendar) -> Vec<VpnFinding> {
     if side.server.login.ignores_certificates {

@@ -3,13 +3,14 @@
 //!
 //! Source: OpenVPN 2.6, `ssl_openssl.c` and `tls_crypt.c`.
 
+use jeton_core::os::input;
+use jeton_core::x509::KeyCurve;
+
 use super::finding::{FindingName, VpnFinding};
 use super::pair::{ClientSide, Pairing, ServerSide};
-use crate::ca::KeyCurve;
-use crate::os::input;
-use crate::vpn::client::data_channel;
-use crate::vpn::client::handshake::{self, TLS_1_3};
-use crate::vpn::server::{ControlChannelKey, ControlChannelKind, key_digest};
+use crate::client::data_channel;
+use crate::client::handshake::{self, TLS_1_3};
+use crate::server::{ControlChannelKey, ControlChannelKind, key_digest};
 
 /// The curves on which jeton can make an ECDSA key, each with its group. The preferred is first.
 const CURVES: [(KeyCurve, &str); 3] =

@@ -3,14 +3,15 @@
 use std::cell::Cell;
 use std::path::Path;
 
+use jeton_core::profile::ClientOptions;
+use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, Crl};
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
-use crate::profile::ClientOptions;
-use crate::text::shell;
-use crate::token::UnixSeconds;
-use crate::vpn::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
-use crate::vpn::server::VpnServer;
-use crate::x509::{Certificate, Crl};
+use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
+use crate::server::VpnServer;
 
 /// How long before an expiry to warn of it, in seconds.
 const AHEAD_S: u64 = 30 * 24 * 60 * 60;

@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
+use jeton_core::text::shell;
+
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::{FileObstacle, ServerInspection};
-use crate::text::shell;
-use crate::vpn::server::{ConfigLine, VpnServer};
+use crate::server::{ConfigLine, VpnServer};
 
 /// Returns the remedy that lets the server's user read a file, or enter a directory.
 pub(super) fn open_up(server: &VpnServer, place: &Path) -> String {

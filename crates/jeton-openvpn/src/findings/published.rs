@@ -8,18 +8,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::os::account::Account;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::file_version::{FileStamp, FileWatch};
+use jeton_core::os::{durable, input};
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::UnixSeconds;
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use serde::{Deserialize, Serialize};
 
 use super::inspection::ServerInspection;
-use crate::os::account::Account;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::file_version::{FileStamp, FileWatch};
-use crate::os::{durable, input};
-use crate::people::PkiIndex;
-use crate::text::plain_text::error_chain;
-use crate::token::UnixSeconds;
-use crate::vpn::pki::reader::{PkiPlaces, PkiReader};
+use crate::pki::PkiIndex;
+use crate::pki::reader::{PkiPlaces, PkiReader};
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn reads_and_writes_version_1() {
-        let stored = include_str!("../../../tests/data/published-1.json");
+        let stored = include_str!("../../../../tests/data/published-1.json");
         let all: Publication = serde_json::from_str(stored).unwrap();
         let [(file, Ok(inspection))] = &all.servers[..] else { panic!("one server is published") };
         assert_eq!((all.version, file), (VERSION, &inspection.server.file));

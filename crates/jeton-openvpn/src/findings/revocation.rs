@@ -3,15 +3,16 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use super::access::open_up;
+use jeton_core::os::file_version::FileStamp;
+use jeton_core::os::input;
+use jeton_core::x509::{Certificate, Crl};
+
 use super::finding::{FindingName, VpnFinding};
 use super::gate::{self, REVOKED_DEVICES_CONNECT};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::pair::{Calendar, ServerSide, is_same_file};
-use crate::os::file_version::FileStamp;
-use crate::os::input;
-use crate::vpn::server::CrlVerify;
-use crate::x509::{Certificate, Crl};
+use crate::findings::permissions::open_up;
+use crate::server::CrlVerify;
 
 /// How many seconds a new CRL gets to reach the server's file.
 const COPIED_WITHIN_S: u64 = 5;

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::token::{UnixSeconds, UserName};
+
 use super::loading::LoadedServers;
 use super::login::is_user_file;
 use super::pair::Calendar;
-use crate::people::PkiIndex;
-use crate::token::{UnixSeconds, UserName};
+use crate::pki::PkiIndex;
 
 #[derive(Debug, Default)]
 pub(crate) struct ServerNames {
@@ -20,7 +21,7 @@ pub(crate) struct ServerNames {
 
 impl ServerNames {
     /// Reads the servers with the configuration `files`, or what root has published of them.
-    pub(in crate::vpn) fn read(
+    pub(crate) fn read(
         files: &[PathBuf],
         publication: Option<&Path>,
         pkis: &[PkiIndex],

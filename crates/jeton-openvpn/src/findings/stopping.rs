@@ -3,15 +3,16 @@
 //! A check says only that one server refuses one profile. A download is stopped if that is certain
 //! for every server, as the servers run now. In any doubt, the user gets the profile.
 
+use jeton_core::problem::Problem;
+use jeton_core::token::ProfileKind;
+
 use super::comparison::{ProfileComparison, ServerComparison};
 use super::finding::{FindingName, VpnFinding};
 use super::loading::LoadedServers;
 use super::login;
 use super::pair::IssuedLeaf;
 use super::users::UserProfiles;
-use crate::problem::Problem;
-use crate::redeem::{NameAdmission, Stops};
-use crate::token::ProfileKind;
+use crate::findings::{NameAdmission, Stops};
 
 /// The downloads to stop.
 #[derive(Default)]

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::refusal::Refusal;
-use crate::problem::Problem;
-use crate::profile::ProfileError;
-use crate::token::{ProfileKind, UserName};
+use jeton_core::problem::Problem;
+use jeton_core::profile::ProfileError;
+use jeton_core::token::{ProfileKind, UserName};
+use jeton_service::redeem::refusal::Refusal;
 
 /// The profiles that cannot connect, each with the cause.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

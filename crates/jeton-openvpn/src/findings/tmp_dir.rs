@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use rustix::fs::{StatVfs, statvfs};
 
-use crate::vpn::server::VpnServer;
-use crate::vpn::server::process::ServerProcess;
+use crate::server::VpnServer;
+use crate::server::process::ServerProcess;
 
 /// Returns the server's temporary directory if the server can write no file there.
 pub(super) fn find_full(server: &VpnServer, process: Option<&ServerProcess>) -> Option<PathBuf> {

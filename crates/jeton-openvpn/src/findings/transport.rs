@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use super::finding::{FindingName, VpnFinding};
 use super::pair::{ClientSide, Pairing};
-pub(super) use crate::vpn::client::Fit;
-use crate::vpn::client::{ClientRemote, HostKind, data_channel};
-use crate::vpn::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
+pub(super) use crate::client::Fit;
+use crate::client::{ClientRemote, HostKind, data_channel};
+use crate::server::{IpFamily, VpnListener, VpnProtocol, VpnServer};
 
 /// The options through which a server can set the compression of each client.
 const PER_CLIENT_OPTIONS: [&str; 3] = ["client-config-dir", "client-connect", "plugin"];

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use jeton_core::token::{ProfileKind, UserName};
+
 use super::comparison::ProfileComparison;
 use super::finding::VpnFinding;
 use super::pair::some_of;
-use crate::token::{ProfileKind, UserName};
 
 /// One user's profiles, compared with the servers.
 pub(super) struct UserProfiles<'a> {

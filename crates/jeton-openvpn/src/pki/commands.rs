@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::{durable, input};
+use jeton_core::profile::revoked_certificates;
+use jeton_core::text::{hex, shell};
 use memchr::memmem;
 
-use crate::os::{durable, input};
-use crate::profile::revoked_certificates;
-use crate::text::{hex, shell};
-use crate::vpn::server::VpnServer;
+use crate::server::VpnServer;
 
 /// Where the packages of Debian and Fedora put the program. Neither place is in `PATH`.
 const PACKAGED: [&str; 2] = ["/usr/share/easy-rsa/easyrsa", "/usr/share/easy-rsa/3/easyrsa"];

@@ -15,8 +15,8 @@ use std::{fs, io};
 pub(crate) use self::commands::PkiCommands;
 use self::trusted::TrustedCas;
 pub(crate) use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
-use crate::os::input;
-use crate::vpn::server::{Located, PemSource, VpnServer};
+use crate::server::{Located, PemSource, VpnServer};
+use jeton_core::os::input;
 
 /// Where a PKI is, relative to a directory of easy-rsa, of the server, or of a user.
 const PLACES: [&str; 8] = [

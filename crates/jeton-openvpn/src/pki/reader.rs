@@ -9,17 +9,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::file_version::{FileStamp, FileWatch};
+use jeton_core::os::input;
+use jeton_core::profile::{IndexedCertificate, indexed_certificates};
+use jeton_core::token::UserName;
+use jeton_core::x509::{CLIENT_AUTH, Certificate};
+use jeton_ledger::{PkiDevice, PkiSerial};
+
 use super::find;
 use super::trusted::{certificates_at, read_certificates};
-use crate::ledger::{PkiDevice, PkiSerial};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::file_version::{FileStamp, FileWatch};
-use crate::os::input;
-use crate::people::{PkiClient, PkiIndex};
-use crate::profile::{IndexedCertificate, indexed_certificates};
-use crate::token::UserName;
-use crate::vpn::server::VpnServer;
-use crate::x509::{CLIENT_AUTH, Certificate};
+use crate::pki::{PkiClient, PkiIndex};
+use crate::server::VpnServer;
 
 /// After what time the PKIs are searched again although no file seems to have changed.
 const REFRESH: Duration = Duration::from_secs(60);

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::os::input;
-use crate::vpn::server::{Located, PemSource, VpnServer};
-use crate::x509::Certificate;
+use jeton_core::os::input;
+use jeton_core::x509::Certificate;
+
+use crate::server::{Located, PemSource, VpnServer};
 
 /// The most files of `capath` that are read.
 const CA_FILES_MAX: usize = 1_000;

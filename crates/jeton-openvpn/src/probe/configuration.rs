@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_core::profile::server::syntax::{ConfigOption, parse_options};
 use zeroize::Zeroizing;
 
-use crate::failure::Failure;
-use crate::os::{durable, input};
-use crate::profile::server::syntax::{ConfigOption, parse_options};
-use crate::vpn::client;
-use crate::vpn::server::{IpFamily, VpnProtocol};
+use crate::client;
+use crate::server::{IpFamily, VpnProtocol};
 
 /// A client without a device, routes or scripts, which ends by itself.
 const HARMLESS: &str = "\

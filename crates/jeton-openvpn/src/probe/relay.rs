@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
 
-use crate::vpn::server::VpnProtocol;
+use crate::server::VpnProtocol;
 
 /// A relay for one client.
 pub(super) enum Relay {

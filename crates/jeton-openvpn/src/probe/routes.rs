@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::configuration::{Probe, ProbeRemote};
 use super::handshake::{Handshake, shake};
-use crate::vpn::server::{IpFamily, VpnListener, VpnServer};
+use crate::server::{IpFamily, VpnListener, VpnServer};
 
 /// How long a server may be silent. A client repeats a lost packet after two seconds, and PAM
 /// delays the answer to a wrong password by up to three.

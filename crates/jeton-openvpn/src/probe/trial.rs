@@ -9,15 +9,16 @@ use std::slice;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+
 use super::configuration::Probe;
 use super::handshake::Handshake;
 use super::routes::{
     self, ControlledAttempt, Locality, REFUSING_SILENCE, RevocationProof, SILENCE, VpnRoute,
 };
-use crate::api::enforcement::ServerFault;
-use crate::api::probe::{ProbeOutcome, ProbeProfiles, ServerLocation};
-use crate::failure::Failure;
-use crate::vpn::server::VpnServer;
+use crate::probe::{ProbeOutcome, ProbeProfiles, ServerLocation};
+use crate::server::ServerFault;
+use crate::server::VpnServer;
 
 /// How much longer another machine must stay silent, so that the client repeats a lost packet.
 const LOSS_MARGIN: Duration = Duration::from_millis(1_200);

@@ -1,8 +1,9 @@
 //! The arguments of options, as values with their lines. Pure.
 
+use jeton_core::profile::server::option_list::OptionList;
+use jeton_core::profile::server::syntax::{ConfigLine, ConfigOption, RefusedLine};
+
 use super::value::Located;
-use crate::profile::server::option_list::OptionList;
-use crate::profile::server::syntax::{ConfigLine, ConfigOption, RefusedLine};
 
 pub(super) fn located<T>(option: &ConfigOption, value: T) -> Located<T> {
     Located { value, place: option.place.clone() }

@@ -1,10 +1,11 @@
 //! Which clients a server admits: logins, checks of certificates, the gate, and rules for names. Pure.
 
+use jeton_core::profile::server::option_list::{OptionList, plugin_checks_passwords};
+use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine, split_words};
+
 use super::argument::{last_parsed, line, located, number, text};
 use super::known::may_key_on_name;
 use super::value::{GateLines, LoginRules, NameRule, PeerChecks};
-use crate::profile::server::option_list::{OptionList, plugin_checks_passwords};
-use crate::profile::server::syntax::{ConfigOption, RefusedLine, split_words};
 
 pub(super) fn login(list: &OptionList) -> Result<LoginRules, RefusedLine> {
     let plugin = |checks: Option<bool>| {

@@ -3,13 +3,13 @@
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
+use jeton_core::profile::ProfileError;
+use jeton_core::profile::server::option_list::{OptionList, ServerError};
 use zeroize::Zeroizing;
 
 use super::paths::PathMapping;
 use super::value::VpnServer;
 use super::{known, read};
-use crate::profile::ProfileError;
-use crate::profile::server::option_list::{OptionList, ServerError};
 
 /// It stands for a private key, which each input has in two places before its own lines.
 const SECRET: &str = "c2VjcmV0IG9mIHRoZSBzZXJ2ZXI";

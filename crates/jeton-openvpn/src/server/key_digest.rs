@@ -1,8 +1,7 @@
 //! Compares keys of the control channel without keeping them. Pure.
 
+use jeton_core::text::hex;
 use sha2::{Digest as _, Sha256};
-
-use crate::text::hex;
 
 /// Returns a digest of the first key of OpenVPN in `text`, which is the same in a file and in an
 /// inline block, whatever the comments, indentation and line ends. `None` if there is no such key.

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
-use crate::profile::server::syntax::{ConfigLine, ConfigOption, RefusedLine};
+use jeton_core::profile::server::syntax::{ConfigLine, ConfigOption, RefusedLine};
 
 /// The form of an option that jeton reads.
 struct OptionForm {

@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use jeton_core::profile::server::syntax::ConfigLine;
+
 use super::value::{
     Located, ManagementAddress, ManagementInterface, ManagementPassword, VpnServer,
 };
-use crate::profile::server::syntax::ConfigLine;
 
 /// One entry of `openvpn.management`; `None` stands for the server's own socket.
 #[derive(Clone, Debug, Eq, PartialEq)]

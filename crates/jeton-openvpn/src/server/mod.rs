@@ -35,5 +35,5 @@ pub(crate) use value::{
     ManagementAddress, PemSource, VpnListener, VpnProtocol, VpnServer,
 };
 
-pub(crate) use crate::profile::server::option_list::ServerError;
-pub(crate) use crate::profile::server::syntax::ConfigLine;
+pub(crate) use jeton_core::profile::server::option_list::ServerError;
+pub(crate) use jeton_core::profile::server::syntax::ConfigLine;

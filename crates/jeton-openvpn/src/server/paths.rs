@@ -2,13 +2,14 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::durable;
+use jeton_core::profile::server::option_list::OptionList;
+use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine};
+
 use super::argument::{located, map_last};
 use super::process::{FileView, path_in_container};
 use super::value::{Located, VpnServer};
-use crate::failure::Failure;
-use crate::os::durable;
-use crate::profile::server::option_list::OptionList;
-use crate::profile::server::syntax::{ConfigOption, RefusedLine};
 
 /// How the paths of a server become paths of this machine.
 #[derive(Clone, Copy)]

@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
+use jeton_core::profile::Passwords;
+
 use super::value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol, VpnServer,
 };
-use crate::profile::Passwords;
 
 impl VpnServer {
     /// Returns the name of the server's file, such as `server.conf`.

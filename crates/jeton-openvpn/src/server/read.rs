@@ -3,6 +3,11 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::profile::ProfileError;
+use jeton_core::profile::server::option_list::{OptionList, ServerError};
+use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine, key_direction};
 use zeroize::Zeroizing;
 
 use super::argument::{last_parsed, line, located, map_last, number, text};
@@ -12,12 +17,7 @@ use super::value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, Located, ManagementAddress,
     ManagementInterface, ManagementPassword, PemSource, StatusOutput, VpnServer,
 };
-use super::{admission, transport};
-use crate::failure::Failure;
-use crate::os::input;
-use crate::profile::ProfileError;
-use crate::profile::server::option_list::{OptionList, ServerError};
-use crate::profile::server::syntax::{ConfigOption, RefusedLine, key_direction};
+use crate::server::{client_checks, transport};
 
 /// The default of `reneg-sec` and of `tran-window`, in seconds.
 const HOUR: u32 = 3600;

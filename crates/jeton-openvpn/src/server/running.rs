@@ -2,15 +2,16 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use jeton_core::os::account::Account;
+use jeton_core::os::{durable, input};
+use jeton_core::profile::server::option_list::{OptionList, ServerError};
+use jeton_core::profile::server::syntax::ConfigOption;
+
 use super::known;
 use super::paths::{self, PathMapping};
 use super::process::{FileView, ServerLaunch, ServerProcess, WantedServer};
 use super::read::interpret;
 use super::value::{DirectoryName, VpnServer};
-use crate::os::account::Account;
-use crate::os::{durable, input};
-use crate::profile::server::option_list::{OptionList, ServerError};
-use crate::profile::server::syntax::ConfigOption;
 
 /// The image kylemanna/openvpn keeps its settings in this file, beside the configuration.
 pub(crate) const IMAGE_SETTINGS: &str = "ovpn_env.sh";

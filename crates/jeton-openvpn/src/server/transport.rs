@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use jeton_core::os::input;
+use jeton_core::profile::server::option_list::OptionList;
+use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine};
+
 use super::argument::{last_parsed, line, located, number, text};
 use super::value::{
     Compression, DeviceType, IpFamily, Located, Negotiation, VpnListener, VpnProtocol, VpnServer,
 };
-use crate::os::input;
-use crate::profile::server::option_list::OptionList;
-use crate::profile::server::syntax::{ConfigOption, RefusedLine};
 
 /// The default of `port`.
 pub(crate) const DEFAULT_PORT: u16 = 1194;

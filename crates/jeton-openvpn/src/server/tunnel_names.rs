@@ -2,8 +2,9 @@
 //!
 //! Source: `verify_cert` and `verify_user_pass` in `ssl_verify.c` of OpenVPN 2.6.
 
+use jeton_core::token::UserName;
+
 use super::value::VpnServer;
-use crate::token::UserName;
 
 /// How a server names its tunnels.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]

@@ -8,10 +8,10 @@ use std::fmt;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use jeton_core::profile::server::syntax::ConfigLine;
 use serde::{Deserialize, Serialize};
 
 use super::process::ProcessId;
-use crate::profile::server::syntax::ConfigLine;
 
 /// One instance of OpenVPN. It has no secret.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::RevocationPosition;
+use jeton_openvpn::server::ManagementSettings;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::enforcement::{
+use crate::base::api::enforcement::{
     AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ServerFacts,
 };
-use crate::failure::Failure;
-use crate::ledger::RevocationPosition;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::UnixSeconds;
-use crate::vpn::server::ManagementSettings;
 
 /// How often to check whether another program has changed a file. Most fronts also fetch the
 /// desired state this often.

@@ -3,14 +3,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::acl::READ;
+use jeton_core::os::{durable, input};
+use jeton_core::text::shell;
+use jeton_core::x509::Certificate;
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::server::{PemSource, VpnServer};
+
 use super::disk;
-use crate::failure::Failure;
-use crate::os::acl::READ;
-use crate::os::{durable, input};
-use crate::text::shell;
-use crate::vpn::findings::ServerInspection;
-use crate::vpn::server::{PemSource, VpnServer};
-use crate::x509::Certificate;
 
 /// The servers whose `crl-verify` leads to one file.
 pub(super) struct CrlReaders {

@@ -7,22 +7,24 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use jeton_core::failure::{Failure, NEWER};
+use jeton_core::os::durable;
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::token::UnixSeconds;
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+
 use super::control_loop::{EnforcementSettings, EnforcementTarget};
 use super::crl_readers::CrlReaders;
 use super::disk;
 use super::paths::{self, damaged_path, kept_path};
 use super::shared_file::{FileReading, ReplaceError, SharedFile};
-use crate::api::enforcement::{
-    AdoptionRequest, DesiredState, ServerFacts, ServerFault, ServerFaultKind,
+use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
+use crate::certificates::ca::crl_choice::Shortfall;
+use crate::certificates::ca::crl_file::{
+    CrlFileState, CrlInputs, CrlPlan, KEPT_HEADER, plan_crl_file,
 };
-use crate::ca::crl_choice::Shortfall;
-use crate::ca::crl_file::{CrlFileState, CrlInputs, CrlPlan, KEPT_HEADER, plan_crl_file};
-use crate::ca::{CaError, CertificateChain};
-use crate::failure::{Failure, NEWER};
-use crate::os::durable;
-use crate::os::file_version::FileWatch;
-use crate::text::format_version::NewerFormat;
-use crate::token::UnixSeconds;
+use crate::certificates::ca::{CaError, CertificateChain};
 
 /// How long the file must stay unchanged before it is replaced. Installers of OpenVPN run `rm`,
 /// `cp` and `chown` on it.

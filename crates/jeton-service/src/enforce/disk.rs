@@ -8,12 +8,11 @@ use std::path::{Path, PathBuf, absolute};
 use std::thread;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_access::{LINKS_MAX, check_writers};
+use jeton_core::os::{durable, input};
 use rustix::fs::{FlockOperation, Mode, OFlags, fchmod, flock, open};
 use rustix::process::geteuid;
-
-use crate::failure::Failure;
-use crate::os::file_access::{LINKS_MAX, check_writers};
-use crate::os::{durable, input};
 
 /// The remedy for a lack of permissions.
 pub(super) const AS_ROOT: &str =

@@ -7,6 +7,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::RevocationPosition;
+use jeton_openvpn::findings::ROOT_RULES;
+use jeton_openvpn::findings::{self, GATE_RULES};
+use jeton_openvpn::management::{Management, ManagementError};
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+
 use super::control_loop::{EnforcementSettings, EnforcementTarget, RETRY_AFTER};
 use super::crl_writer::CrlWriter;
 use super::disk;
@@ -15,16 +23,8 @@ use super::progress::{ProgressFile, ServerProgress};
 use super::rules_writer::RulesWriter;
 use super::tunnels::{self, Tunnels};
 use super::watch::ServerWatch;
-use crate::api::enforcement::{
-    AdoptionRequest, DesiredState, RevokedBy, ServerFacts, ServerFault, ServerFaultKind,
-};
-use crate::api::probe::ServerIdentity;
-use crate::failure::Failure;
-use crate::ledger::RevocationPosition;
-use crate::token::UnixSeconds;
-use crate::vpn::findings::ROOT_RULES;
-use crate::vpn::findings::{self, GATE_RULES};
-use crate::vpn::management::{Management, ManagementError};
+use crate::base::api::enforcement::{AdoptionRequest, DesiredState, RevokedBy, ServerFacts};
+use crate::base::api::probe::ServerIdentity;
 
 /// Enforces revocations at one server.
 #[derive(Debug)]

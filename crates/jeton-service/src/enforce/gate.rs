@@ -7,15 +7,16 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use super::enforce::open_untrusted;
-use super::findings::GATE_RULES;
-pub(crate) use super::findings::ROOT_RULES;
-use crate::failure::Failure;
-use crate::ledger::DownloadRules;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::input;
-use crate::profile::KeyMetadata;
-use crate::text::encoding;
+use jeton_openvpn::findings::GATE_RULES;
+
+use crate::enforce::open_untrusted;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::input;
+use jeton_core::profile::KeyMetadata;
+use jeton_core::text::encoding;
+use jeton_ledger::DownloadRules;
+pub(crate) use jeton_openvpn::findings::ROOT_RULES;
 
 /// How the gate decides.
 pub(crate) struct Gate<'a> {

@@ -3,13 +3,13 @@
 use std::fmt::Debug;
 use std::path::PathBuf;
 
+use jeton_core::os::file_version::FileStamp;
+use jeton_core::text::hex;
+use jeton_openvpn::server::process::ServerProcess;
+use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
 use sha2::{Digest as _, Sha256};
 
-use crate::api::probe::ServerIdentity;
-use crate::os::file_version::FileStamp;
-use crate::text::hex;
-use crate::vpn::server::process::ServerProcess;
-use crate::vpn::server::{VpnListener, VpnProtocol, VpnServer};
+use crate::base::api::probe::ServerIdentity;
 
 /// Returns 16 hexadecimal digits that change with `text`.
 pub(super) fn short_digest(text: &str) -> String {

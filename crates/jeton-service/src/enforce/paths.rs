@@ -2,13 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::acl::ENTER;
+use jeton_core::os::durable;
+use jeton_openvpn::findings::{self, GATE_RULES, ROOT_RULES, ServerInspection};
+use jeton_openvpn::server::VpnServer;
 use rustix::fs::{Access, access};
 use rustix::process::geteuid;
-
-use crate::os::acl::ENTER;
-use crate::os::durable;
-use crate::vpn::findings::{self, GATE_RULES, ROOT_RULES, ServerInspection};
-use crate::vpn::server::VpnServer;
 
 /// Returns `PATH.jeton-SUFFIX`.
 fn beside(path: &Path, suffix: &str) -> PathBuf {

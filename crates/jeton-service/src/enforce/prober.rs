@@ -7,15 +7,16 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_ledger::SERVERS_MAX;
+use jeton_openvpn::probe::{self, trial};
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
+use jeton_openvpn::server::VpnServer;
 use tokio_util::sync::CancellationToken;
 
 use super::control_loop::CHECK_EVERY;
 use super::enforcer::instance_names;
-use crate::api::probe::{ProbeJob, ProbeObstacle, ProbeOutcome, ProbeQuery, ProbeResult};
-use crate::failure::Failure;
-use crate::ledger::SERVERS_MAX;
-use crate::vpn::probe::{self, trial};
-use crate::vpn::server::VpnServer;
+use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
 /// learns in this time that jeton has restored the file, and asks for another probe.

@@ -11,10 +11,9 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::{durable, input};
+use jeton_ledger::RevocationPosition;
 use rustix::process::geteuid;
-
-use crate::ledger::RevocationPosition;
-use crate::os::{durable, input};
 
 const FIRST_LINE: &str = "jeton enforce 1\n";
 
@@ -96,7 +95,7 @@ mod tests {
 
     #[test]
     fn reads_and_writes_version_1() {
-        let stored = include_str!("../../../tests/data/enforce-progress-1");
+        let stored = include_str!("../../../../tests/data/enforce-progress-1");
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("progress");
         let former = dir.path().join("former");

@@ -7,17 +7,18 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use jeton_core::failure::{Failure, NEWER};
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::os::{durable, input};
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{DownloadRule, DownloadRules, DownloadRulesError};
+use jeton_openvpn::server::ServerFault;
 use rustix::fs::{Timespec, Timestamps, UTIME_NOW, futimens};
 
 use super::control_loop::EnforcementTarget;
 use super::disk;
 use super::paths::kept_path;
-use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts, ServerFault};
-use crate::failure::{Failure, NEWER};
-use crate::ledger::{DownloadRule, DownloadRules, DownloadRulesError};
-use crate::os::file_version::FileWatch;
-use crate::os::{durable, input};
-use crate::token::UnixSeconds;
+use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 
 /// How often to renew the time of the file.
 const RENEW_EVERY: Duration = Duration::from_secs(5);

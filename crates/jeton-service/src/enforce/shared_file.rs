@@ -11,13 +11,13 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use jeton_core::os::file_version::FileVersion;
+use jeton_core::os::{durable, input};
 use rustix::fs::{CWD, Mode, OFlags, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
 use super::disk;
 use super::open_writer::OpenWriter;
-use crate::os::file_version::FileVersion;
-use crate::os::{durable, input};
 
 /// How many replaced files stay open. Without revocations, the file is replaced once a minute.
 const REPLACED_MAX: usize = 8;

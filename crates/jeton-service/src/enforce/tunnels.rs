@@ -7,15 +7,15 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use jeton_core::text::counted;
+use jeton_ledger::RevocationPosition;
+use jeton_openvpn::management::{ConnectionId, Management, ManagementError, VpnConnection};
+use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+use jeton_openvpn::server::{TunnelName, TunnelNames};
+
 use super::disk::AS_ROOT;
-use crate::api::enforcement::{
-    DesiredState, Disconnection, RevokedBy, ServerFault, ServerFaultKind,
-};
-use crate::humanize::counted;
-use crate::ledger::RevocationPosition;
-use crate::vpn::management::{ConnectionId, Management, ManagementError, VpnConnection};
-use crate::vpn::server::VpnServer;
-use crate::vpn::server::{TunnelName, TunnelNames};
+use crate::base::api::enforcement::{DesiredState, Disconnection, RevokedBy};
 
 /// How many disconnections a report has.
 const DISCONNECTIONS_MAX: usize = 12;
@@ -295,9 +295,10 @@ fn tunnel_lifetime(server: &VpnServer, revoked_by: RevokedBy) -> String {
 mod tests {
     use std::io;
 
+    use jeton_core::token::UserName;
+    use jeton_openvpn::management::scripted;
+
     use super::*;
-    use crate::token::UserName;
-    use crate::vpn::management::tests::scripted;
 
     fn status(names: &[&str]) -> String {
         let rows =

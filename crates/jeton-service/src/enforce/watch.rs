@@ -6,15 +6,17 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_version::{FileStamp, FileWatch};
+use jeton_openvpn::findings::{self, RevocationMethod, ServerInspection};
+use jeton_openvpn::management::{Management, ManagementError};
+use jeton_openvpn::server::{ManagementSettings, ServerError, VpnServer};
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+
 use super::disk::AS_ROOT;
 use super::identity;
-use crate::api::enforcement::{RevokedBy, ServerFault, ServerFaultKind};
-use crate::api::probe::ServerIdentity;
-use crate::failure::Failure;
-use crate::os::file_version::{FileStamp, FileWatch};
-use crate::vpn::findings::{self, RevocationMethod, ServerInspection};
-use crate::vpn::management::{Management, ManagementError};
-use crate::vpn::server::{ManagementSettings, ServerError, VpnServer};
+use crate::base::api::enforcement::RevokedBy;
+use crate::base::api::probe::ServerIdentity;
 
 /// How long a verdict holds while neither the configuration nor the desired state changes.
 const VERDICT_LIFETIME: Duration = Duration::from_secs(5);

@@ -1,7 +1,7 @@
 //! Why a mail was not sent, and what follows from that for a run.
 
-use crate::failure::Failure;
-use crate::text::plain_text::one_line;
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::one_line;
 
 /// The most characters that are shown of what a server or a program said.
 const QUOTE_LEN_MAX: usize = 400;

@@ -14,20 +14,20 @@ use std::num::NonZeroU32;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{
+    Batch, Claims, IpNetwork, KeyId, Lifetime, Nonce, ProfileKind, Purpose, UnixSeconds, UseLimit,
+    UserName,
+};
 use rustix::fs::OFlags;
 use rustix::process::geteuid;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::failure::Failure;
 use crate::mint::Minted;
-use crate::os::{durable, input};
-use crate::text::format_version::NewerFormat;
-use crate::text::mail_address::MailAddress;
-use crate::token::{
-    Batch, Claims, IpNetwork, KeyId, Lifetime, Nonce, ProfileKind, Purpose, UnixSeconds, UseLimit,
-    UserName,
-};
 
 const HEAD: &str = "jeton mail journal 1\n";
 

@@ -3,18 +3,19 @@
 use std::fmt;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_access;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::shell;
+use jeton_core::token::{Nonce, UnixSeconds};
+
 use super::error::{MailEffect, MailError};
 use super::message::{Destination, Letter, Letterhead, address};
 use super::program;
 use super::settings::{Carrier, MailConfig, Program, Security};
 use super::smtp::{SmtpClient, SmtpSession};
-use crate::failure::Failure;
+use crate::base::share::{Language, Sender};
 use crate::mint::Minted;
-use crate::os::file_access;
-use crate::share::{Language, Sender};
-use crate::text::mail_address::MailAddress;
-use crate::text::shell;
-use crate::token::{Nonce, UnixSeconds};
 
 /// The most mails over one connection. Servers limit that, and the token of a login expires.
 const MAILS_PER_CONNECTION: u32 = 100;

@@ -3,6 +3,11 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use askama::Template;
+use jeton_core::os::random;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_text::{error_chain, one_line, steers};
+use jeton_core::token::{Claims, Nonce, UnixSeconds};
+use jeton_ledger::Note;
 use jiff::tz::TimeZone;
 use lettre::address::{Address, Envelope};
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
@@ -11,13 +16,8 @@ use zeroize::Zeroizing;
 
 use super::error::{MailEffect, MailError};
 use super::settings::MailConfig;
-use crate::api::renewals::RenewalReason;
-use crate::ledger::Note;
-use crate::os::random;
-use crate::share::{Language, Sender};
-use crate::text::mail_address::MailAddress;
-use crate::text::plain_text::{error_chain, one_line, steers};
-use crate::token::{Claims, Nonce, UnixSeconds};
+use crate::base::api::renewals::RenewalReason;
+use crate::base::share::{Language, Sender};
 
 /// The id by which the HTML refers to the logo.
 const LOGO_ID: &str = "logo@jeton";

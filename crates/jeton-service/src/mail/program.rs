@@ -6,11 +6,11 @@ use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::os::input;
 use zeroize::Zeroizing;
 
 use super::error::{MailEffect, MailError, quote};
 use super::settings::{PASSWORD_VARIABLE, Program};
-use crate::os::input;
 
 /// The most bytes of each output. Access tokens have a few thousand.
 const OUTPUT_LEN_MAX: usize = 1 << 20;

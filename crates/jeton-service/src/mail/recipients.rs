@@ -2,16 +2,17 @@
 
 use std::collections::HashMap;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::shell;
+use jeton_core::token::{Nonce, UnixSeconds};
+
 use super::error::{MailEffect, MailError};
 use super::journal::Addressee;
 use super::message::Destination;
-use crate::failure::Failure;
+use crate::base::share::Language;
 use crate::mint::Minted;
 use crate::mint::bulk::Recipient;
-use crate::share::Language;
-use crate::text::mail_address::MailAddress;
-use crate::text::shell;
-use crate::token::{Nonce, UnixSeconds};
 
 /// The most mails of one run. All their links are in memory.
 pub(crate) const MAILS_MAX: usize = 100_000;

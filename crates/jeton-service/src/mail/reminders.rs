@@ -5,14 +5,15 @@
 use std::thread;
 use std::time::Instant;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::Clock;
+use jeton_core::token::UserName;
+
 use super::error::MailError;
 use super::mailer::{Courier, Mailer};
 use super::message::Destination;
 use super::queue::{AfterFailure, MailQueue};
 use super::run::repeated_refusal;
-use crate::failure::Failure;
-use crate::os::clock::Clock;
-use crate::token::UserName;
 
 /// The mail about one device.
 pub(crate) struct Reminder {

@@ -3,16 +3,17 @@
 use std::thread;
 use std::time::Instant;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::Clock;
+use jeton_core::text::counted;
+use jeton_core::token::UnixSeconds;
+
 use super::error::{MailEffect, MailError};
 use super::journal::Journal;
 use super::mailer::{Courier, Mailer};
 use super::queue::{AfterFailure, EQUAL_REFUSALS_MAX, MailQueue};
 use super::recipients::{Posting, PostingState};
-use crate::failure::Failure;
-use crate::humanize::counted;
 use crate::mint::{Links, Minter};
-use crate::os::clock::Clock;
-use crate::token::UnixSeconds;
 
 /// What a run reports while it goes on.
 pub(crate) enum RunEvent<'a> {

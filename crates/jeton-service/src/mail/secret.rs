@@ -4,6 +4,7 @@ use std::env;
 use std::path::Path;
 use std::time::Duration;
 
+use jeton_core::os::input;
 use rustls::pki_types::CertificateDer;
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -11,8 +12,7 @@ use zeroize::Zeroizing;
 use super::error::{MailEffect, MailError, quote};
 use super::program;
 use super::settings::{OauthClient, PASSWORD_VARIABLE, SecretSource};
-use crate::net::{https_client, trusted_roots};
-use crate::os::input;
+use crate::base::net::{https_client, trusted_roots};
 
 /// The most bytes of the answer of a token endpoint.
 const ANSWER_LEN_MAX: u64 = 64 << 10;

@@ -6,9 +6,8 @@ use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use jeton_core::text::mail_address::MailAddress;
 use lettre::transport::smtp::authentication::Mechanism;
-
-use crate::text::mail_address::MailAddress;
 
 /// The variable with the password, if `mail.password_file` is not set.
 pub(crate) const PASSWORD_VARIABLE: &str = "JETON_MAIL_PASSWORD";

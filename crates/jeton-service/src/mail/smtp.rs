@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use jeton_core::text::plain_text::error_chain;
 use lettre::Address;
 use lettre::transport::smtp::Error as SmtpError;
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
@@ -20,8 +21,7 @@ use zeroize::Zeroizing;
 use super::diagnosis::{MailRoute, SmtpReply, SmtpStep};
 use super::error::{MailEffect, MailError, quote};
 use super::settings::{Security, SmtpLogin, SmtpServer};
-use crate::net::{tls, trusted_roots};
-use crate::text::plain_text::error_chain;
+use crate::base::net::{tls, trusted_roots};
 
 /// The answer to a whole message may take this many timeouts. Servers scan it first, and a client
 /// that gives up too early sends it twice.

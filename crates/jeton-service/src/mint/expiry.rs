@@ -3,12 +3,12 @@
 use std::ops::Range;
 use std::str::FromStr;
 
+use jeton_core::token::{Lifetime, UnixSeconds};
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime, civil};
 use thiserror::Error;
 
-use crate::humanize::local_time;
-use crate::token::{Lifetime, UnixSeconds};
+use crate::base::humanize::local_time;
 
 /// The forms of a day that have one reading. Only the order day, month, year is written with periods.
 const DAYS: [&str; 11] = [

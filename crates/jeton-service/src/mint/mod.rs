@@ -10,17 +10,16 @@ pub(crate) mod permission;
 pub(crate) mod signing;
 pub(crate) mod users_file;
 
-use thiserror::Error;
-
-use crate::failure::Failure;
-use crate::ledger::TokenRecord;
-use crate::os::processors;
-use crate::os::random::NoRandomness;
-use crate::token::url::PublicUrl;
-use crate::token::{
+use jeton_core::failure::Failure;
+use jeton_core::os::processors;
+use jeton_core::os::random::NoRandomness;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{
     AdminRole, Batch, Claims, ClaimsError, IpNetwork, KeyId, Lifetime, NewUserName, Nonce,
     ProfileKind, Purpose, SigningKey, Token, UnixSeconds, UseLimit, sign,
 };
+use jeton_ledger::TokenRecord;
+use thiserror::Error;
 
 /// An order for one token.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -245,9 +244,10 @@ impl From<MintError> for Failure {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use jeton_core::keyring::Keyring;
+    use jeton_core::token::{KeyPurpose, TrustedKey, UntrustedToken, verify};
+
     use super::*;
-    use crate::keyring::Keyring;
-    use crate::token::{KeyPurpose, TrustedKey, UntrustedToken, verify};
 
     /// Returns a minter for links to `https://vpn.example.com`.
     pub(crate) fn minter() -> Minter {

@@ -6,15 +6,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jeton_core::failure::Failure;
+use jeton_core::profile::{Passwords, ProfileError, ProfileSource};
+use jeton_core::text::shell;
+use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
 use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
-use crate::api::users::UserList;
-use crate::failure::Failure;
+use crate::base::api::users::UserList;
 use crate::mint::Order;
-use crate::profile::{Passwords, ProfileError, ProfileSource};
-use crate::text::shell;
-use crate::token::{NewUserName, ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
 
 /// What is known about the users.
 #[derive(Debug)]
@@ -217,9 +217,9 @@ impl OrderError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::fake_node::{FakeNode, USERS};
-    use crate::mint::tests::order;
-    use crate::profile::fake::FakeProfiles;
+    use crate::mint::samples::order;
+    use crate::redeem::fake_profiles::FakeProfiles;
+    use jeton::client::fake_node::{FakeNode, USERS};
 
     fn asked(given: Permissions) -> impl Fn(ProfileKind, &str) -> String {
         let node = FakeNode::answering([(200, USERS)]);

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::text::shell;
+use jeton_core::token::{ProfileKind, UserName};
 use thiserror::Error;
 
 use crate::mint::Order;
-use crate::text::shell;
-use crate::token::{ProfileKind, UserName};
 
 /// What is known about permissions.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl Permissions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mint::tests::order;
+    use crate::mint::samples::order;
 
     fn autologin(user: &str) -> Order {
         Order { kind: ProfileKind::Autologin, ..order(user) }

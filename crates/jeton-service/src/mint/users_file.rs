@@ -10,11 +10,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::token::UserName;
 use serde::Deserialize;
-
-use crate::failure::Failure;
-use crate::os::input;
-use crate::token::UserName;
 
 /// The most bytes of the file: more than 100,000 users.
 const LEN_MAX: usize = 8 << 20;

@@ -6,13 +6,13 @@ use std::io::{self, Read as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::durable;
+use jeton_core::text::shell;
 use rustix::fs::OFlags;
 
-use crate::activity::{self, AuditError};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::os::durable;
-use crate::text::shell;
+use crate::base::activity::{self, AuditError};
+use crate::node::config::Config;
 
 /// The first byte of every line of an audit log.
 const LINE_BEGIN: u8 = b'{';

@@ -3,18 +3,18 @@
 use std::io;
 use std::sync::Arc;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::input;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::NodeId;
 use zeroize::Zeroizing;
 
-use crate::acme::{Acme, AcmePeers, AcmeStatus};
-use crate::admin::ServedCertificate;
-use crate::ca::self_signed;
-use crate::config::{Config, Public};
-use crate::failure::Failure;
-use crate::ledger::NodeId;
-use crate::net::tls::{CertificateFault, ReloadingCertificate};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::input;
-use crate::token::UnixSeconds;
+use crate::base::net::tls::{CertificateFault, ReloadingCertificate};
+use crate::certificates::acme::{Acme, AcmePeers, AcmeStatus};
+use crate::certificates::ca::self_signed;
+use crate::node::config::{Config, Public};
+use crate::service::ServedCertificate;
 
 /// Opens `[acme]`, if the configuration has it. Call this when the ledger is open: its lock keeps a
 /// second node from writing the files.

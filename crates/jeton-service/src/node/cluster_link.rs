@@ -5,26 +5,26 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::keyring;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::random;
+use jeton_core::token::url::PublicUrl;
+use jeton_ledger::raft::{Identity, JOINED, Options, RaftLedger};
+use jeton_ledger::{Ledger as _, Membership as _, NodeId, Unready};
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
-use crate::acme::{Acme, AcmePeers};
-use crate::admin::{Inviter, NoInvitation, Operator};
-use crate::cluster::{
+use crate::certificates::acme::{Acme, AcmePeers};
+use crate::certificates::issuing::IssuingPeers;
+use crate::listeners::admin::{Inviter, NoInvitation, Operator};
+use crate::listeners::cluster::{
     Authority, AuthorityError, ClusterListener, Invites, Issuers, JoinLine, NodeAddress,
     NodeCertificate, OtherNodes, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
-use crate::config::{ClusterConfig, Config};
-use crate::failure::Failure;
-use crate::issuing::IssuingPeers;
-use crate::keyring;
-use crate::ledger::raft::{Identity, JOINED, Options, RaftLedger};
-use crate::ledger::{Ledger as _, Membership as _, NodeId, Unready};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::random;
+use crate::node::config::{ClusterConfig, Config};
 use crate::redeem::Redeemer;
 use crate::sign_in::SignIn;
-use crate::token::url::PublicUrl;
 
 const LOG_TARGET: &str = "jeton::node::cluster_link";
 
@@ -217,7 +217,7 @@ impl Sponsor for Operator {
 
 fn trusted(redeemer: &Redeemer) -> Vec<TrustedKeyFile> {
     let keys = redeemer.keys();
-    let file = |key: &crate::token::TrustedKey| TrustedKeyFile {
+    let file = |key: &jeton_core::token::TrustedKey| TrustedKeyFile {
         purpose: key.purpose.as_str().to_owned(),
         pem: keyring::encode_public(&key.key),
     };

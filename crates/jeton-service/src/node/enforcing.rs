@@ -6,6 +6,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_openvpn::probe::ProbeObstacle;
+use jeton_openvpn::server::ManagementSettings;
+use jeton_openvpn::server::ServerFault;
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 use tokio::runtime::Handle;
@@ -13,17 +17,15 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::Services;
-use crate::api::enforcement::{
-    AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ServerFault,
+use crate::base::api::enforcement::{
+    AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport,
 };
-use crate::api::probe::{ProbeJob, ProbeObstacle, ProbeQuery, ProbeResult};
-use crate::failure::Failure;
-use crate::vpn::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
-use crate::vpn::enforce::{
+use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use crate::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
+use crate::enforce::{
     CHECK_EVERY, CrlWriter, EnforcementLoop, EnforcementSettings, EnforcementTarget, Enforcer,
     ProbeSource, Prober, ReportDelivery, RulesWriter, StateSource, instance_names,
 };
-use crate::vpn::server::ManagementSettings;
 
 const LOG_TARGET: &str = "jeton::node::enforcing";
 

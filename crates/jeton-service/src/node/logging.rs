@@ -3,6 +3,8 @@
 use std::fmt::{self, Debug};
 use std::io;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::{steers, without_steering};
 use tracing::field::Field;
 use tracing_subscriber::Registry;
 use tracing_subscriber::field::MakeExt as _;
@@ -12,9 +14,7 @@ use tracing_subscriber::fmt::format::{Writer, debug_fn};
 use tracing_subscriber::layer::{Layer, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::config::{LogConfig, LogFormat, LogLevel};
-use crate::failure::Failure;
-use crate::text::plain_text::{steers, without_steering};
+use crate::node::config::{LogConfig, LogFormat, LogLevel};
 
 /// Starts logging. Call this once. The command line overrides `RUST_LOG`, which overrides the
 /// configuration.
@@ -107,8 +107,9 @@ mod tests {
     use std::io::{Read as _, Seek as _};
     use std::sync::Arc;
 
+    use jeton_core::text::plain_text::STEERING;
+
     use super::*;
-    use crate::text::plain_text::STEERING;
 
     /// Returns what the closure logs as text, without time and level.
     fn text_of(log: impl FnOnce()) -> String {

@@ -1,8 +1,9 @@
 //! The mailer of a node that mints.
 
-use crate::config::Config;
+use jeton_core::token::url::PublicUrl;
+
 use crate::mail::Mailer;
-use crate::token::url::PublicUrl;
+use crate::node::config::Config;
 
 const LOG_TARGET: &str = "jeton::node::mailer";
 

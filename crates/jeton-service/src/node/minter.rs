@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::keyring::Keyring;
+use jeton_core::failure::Failure;
+use jeton_core::keyring::Keyring;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{KeyPurpose, SigningKey, TrustedKeys as _};
+
 use crate::mint::Minter;
 use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use crate::mint::signing::signing_key;
-use crate::token::url::PublicUrl;
-use crate::token::{KeyPurpose, SigningKey, TrustedKeys as _};
+use crate::node::config::Config;
 
 const LOG_TARGET: &str = "jeton::node::minter";
 
@@ -67,8 +68,9 @@ mod tests {
     use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
 
+    use jeton_core::keyring::{KeyPair, write_new};
+
     use super::*;
-    use crate::keyring::{KeyPair, write_new};
 
     fn pair(root: &Path, purpose: KeyPurpose, seed: u8) -> KeyPair {
         let key = SigningKey::from_seed(&[seed; 32]);

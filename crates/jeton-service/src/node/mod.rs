@@ -35,6 +35,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::token::KeyPurpose;
+use jeton_core::token::url::PublicUrl;
+use jeton_ledger::raft::{Identity, RaftLedger};
+use jeton_ledger::{Ledger, Unready};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use sd_notify::NotifyState;
@@ -43,26 +50,18 @@ use tokio_util::sync::CancellationToken;
 use self::cluster_link::ClusterLink;
 use self::open_files::Connections;
 use self::vpn_watch::VpnWatch;
-
-use crate::acme::Acme;
-use crate::admin::{self, AdminListener, AdminSocket};
-use crate::cluster;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::ledger::raft::{Identity, RaftLedger};
-use crate::ledger::{Ledger, Unready};
-use crate::metrics::{Metrics, TimedLedger};
-use crate::net::tls::{ReloadingCertificate, TlsError};
-use crate::os::clock::SystemClock;
-use crate::os::disk_fault::DiskFault;
-use crate::public::{
+use crate::base::metrics::{Metrics, TimedLedger};
+use crate::base::net::tls::{ReloadingCertificate, TlsError};
+use crate::certificates::acme::Acme;
+use crate::enforce::coordinator::Coordinator;
+use crate::listeners::admin::{self, AdminListener, AdminSocket};
+use crate::listeners::cluster;
+use crate::listeners::public::{
     self, PublicLimits, PublicListener, RandomRequestIds, RedemptionLog, TrustedProxies,
 };
+use crate::node::config::Config;
 use crate::redeem::Redeemer;
-use crate::token::KeyPurpose;
-use crate::token::url::PublicUrl;
-use crate::vpn::client::profile_facts;
-use crate::vpn::enforce::coordinator::Coordinator;
+use crate::redeem::profile_facts::profile_facts;
 
 const LOG_TARGET: &str = "jeton::node";
 
@@ -387,7 +386,12 @@ impl Services {
         if config.gate_status.is_some() {
             let clients = admin_listener.people_sources.connections.names();
             log.activity.last_seen.add_missed(clients.last_listed);
-            crate::vpn::status::save(&log.activity, &*ledger, &config.ledger.dir).await;
+            crate::people::connections::gate_status::save(
+                &log.activity,
+                &*ledger,
+                &config.ledger.dir,
+            )
+            .await;
         }
         // The log closes only when nothing else owns the ledger. An open invitation does.
         drop((timed, redeemer, admin_listener, link, acme, self.coordinator));

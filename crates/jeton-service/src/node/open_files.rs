@@ -5,7 +5,7 @@
 
 use std::num::NonZeroUsize;
 
-use crate::{admin, cluster};
+use crate::listeners::{admin, cluster};
 
 const LOG_TARGET: &str = "jeton::node::open_files";
 

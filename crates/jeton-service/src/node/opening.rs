@@ -7,29 +7,29 @@ use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::Arc;
 
+use jeton_core::failure::{Failure, NEWER};
+use jeton_core::keyring::{Keyring, KeyringError, SigningKeys};
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::os::file_access::check_writers;
+use jeton_core::profile::ProfileSource;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::KeyPurpose;
+use jeton_core::token::url::PublicUrl;
+use jeton_ledger::log::{LogError, SegmentLen};
+use jeton_ledger::raft::{IdentityError, OpenError, SnapshotFileError};
+use jeton_ledger::snapshot::SnapshotError;
 use listenfd::ListenFd;
 use socket2::SockRef;
 
 use super::audit_target;
-use crate::activity::Activity;
-use crate::ca::CertificateAuthority;
-use crate::config::{Config, ProfilesConfig, Public, source};
-use crate::failure::{Failure, NEWER};
-use crate::issuing::Issuer;
-use crate::keyring::{Keyring, KeyringError, SigningKeys};
-use crate::ledger::log::{LogError, SegmentLen};
-use crate::ledger::raft::{IdentityError, OpenError, SnapshotFileError};
-use crate::ledger::snapshot::SnapshotError;
+use crate::base::activity::Activity;
+use crate::base::net::local_socket;
+use crate::base::net::tls::ReloadingCertificate;
+use crate::certificates::ca::CertificateAuthority;
+use crate::certificates::issuing::Issuer;
 use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::net::tls::ReloadingCertificate;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::disk_fault::DiskFault;
-use crate::os::file_access::check_writers;
-use crate::os::local_socket;
-use crate::profile::ProfileSource;
-use crate::text::plain_text::error_chain;
-use crate::token::KeyPurpose;
-use crate::token::url::PublicUrl;
+use crate::node::config::{Config, ProfilesConfig, Public, source};
 
 /// How many connections may wait until they are accepted, if the system allows it. Without room, a
 /// client tries again after a second, and a burst soon fills the standard library's 128.
@@ -149,7 +149,7 @@ pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
 /// Binds a listener to `address`, the value of the setting `key`.
 pub(super) fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
     let listen = || {
-        let listener = crate::net::listener::bind(address)?;
+        let listener = crate::base::net::listener::bind(address)?;
         SockRef::from(&listener).listen(BACKLOG)?;
         Ok(listener)
     };

@@ -4,18 +4,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_ledger::{Ledger, RegistryChange, StateVersion};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::Services;
-use crate::api::people::DeviceState;
-use crate::ledger::{Ledger, RegistryChange, StateVersion};
+use crate::base::api::people::DeviceState;
+use crate::enforce::instance_names;
 use crate::people::ViewScope;
-use crate::vpn::connections::{ConnectionReporter, GATE_STATUS};
-use crate::vpn::enforce::instance_names;
-use crate::vpn::findings::check_people;
-use crate::vpn::people_sources::{PeopleSources, PeopleSummary};
+use crate::people::connections::{ConnectionReporter, GATE_STATUS};
+use crate::people::findings::check_people;
+use crate::people::sources::{PeopleSources, PeopleSummary};
 
 const LOG_TARGET: &str = "jeton::node::people_watch";
 

@@ -6,10 +6,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::thread::available_parallelism;
 
+use jeton_core::failure::Failure;
 use rustix::process::geteuid;
 use tokio::runtime::{Builder, Runtime};
-
-use crate::failure::Failure;
 
 /// Rejects root on the ledger of another user. That user could not open root's new files, and could
 /// have put links there that root must not follow.

@@ -5,13 +5,13 @@ use std::future::pending;
 use std::io;
 use std::time::Duration;
 
+use jeton::vpn;
+use jeton_core::text::plain_text::error_chain;
 use tokio::time::sleep;
 
 use super::minter::is_gone;
 use super::{Services, minter, opening, user_certificates};
-use crate::config::{Config, ProfilesConfig};
-use crate::text::plain_text::error_chain;
-use crate::vpn;
+use crate::node::config::{Config, ProfilesConfig};
 
 const LOG_TARGET: &str = "jeton::node::reload";
 

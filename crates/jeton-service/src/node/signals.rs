@@ -2,9 +2,9 @@
 
 use std::io;
 
+use jeton_core::failure::Failure;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::failure::Failure;
 use crate::node::Node;
 
 /// What SIGHUP does.

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::profile::ProfileError;
+use jeton_core::token::{ProfileKind, UserName};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::admin::SOON_S;
-use crate::metrics::Metrics;
-use crate::profile::ProfileError;
+use crate::base::metrics::Metrics;
 use crate::redeem::Redeemer;
-use crate::token::{ProfileKind, UserName};
+use crate::service::SOON_S;
 
 /// How long to wait between two counts.
 const PERIOD: Duration = Duration::from_secs(3_600);

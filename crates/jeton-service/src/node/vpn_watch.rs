@@ -4,22 +4,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jeton_core::os::account::Account;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::profile::{ProfileError, ProfileSource};
+use jeton_core::token::UnixSeconds;
+use jeton_openvpn::findings::{
+    Examination, Examiner, IssuedTerms, Sampling, VpnFinding, published_path,
+};
 use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::admin::{AccessSettings, AdminListener};
-use crate::config::{Config, ControlKey, ProfilesConfig, source};
-use crate::os::account::Account;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::file_version::FileWatch;
-use crate::profile::{ProfileError, ProfileSource};
+use crate::listeners::admin::AdminListener;
+use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
+use crate::people::sources::PeopleSettings;
 use crate::redeem::Redeemer;
-use crate::token::UnixSeconds;
-use crate::vpn::findings::{
-    Examination, Examiner, IssuedTerms, Sampling, VpnFinding, published_path,
-};
-use crate::vpn::people_sources::PeopleSettings;
+use crate::service::AccessSettings;
 
 const LOG_TARGET: &str = "jeton::node::vpn_watch";
 

@@ -1,10 +1,9 @@
 //! Explains to an administrator why an account at the sign-in provider cannot have a name. Pure.
 
+use jeton_core::problem::Problem;
+use jeton_core::token::UserName;
+use jeton_ledger::{AccountHash, BindingRefusal, State};
 use thiserror::Error;
-
-use crate::ledger::{AccountHash, BindingRefusal, State};
-use crate::problem::Problem;
-use crate::token::UserName;
 
 /// Why an administrator cannot bind an account to a user.
 #[derive(Debug, Eq, Error, PartialEq)]
@@ -100,9 +99,9 @@ pub(crate) fn hold_warning() -> Problem {
 #[cfg(test)]
 mod tests {
     use AdoptionError::{AccountBound, Blocked, NameBound, Overtaken};
+    use jeton_ledger::{AccessChange, Command, RequestId};
 
     use super::*;
-    use crate::ledger::{AccessChange, Command, RequestId};
     use crate::people::tests::{Office, day, user};
 
     #[test]

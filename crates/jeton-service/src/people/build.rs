@@ -5,13 +5,14 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use jeton_core::token::UserName;
+use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, State, TokenUse};
+
 use super::device::Device;
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
 use super::sightings;
 use super::view::People;
-use crate::ledger::{DeviceId, DownloadRecord, PkiDevice, State, TokenUse};
-use crate::token::UserName;
 
 impl People {
     pub(crate) fn new(evidence: &Evidence<'_>) -> Self {

@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::api::people::{DeviceSource, DeviceState};
-use crate::ledger::{DeviceDetails, DeviceId, DeviceRef, PkiDevice, PkiRevocation, ProfileChange};
-use crate::profile::{DownloadName, UseNumber};
-use crate::text::hex;
-use crate::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::profile::{DownloadName, UseNumber};
+use jeton_core::text::hex;
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::{DeviceDetails, DeviceId, DeviceRef, PkiDevice, PkiRevocation, ProfileChange};
+
+use crate::base::api::people::{DeviceSource, DeviceState};
 
 pub(super) const DAY_S: u64 = 86_400;
 

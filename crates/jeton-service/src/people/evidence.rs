@@ -3,10 +3,9 @@
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{DeviceOrigin, DownloadRecord, PkiDevice, PkiSerial, ProfileChange, State};
 use serde::{Deserialize, Serialize};
-
-use crate::ledger::{DeviceOrigin, DownloadRecord, PkiDevice, PkiSerial, ProfileChange, State};
-use crate::token::{UnixSeconds, UserName};
 
 /// Everything that jeton knows about users at one moment.
 pub(crate) struct Evidence<'a> {

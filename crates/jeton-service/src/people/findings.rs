@@ -1,12 +1,13 @@
 //! The findings about users and their devices. Pure.
 
-use super::finding::{FindingName, VpnFinding};
-use super::pair::some_of;
-use crate::api::people::{DeviceSource, DeviceState};
-use crate::humanize::counted;
-use crate::ledger::ProfileChange;
+use jeton_core::text::counted;
+use jeton_core::text::shell;
+use jeton_ledger::ProfileChange;
+use jeton_openvpn::findings::finding::{FindingName, VpnFinding};
+use jeton_openvpn::findings::pair::some_of;
+
+use crate::base::api::people::{DeviceSource, DeviceState};
 use crate::people::{Device, People, Person};
-use crate::text::shell;
 
 /// The label by which an administrator says that a revoked certificate's user has moved to jeton.
 const MOVED: &str = "moved";
@@ -112,9 +113,10 @@ fn revoked_in_pki_only(person: &Person) -> Option<VpnFinding> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_ledger::{DeviceRef, PkiDevice, RegistryChange, RevocationCause};
+
     use super::FindingName::{DevicesExpire, DevicesOutdated, RevokedUserHasDownloads};
     use super::*;
-    use crate::ledger::{DeviceRef, PkiDevice, RegistryChange, RevocationCause};
     use crate::people::tests::{Office, day, user};
 
     fn names(office: &Office) -> Vec<FindingName> {

@@ -1,9 +1,10 @@
 //! A user, with links, devices and settings.
 
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{DeviceId, TokenState, TokenUse, UserSettings};
+
 use super::device::{Device, Sighting};
-use crate::api::people::DeviceSource;
-use crate::ledger::{DeviceId, TokenState, TokenUse, UserSettings};
-use crate::token::{UnixSeconds, UserName};
+use crate::base::api::people::DeviceSource;
 
 /// Anyone with a profile, a device, a recorded link or a setting.
 #[derive(Clone, Debug)]

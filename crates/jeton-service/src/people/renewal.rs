@@ -6,14 +6,15 @@
 //! A user who adds devices by signing in gets a reminder instead, which has no token. A link would
 //! extend the access of a person whom the provider no longer admits.
 
+use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
+
 use super::device::Device;
 use super::person::Person;
 use super::view::People;
-use crate::api::people::DeviceSource;
-use crate::api::renewals::{
+use crate::base::api::people::DeviceSource;
+use crate::base::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
-use crate::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
 
 /// A user who has not connected for this many seconds may have left.
 const IDLE_S: u64 = 90 * 86_400;
@@ -167,9 +168,9 @@ fn profile_obstacle(
 mod tests {
     use RenewalObstacle::{Idle, LiveLink, NoLaterExpiry, NoProfile, NotIssuing, Reminded};
     use RenewalReason::{Due, Outdated, Pki};
+    use jeton_ledger::{DeviceRef, ProfileChange, RegistryChange, RevocationCause};
 
     use super::*;
-    use crate::ledger::{DeviceRef, ProfileChange, RegistryChange, RevocationCause};
     use crate::people::tests::{Office, day, user};
 
     const LASTING: NextProfile = NextProfile { expires_at: Some(day(9_000)), is_issued: true };

@@ -3,12 +3,13 @@
 //! A server lists common names. A name such as `alice.4f3c2a10` stands for one device and its user.
 //! A plain name stands only for the user, because any certificate of that user could have it.
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{DeviceId, DownloadRecord, RegistryChange, State};
+
 use super::device::{DAY_S, Device, Sighting};
 use super::evidence::{ClientNames, Evidence};
 use super::person::Person;
 use super::view::People;
-use crate::ledger::{DeviceId, DownloadRecord, RegistryChange, State};
-use crate::token::UnixSeconds;
 
 /// For how long a connection in the ledger shows that another node is still watching.
 const STILL_WATCHED_S: u64 = 7 * DAY_S;

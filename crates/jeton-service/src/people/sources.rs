@@ -6,17 +6,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use jeton_core::profile::ProfileError;
+use jeton_core::token::UserName;
+use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange};
+use jeton_openvpn::findings::{PublishedPkis, ServerNames, VpnFinding};
+use jeton_openvpn::pki::PkiIndex;
+use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use parking_lot::Mutex;
 
 use super::connections::ConnectionTable;
-use super::findings::{PublishedPkis, ServerNames, VpnFinding};
-use super::pki::reader::{PkiPlaces, PkiReader};
-use crate::activity::Activity;
-use crate::ledger::{DeviceOrigin, Ledger, ProfileChange};
-use crate::people::{Evidence, People, PkiIndex, ViewScope};
-use crate::profile::ProfileError;
+use crate::base::activity::Activity;
+use crate::people::{Evidence, People, ViewScope};
 use crate::redeem::Redeemer;
-use crate::token::UserName;
 
 /// The sources of the view of users and devices.
 #[derive(Debug)]

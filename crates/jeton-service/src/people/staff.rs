@@ -5,11 +5,14 @@
 
 use std::collections::HashSet;
 
+use jeton_core::token::{NewUserName, UserName};
+
 use super::person::Person;
 use super::view::People;
-use crate::api::people::DeviceSource;
-use crate::api::staff::{Leaver, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal};
-use crate::token::{NewUserName, UserName};
+use crate::base::api::people::DeviceSource;
+use crate::base::api::staff::{
+    Leaver, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
+};
 
 /// By default, a plan may block one in this many users.
 const USERS_PER_BLOCK: usize = 10;
@@ -158,8 +161,9 @@ fn matches(pattern: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use jeton_ledger::RegistryChange;
+
     use super::*;
-    use crate::ledger::RegistryChange;
     use crate::people::tests::{Office, user};
 
     fn list(staff: &str, disabled: &str, keep: &str) -> StaffList {

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use jeton_core::profile::DownloadName;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::PkiSerial;
 use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
 use super::person::Person;
-use crate::api::people::DeviceSource;
-use crate::ledger::PkiSerial;
-use crate::profile::DownloadName;
-use crate::token::{UnixSeconds, UserName};
+use crate::base::api::people::DeviceSource;
 
 /// The most names that an error suggests.
 const SUGGESTIONS_MAX: usize = 8;

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use jeton_core::profile::Profile;
+use jeton_core::token::{Claims, UnixSeconds};
+use jeton_ledger::{Standing, TimeRange};
+
 use super::refusal::Refusal;
-use crate::ledger::{Standing, TimeRange};
-use crate::profile::Profile;
-use crate::token::{Claims, UnixSeconds};
 
 /// Returns when a profile that is downloaded `now` stops working. `issued_until` is the expiry that
 /// this node proposes for a new certificate; the ledger limits it as this function does.

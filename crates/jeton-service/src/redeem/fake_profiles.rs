@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::{Profile, ProfileError, ProfileSource};
-use crate::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::profile::{Profile, ProfileError, ProfileSource};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 
 /// Lists `alice`, and has a profile for every user but `absent`.
 #[derive(Debug, Default)]

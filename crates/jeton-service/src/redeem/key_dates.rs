@@ -1,7 +1,7 @@
 //! The date in the TLS key of a download. Pure.
 
-use crate::ledger::RequestId;
-use crate::token::UnixSeconds;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::RequestId;
 
 /// How far a healthy node lags behind the ledger at most, in seconds.
 const LAG_USUAL: u64 = 5;

@@ -1,8 +1,9 @@
 //! What a download tells the ledger about its device. Pure.
 
-use crate::cache::ProfileFacts;
-use crate::ledger::{DeviceOrigin, PkiSerial, Platform};
-use crate::token::{Claims, ProfileKind, UnixSeconds};
+use jeton_core::token::{Claims, ProfileKind, UnixSeconds};
+use jeton_ledger::{DeviceOrigin, PkiSerial, Platform};
+
+use crate::redeem::cache::ProfileFacts;
 
 /// The device that gets a profile.
 pub(super) struct NewDevice {

@@ -3,12 +3,13 @@
 //! The ledger keeps the digests for years. A change to what goes into a digest would make all
 //! existing devices look outdated.
 
-use super::remote::{ClientRemote, remotes};
-use crate::cache::ProfileFacts;
-use crate::ledger::{BasisDigest, PkiSerial, ProfileBasis, TlsKeyBasis};
-use crate::profile::{ClientOptions, Profile, TlsKeyKind};
-use crate::vpn::server::VpnProtocol;
-use crate::x509::Certificate;
+use jeton_core::profile::{ClientOptions, Profile, TlsKeyKind};
+use jeton_core::x509::Certificate;
+use jeton_ledger::{BasisDigest, PkiSerial, ProfileBasis, TlsKeyBasis};
+use jeton_openvpn::client::remote::{ClientRemote, remotes};
+use jeton_openvpn::server::VpnProtocol;
+
+use crate::redeem::cache::ProfileFacts;
 
 /// Returns what `profile` depends on, and which certificate it contains.
 pub(crate) fn profile_facts(profile: &Profile) -> ProfileFacts {
@@ -62,8 +63,9 @@ fn tls_key(profile: &Profile, options: &ClientOptions) -> TlsKeyBasis {
 
 #[cfg(test)]
 mod tests {
+    use jeton_ledger::ProfileChange::{self, Address, TlsCryptV2, TlsKey};
+
     use super::*;
-    use crate::ledger::ProfileChange::{self, Address, TlsCryptV2, TlsKey};
 
     fn basis(text: &str) -> ProfileBasis {
         ProfileBasis::clone(&profile_facts(&Profile::new(format!("{text}\n").into(), None)).basis)
@@ -112,6 +114,6 @@ mod tests {
     fn the_stored_digests_do_not_change() {
         let basis = basis(&format!("remote vpn.example\n{}", key("tls-crypt", "00aa")));
         let stored = postcard::to_stdvec(&basis).unwrap();
-        assert_eq!(crate::text::hex::lower(&stored), "01379d3430019c67b33200");
+        assert_eq!(jeton_core::text::hex::lower(&stored), "01379d3430019c67b33200");
     }
 }

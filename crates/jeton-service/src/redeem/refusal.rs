@@ -1,12 +1,12 @@
 //! The reasons for which a redemption gives no profile.
 
+use jeton_core::profile::ProfileError;
+use jeton_core::token::{Claims, IpNetwork, TimeError, UnixSeconds, VerifyError};
+use jeton_ledger::{LedgerError, SpendRefusal};
 use thiserror::Error;
 
-use crate::activity::Reason;
-use crate::issuing::IssuingError;
-use crate::ledger::{LedgerError, SpendRefusal};
-use crate::profile::ProfileError;
-use crate::token::{Claims, IpNetwork, TimeError, UnixSeconds, VerifyError};
+use crate::base::activity::Reason;
+use crate::certificates::issuing::IssuingError;
 
 /// Why a redemption gives no profile, in the order of the checks. The enum is exhaustive, so that a
 /// new reason does not compile until it has an HTTP answer, a log level and a metric label.

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use jeton_core::token::{AdminRole, UnixSeconds, UserName};
+use jeton_ledger::{LastDay, LastDayState, RegistryChange};
 use tokio::time::sleep;
 
-use super::view::pki_certificates;
-use crate::activity::{Event, EventKind};
-use crate::admin::error::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::ledger::{LastDay, LastDayState, RegistryChange};
-use crate::token::{AdminRole, UnixSeconds, UserName};
+use crate::base::activity::{Event, EventKind};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
+use crate::service::ways_in::view::pki_certificates;
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
 

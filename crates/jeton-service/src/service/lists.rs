@@ -1,13 +1,13 @@
 //! Pages of the lists of tokens and of downloads. They have the reserved name of `jeton doctor` only
 //! if the query asks for it.
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{DownloadQuery, TokenPage, TokenQuery};
 use tokio::task::yield_now;
 
-use super::listener::AdminListener;
-use crate::api::downloads::{DownloadInfo, DownloadList};
-use crate::ledger::{DownloadQuery, TokenPage, TokenQuery};
+use crate::base::api::downloads::{DownloadInfo, DownloadList};
+use crate::listeners::admin::listener::AdminListener;
 use crate::people::download_last_seen;
-use crate::token::UnixSeconds;
 
 /// A certificate that expires within this many seconds expires soon: 21 days, so that its user has
 /// time to open a new link.

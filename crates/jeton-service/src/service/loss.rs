@@ -1,10 +1,11 @@
 //! What a ledger has lost to a restore or to a disk that was set back, in words.
 
-use super::listener::AdminListener;
-use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
-use crate::humanize::counted;
-use crate::ledger::{AccessChange, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
-use crate::token::KeyPurpose;
+use jeton_core::text::counted;
+use jeton_core::token::KeyPurpose;
+use jeton_ledger::{AccessChange, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
+
+use crate::base::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
+use crate::listeners::admin::listener::AdminListener;
 
 impl AdminListener {
     /// Returns the alarm for revocations that a VPN server had and the ledger lacked.

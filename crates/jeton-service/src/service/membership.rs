@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use super::listener::AdminListener;
-use crate::activity::AuditLoss;
-use crate::api::cluster::{MemberInfo, Members};
-use crate::ledger::{
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{
     CLOCK_OFFSET_MAX, ClockFault, LedgerStatus, MemberList, MemberRole, MemberStatus, NodeId,
     Staleness, Unready,
 };
-use crate::token::UnixSeconds;
+
+use crate::base::activity::AuditLoss;
+use crate::base::api::cluster::{MemberInfo, Members};
+use crate::listeners::admin::listener::AdminListener;
 
 /// A node counts as reachable for this long after it was last heard from.
 const REACHABLE: Duration = Duration::from_secs(5);
@@ -163,8 +164,9 @@ fn audit_alarm(loss: AuditLoss, now: UnixSeconds) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::os::disk_fault::DiskFault;
+
     use super::*;
-    use crate::os::disk_fault::DiskFault;
 
     fn status(age_s: u64, leader: Option<u64>) -> LedgerStatus {
         let staleness =

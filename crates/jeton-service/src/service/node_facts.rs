@@ -1,10 +1,11 @@
 //! The state of this node, for programs, people and the monitoring.
 
-use super::listener::AdminListener;
-use crate::acme::AcmeStatus;
-use crate::api::node::{KeyInfo, StatusReport};
-use crate::token::{TrustedKey, UnixSeconds};
-use crate::vpn::findings::VpnFinding;
+use jeton_core::token::{TrustedKey, UnixSeconds};
+use jeton_openvpn::findings::VpnFinding;
+
+use crate::base::api::node::{KeyInfo, StatusReport};
+use crate::certificates::acme::AcmeStatus;
+use crate::listeners::admin::listener::AdminListener;
 
 impl AdminListener {
     /// Returns the state of this node.

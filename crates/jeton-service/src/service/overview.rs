@@ -1,11 +1,13 @@
 //! The state of the service, its VPN servers and its users, on one screen.
 
-use super::listener::AdminListener;
-use crate::api::cluster::Members;
-use crate::api::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_core::problem::{Level, Problem};
+use jeton_openvpn::findings::VpnFinding;
+
+use crate::base::api::cluster::Members;
+use crate::base::api::people::{Overview, ProblemInfo, ServerOverview};
+use crate::listeners::admin::listener::AdminListener;
+use crate::people::findings::check_people;
 use crate::people::{People, binding};
-use crate::problem::{Level, Problem};
-use crate::vpn::findings::{VpnFinding, check_people};
 
 impl AdminListener {
     pub(super) async fn overview(&self, people: &People) -> Overview {

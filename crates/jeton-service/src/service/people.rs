@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use actix_web::web;
 
-use super::error::AdminError;
-use super::listener::AdminListener;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 use crate::people::{People, ViewScope};
 
 impl AdminListener {

@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use actix_web::web;
+use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName, look_alike};
+use jeton_ledger::{DownloadRule, State, StateFilter, TokenQuery};
 use strsim::damerau_levenshtein;
 
-use crate::admin::listener::AdminListener;
-use crate::api::revocations::{
+use crate::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::ledger::{DownloadRule, State, StateFilter, TokenQuery};
-use crate::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName, look_alike};
+use crate::listeners::admin::listener::AdminListener;
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;

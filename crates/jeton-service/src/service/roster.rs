@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actix_web::web;
+use jeton_core::profile::{Profile, ProfileError};
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::ProfileKind;
 
-use super::error::AdminError;
-use super::listener::AdminListener;
-use crate::api::users::{ProfileReadiness, UserInfo};
-use crate::profile::{Profile, ProfileError};
-use crate::text::plain_text::error_chain;
-use crate::token::ProfileKind;
+use crate::base::api::users::{ProfileReadiness, UserInfo};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 
 impl AdminListener {
     /// Returns all users, sorted by name, without their mail addresses.

@@ -6,6 +6,9 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use jeton_core::os::random;
+use jeton_core::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
+use jeton_ledger::{AccessChange, AccountHash, Ledger, RegistryChange, Revocation, State};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -17,14 +20,11 @@ use super::oidc::{AccountClaims, Callback, OidcProvider};
 use super::refusal::{NameObstacle, SignInRefusal};
 use super::session::{SessionText, UserSession};
 use super::settings::SignInSettings;
-use crate::activity::{Activity, Event, EventKind};
-use crate::ledger::{AccessChange, AccountHash, Ledger, RegistryChange, Revocation, State};
+use crate::base::activity::{Activity, Event, EventKind};
+use crate::base::net::rate_limit::RateLimiter;
 use crate::mint::Minter;
-use crate::net::rate_limit::RateLimiter;
-use crate::os::random;
+use crate::people::sources::PeopleSources;
 use crate::redeem::Redeemer;
-use crate::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
-use crate::vpn::people_sources::PeopleSources;
 
 const LOG_TARGET: &str = "jeton::sign_in::accounts";
 

@@ -1,9 +1,9 @@
 //! The addresses at which a sign-in begins and ends.
 
 use hyper::http::uri::Authority;
+use jeton_core::token::url::PublicUrl;
 
 use super::settings::is_loopback;
-use crate::token::url::PublicUrl;
 
 /// The page of a user's devices, at the public listener.
 pub(crate) const ACCOUNT_PATH: &str = "/account";

@@ -6,10 +6,9 @@ use actix_web::cookie::{Cookie, SameSite};
 use actix_web::http::header::{self, HeaderMap};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jeton_core::os::random::{self, NoRandomness};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-
-use crate::os::random::{self, NoRandomness};
 
 /// Begins the name of each attempt's cookie, so that two tabs do not disturb each other.
 const COOKIE_PREFIX: &str = "__Host-jeton-attempt-";

@@ -3,10 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::text::hex;
+use jeton_ledger::AccountHash;
 use thiserror::Error;
-
-use crate::ledger::AccountHash;
-use crate::text::hex;
 
 /// An account's hash and a checksum, as nine groups of four hexadecimal digits. The code only names
 /// an account, so it is no secret, does not expire, and is stored nowhere.

@@ -3,17 +3,17 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use jeton_core::os::random;
+use jeton_core::token::url::SHARE_PATH;
+use jeton_core::token::{Lifetime, ProfileKind, UnixSeconds, UseLimit, UserName};
+use jeton_ledger::{DeviceId, DownloadRule, Note, RegistryChange};
 use tokio::task::spawn_blocking;
 
 use super::accounts::Accounts;
 use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
-use crate::ledger::{DeviceId, DownloadRule, Note, RegistryChange};
 use crate::mint::{Minted, Order};
-use crate::os::random;
 use crate::people::{Device, ViewScope};
-use crate::token::url::SHARE_PATH;
-use crate::token::{Lifetime, ProfileKind, UnixSeconds, UseLimit, UserName};
 
 /// How long the link for a new device is valid, in seconds.
 const LINK_LIFETIME_S: u32 = 10 * 60;

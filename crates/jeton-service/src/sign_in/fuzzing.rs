@@ -6,6 +6,9 @@ use actix_web::http::header::{COOKIE, HeaderMap, HeaderValue};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ed25519_dalek::Signer as _;
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{AdminRole, KeyPurpose, SigningKey, TrustedKey, UnixSeconds};
+use jeton_ledger::SignInLimits;
 use serde_json::{Value, json};
 
 use super::attempt::{SignInAttempt, request_cookies};
@@ -17,9 +20,6 @@ use super::oidc::id_token::{ProviderKeys, TokenContext};
 use super::oidc::messages::{Discovery, ProviderResponse, ProviderTokens, add_user_info};
 use super::session::SessionText;
 use super::settings::{AccountRule, SignInSettings};
-use crate::keyring::Keyring;
-use crate::ledger::SignInLimits;
-use crate::token::{AdminRole, KeyPurpose, SigningKey, TrustedKey, UnixSeconds};
 
 pub(super) const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 

@@ -1,5 +1,8 @@
 //! From the provider's claims to an account, and which rules the account matches. Pure.
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::AdminRole;
+use jeton_ledger::AccountHash;
 use serde_json::Value;
 
 use super::oidc::AccountClaims;
@@ -7,9 +10,6 @@ use super::oidc::id_token::SUBJECT_LEN_MAX;
 use super::oidc::messages::EMAIL_PROOFS;
 use super::refusal::{NameObstacle, SignInRefusal};
 use super::settings::{AccountRule, SignInSettings};
-use crate::ledger::AccountHash;
-use crate::text::mail_address::MailAddress;
-use crate::token::AdminRole;
 
 /// An account for which the provider has vouched.
 pub(super) struct ProviderAccount<'a> {

@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 
 use icu_normalizer::DecomposingNormalizerBorrowed;
+use jeton_core::token::{NewUserName, UserName, skeleton};
+use jeton_ledger::{AccountHash, BindingRefusal, State};
+use jeton_openvpn::findings::{ServerNames, is_user_file};
 
 use super::identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-use crate::ledger::{AccountHash, BindingRefusal, State};
-use crate::token::{NewUserName, UserName, skeleton};
-use crate::vpn::findings::{ServerNames, is_user_file};
 
 /// The most bytes of a name. With the suffix of a device, it fills the 64 of a common name.
 const NAME_LEN_MAX: usize = 55;

@@ -1,13 +1,13 @@
 //! The reasons to refuse a sign-in, or a request of a signed-in user.
 
 use actix_web::http::StatusCode;
+use jeton_core::os::random::NoRandomness;
+use jeton_core::token::UserName;
+use jeton_ledger::{AccountHash, LedgerError};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::oidc::OidcError;
-use crate::ledger::{AccountHash, LedgerError};
-use crate::os::random::NoRandomness;
-use crate::token::UserName;
 
 /// Why a request is refused. The texts are for administrators; those for users are in `locales/`.
 #[derive(Clone, Debug, Deserialize, Eq, Error, PartialEq, Serialize)]

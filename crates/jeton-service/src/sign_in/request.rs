@@ -1,14 +1,14 @@
 //! What a node that mints is asked about an account, and its answers. Both travel between nodes as
 //! JSON. They hold secrets, so they have no `Debug`.
 
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{Note, Platform};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::attempt::SignInAttempt;
 use super::oidc::Callback;
 use super::session::SessionText;
-use crate::ledger::{Note, Platform};
-use crate::token::{UnixSeconds, UserName};
 
 #[derive(Deserialize, Serialize)]
 pub(crate) enum AccountRequest {

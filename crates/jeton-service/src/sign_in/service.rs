@@ -9,6 +9,8 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use jeton_core::token::TrustedKeys as _;
+use jeton_ledger::{NodeId, State};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -19,10 +21,8 @@ use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountRequest};
 use super::settings::SignInSettings;
 use super::trial::LatestTrial;
-use crate::api::sign_in::{SignInOverview, SignInTest};
-use crate::ledger::{NodeId, State};
+use crate::base::api::sign_in::{SignInOverview, SignInTest};
 use crate::mint::Minter;
-use crate::token::TrustedKeys as _;
 
 const LOG_TARGET: &str = "jeton::sign_in::service";
 

@@ -7,15 +7,15 @@ use actix_web::http::header::HeaderMap;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jeton_core::token::{
+    CLOCK_ALLOWANCE, KeyPurpose, TokenId, TrustedKeys, UnixSeconds, UserName, session_message,
+};
+use jeton_ledger::{AccountHash, State};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::attempt::{host_cookie, labeled_hash, removal_cookie, request_cookies};
-use crate::ledger::{AccountHash, State};
 use crate::mint::Minter;
-use crate::token::{
-    CLOCK_ALLOWANCE, KeyPurpose, TokenId, TrustedKeys, UnixSeconds, UserName, session_message,
-};
 
 const COOKIE: &str = "__Host-jeton-account";
 

@@ -4,11 +4,10 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use jeton_core::token::AdminRole;
+use jeton_ledger::SignInLimits;
 use sha2::{Digest as _, Sha256};
 use url::Url;
-
-use crate::ledger::SignInLimits;
-use crate::token::AdminRole;
 
 /// `[sign_in]`.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -12,7 +12,7 @@ use super::code::AccountCode;
 use super::identity::ProviderAccount;
 use super::oidc::Callback;
 use super::refusal::SignInRefusal;
-use crate::api::sign_in::{SignInTest, SignInTestResult};
+use crate::base::api::sign_in::{SignInTest, SignInTestResult};
 
 /// How long a test waits for its sign-in, and shows the result.
 const LIFETIME: Duration = Duration::from_secs(60 * 60);

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::options::DirArgs;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::authority::renewal;
 
 const EXAMPLES: &str = "\

@@ -8,10 +8,10 @@ mod show;
 mod sign;
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use crate::cli::global::Global;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
 
 const EXAMPLES: &str = "\
 Examples:

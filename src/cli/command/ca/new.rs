@@ -3,21 +3,21 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
+use jeton_service::base::humanize::local_time;
+use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
+use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
-use crate::ca::{AuthorityName, NewAuthority};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint::signing::passphrase::{Passphrase, PassphraseArgs};
-use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::authority::files::{AuthorityFiles, CERTIFICATE, KEY, REQUEST};
 use crate::setup::authority::{authority_name, under, write};
 use crate::setup::layout::Layout;
 use crate::setup::staging::Staging;
-use crate::text::shell;
-use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\
 Examples:

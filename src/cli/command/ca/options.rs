@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::token::UnixSeconds;
+use jeton_service::certificates::ca::CertificateChain;
+use jeton_service::mint::signing::passphrase::Passphrase;
 
-use crate::ca::CertificateChain;
 use crate::cli::global::Global;
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::Passphrase;
 use crate::setup::authority::files::AuthorityFiles;
 use crate::setup::authority::parent::Parent;
 use crate::setup::authority::{self, DAYS};
-use crate::token::UnixSeconds;
 
 /// The most days that a CA can be valid: 100 years.
 const DAYS_MAX: i64 = 36_525;

@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_service::base::humanize::local_time;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
 use crate::setup::authority::renewal::{self, next_steps};
 
 const EXAMPLES: &str = "\

@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{KeyFileError, KeyringError};
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UnixSeconds;
+use jeton_service::base::humanize::{Moment, local_time};
+use jeton_service::certificates::ca::{CaError, CertificateAuthority, CertificateChain};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use serde_json::{Value, json};
 
 use super::options::DirArgs;
-use crate::ca::{CaError, CertificateAuthority, CertificateChain};
 use crate::cli::global::Global;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::{output, table};
-use crate::failure::Failure;
-use crate::humanize::{Moment, local_time};
-use crate::keyring::{KeyFileError, KeyringError};
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::input;
+use jeton_service::base::humanize::local_time;
+use jeton_service::certificates::ca::{CertificateChain, sign_request};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::options::{LifetimeArgs, ParentKeyArgs};
-use crate::ca::{CertificateChain, sign_request};
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::input;
 
 const EXAMPLES: &str = "\
 Examples:

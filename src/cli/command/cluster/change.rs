@@ -1,17 +1,17 @@
 //! `jeton cluster promote|demote|replace|remove|lead`: changes the membership.
 
 use clap::{Args, Subcommand};
-
-use crate::api::cluster::{
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_service::base::api::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
+
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::members;
-use crate::failure::Failure;
-use crate::token::AdminRole;
 
 /// The changes to the membership, all through the node on this machine.
 #[derive(Debug, Subcommand)]

@@ -1,15 +1,15 @@
 //! `jeton cluster invite`: prints a join line for one new node.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_service::base::api::cluster::{Invite, NewInvite};
 use serde_json::json;
 
-use crate::api::cluster::{Invite, NewInvite};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::token::AdminRole;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_service::listeners::cluster::{JoinLine, NodeAddress};
 use serde_json::json;
 
 use crate::cli::pasted;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::cluster::{JoinLine, NodeAddress};
-use crate::failure::Failure;
 use crate::setup::join::join;
 use crate::setup::layout::Layout;
 

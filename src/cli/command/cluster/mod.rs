@@ -6,9 +6,9 @@ mod join;
 mod status;
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
 
 use crate::cli::global::Global;
-use crate::failure::Failure;
 
 const EXAMPLES: &str = "\
 From one node to three:

@@ -1,18 +1,18 @@
 //! `jeton cluster status`: lists the members and their state.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_service::base::api::cluster::{MemberInfo, Members};
+use jeton_service::base::api::servers::ServerInfo;
+use jeton_service::base::humanize::clock_offset;
 use serde_json::Value;
 
-use crate::api::cluster::{MemberInfo, Members};
-use crate::api::servers::ServerInfo;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::MembersFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::{self, Table};
 use crate::client::members;
-use crate::failure::Failure;
-use crate::humanize::clock_offset;
 
 const EXAMPLES: &str = "\
 Examples:

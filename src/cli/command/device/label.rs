@@ -1,13 +1,13 @@
 //! `jeton device label`: says which device a certificate is on.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_ledger::Note;
+use jeton_service::base::api::people::NewLabel;
 
-use crate::api::people::NewLabel;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::ledger::Note;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -1,16 +1,16 @@
 //! `jeton device list`: one row for each certificate.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_service::base::api::people::DeviceInfo;
 use serde_json::json;
 
-use crate::api::people::DeviceInfo;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::{self, Table};
 use crate::client::AdminClient;
 use crate::client::query::DeviceFilter;
-use crate::failure::Failure;
-use crate::token::{UnixSeconds, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

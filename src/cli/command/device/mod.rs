@@ -7,10 +7,10 @@ mod renew;
 mod revoke;
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
-use crate::failure::Failure;
 
 const EXAMPLES: &str = "\
 Examples:

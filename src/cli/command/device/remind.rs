@@ -1,18 +1,18 @@
 //! The part of `jeton device renew` for users who replace their devices by signing in.
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::text::counted;
+use jeton_core::token::url::PublicUrl;
+use jeton_service::base::api::renewals::PlannedRenewal;
+use jeton_service::mail::reminders::{self, Reminder};
+use jeton_service::node::config::Config;
+use jeton_service::sign_in::ACCOUNT_PATH;
 use serde_json::Value;
 
-use crate::api::renewals::PlannedRenewal;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mail::reminders::{self, Reminder};
-use crate::os::clock::SystemClock;
-use crate::sign_in::ACCOUNT_PATH;
-use crate::token::url::PublicUrl;
 
 /// Names the devices, and the page at which their users replace them.
 pub(super) fn show(planned: &[PlannedRenewal], config: &Config) -> Result<(), Failure> {

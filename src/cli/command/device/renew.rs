@@ -3,13 +3,29 @@
 use std::collections::{BTreeMap, HashMap};
 
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::random;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_core::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
+use jeton_service::base::api::renewals::{
+    PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
+};
+use jeton_service::base::api::tokens::LinkRecord;
+use jeton_service::base::share::Language;
+use jeton_service::mail::journal::Journal;
+use jeton_service::mail::recipients::{self, Posting};
+use jeton_service::mail::reminders::Reminder;
+use jeton_service::mail::{Destination, RenewalNotice};
+use jeton_service::mint::bulk::MintedPart;
+use jeton_service::mint::expiry::Expiry;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::{Minted, Minter, Order};
+use jeton_service::node::config::Config;
 use serde_json::json;
 
 use super::remind;
-use crate::api::renewals::{
-    PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
-};
-use crate::api::tokens::LinkRecord;
 use crate::cli::command::mint::{mailing, show};
 use crate::cli::global::Global;
 use crate::cli::key_choice::KeyChoice;
@@ -19,22 +35,6 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mail::journal::Journal;
-use crate::mail::recipients::{self, Posting};
-use crate::mail::reminders::Reminder;
-use crate::mail::{Destination, RenewalNotice};
-use crate::mint::bulk::MintedPart;
-use crate::mint::expiry::Expiry;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::mint::{Minted, Minter, Order};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::random;
-use crate::problem::Problem;
-use crate::share::Language;
-use crate::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

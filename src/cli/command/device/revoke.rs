@@ -1,13 +1,14 @@
 //! `jeton device revoke`: revokes one device, from jeton or from the PKI.
 
-use crate::api::access::UserAccess;
+use jeton_core::failure::Failure;
+use jeton_service::base::api::ways_in::UserAccess;
+use jeton_service::node::config::Config;
+
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::Shutout;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::{self, AdminClient};
-use crate::config::Config;
-use crate::failure::Failure;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -7,18 +7,18 @@ mod service;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueHint};
-
-use crate::api::servers::{
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
+use jeton_service::base::api::servers::{
     MachineName, NewServer, ServerCredential, ServerRemoval, ServersRemoved,
 };
+
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::endpoint::NodeUrl;
-use crate::failure::Failure;
-use crate::token::AdminRole;
-use crate::vpn::server::{ManagementChoice, ManagementSettings};
 
 const EXAMPLES: &str = "\
 Examples:

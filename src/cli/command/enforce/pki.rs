@@ -1,18 +1,18 @@
 //! Revocations in the PKI: the thread of the service `jeton enforce`, and `jeton enforce approve`.
 
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_service::base::api::ways_in::PkiQuery;
+use jeton_service::enforce::pki::{PkiOutcome, PkiService, PkiTarget};
+use jeton_service::enforce::{EnforcementSettings, StateSource as _};
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::access::PkiQuery;
 use crate::cli::shutout::{obstacle_warnings, revoked_line, revoked_users};
 use crate::cli::terminal::{output, question};
 use crate::client::enforcement::EnforcementClient;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::setup::local_pki::{self, LocalPki};
-use crate::vpn::enforce::pki::{PkiOutcome, PkiService, PkiTarget};
-use crate::vpn::enforce::{EnforcementSettings, StateSource as _};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -2,13 +2,14 @@
 
 use std::thread;
 
+use jeton_core::problem::Problem;
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
+use jeton_service::base::api::probe::ProbeJob;
+use jeton_service::enforce::{Prober, StateSource as _};
 use tokio_util::sync::CancellationToken;
 
-use crate::api::probe::{ProbeJob, ProbeObstacle, ProbeOutcome};
 use crate::cli::terminal::output;
 use crate::client::enforcement::EnforcementClient;
-use crate::problem::Problem;
-use crate::vpn::enforce::{Prober, StateSource as _};
 
 /// Probes the servers that report to `node` until `wait` returns.
 pub(super) fn probe_until<T>(

@@ -4,27 +4,27 @@ use std::path::{Path, PathBuf, absolute};
 use std::thread;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::text::counted;
+use jeton_openvpn::server::{ManagementSettings, VpnServer};
+use jeton_service::base::api::enforcement::EnforcementReport;
+use jeton_service::certificates::ca::CertificateChain;
+use jeton_service::enforce::{
+    CHECK_EVERY, EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
+};
+use jeton_service::node::config::Config;
+use jeton_service::people::connections::ConnectionReporter;
 use tokio_util::sync::CancellationToken;
 
 use super::pki;
 use super::probing::probe_until;
-use crate::api::enforcement::EnforcementReport;
-use crate::ca::CertificateChain;
 use crate::cli::follow::StateLine;
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::client::endpoint::NodeUrl;
 use crate::client::enforcement::EnforcementClient;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::os::file_version::FileWatch;
 use crate::setup::grant;
-use crate::vpn::connections::ConnectionReporter;
-use crate::vpn::enforce::{
-    CHECK_EVERY, EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
-};
-use crate::vpn::server::{ManagementSettings, VpnServer};
 
 /// How often to check whether jeton.toml or a server has changed.
 const WATCH_EVERY: Duration = Duration::from_secs(1);

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_service::base::api::enforcement::{DesiredState, DesiredStateQuery};
+use jeton_service::enforce::{EnforcementSettings, RulesWriter, StateSource};
+use jeton_service::node::config::GATE_RULES;
 
-use crate::api::enforcement::{DesiredState, DesiredStateQuery};
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::client::AdminClient;
-use crate::config::GATE_RULES;
-use crate::failure::Failure;
-use crate::vpn::enforce::{EnforcementSettings, RulesWriter, StateSource};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -6,14 +6,14 @@ use std::env;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::profile::KeyMetadata;
+use jeton_service::enforce::gate::Gate;
+use jeton_service::node::config::GATE_RULES;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::config::GATE_RULES;
-use crate::failure::Failure;
-use crate::os::input;
-use crate::profile::KeyMetadata;
-use crate::vpn::gate::Gate;
 
 const EXAMPLES: &str = "\
 In the configuration of the OpenVPN server, which needs a key for tls-crypt-v2:
@@ -109,9 +109,9 @@ mod tests {
     use std::path::Path;
 
     use clap::Parser;
+    use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
     use super::*;
-    use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
     #[derive(Parser)]
     struct Line {

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::os::durable;
+use jeton_ledger::raft::LedgerCopy;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::ledger::raft::LedgerCopy;
-use crate::os::durable;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -1,15 +1,15 @@
 //! `jeton ledger hash`: prints the hash of a node's state.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_service::base::api::node::StateHash;
 use serde_json::json;
 
-use crate::api::node::StateHash;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
 
 const EXAMPLES: &str = "\
 Examples:

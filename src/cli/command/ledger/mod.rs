@@ -9,9 +9,9 @@ mod restore;
 mod trust_clock;
 
 use clap::{Args, Subcommand};
+use jeton_core::failure::Failure;
 
 use crate::cli::global::Global;
-use crate::failure::Failure;
 
 /// Back up, restore and repair jeton's data
 ///

@@ -1,14 +1,14 @@
 //! `jeton ledger moved`: the operator confirms that a moved ledger is the newest copy.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_ledger::raft;
+use jeton_service::node::opening;
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::ledger::raft;
-use crate::node::opening;
 use crate::setup::ledger::become_owner_above;
 
 const EXAMPLES: &str = "\

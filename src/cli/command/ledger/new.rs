@@ -1,17 +1,17 @@
 //! `jeton ledger new`: creates an empty ledger in place of a lost one.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::CLOCK_ALLOWANCE;
+use jeton_service::node::config::{ControlKey, ProfilesConfig};
+use jeton_service::people::binding;
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::config::{ControlKey, ProfilesConfig};
-use crate::failure::Failure;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::people::binding;
 use crate::setup::ledger::replace_lost;
-use crate::token::CLOCK_ALLOWANCE;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -3,19 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::LedgerCopy;
+use jeton_service::people::binding;
 use serde_json::{Value, json};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::ledger::raft::LedgerCopy;
-use crate::people::binding;
-use crate::problem::Problem;
 use crate::setup::restore::{Restored, restore};
 use crate::setup::takeover::Takeover;
-use crate::text::shell;
-use crate::token::UnixSeconds;
 
 const EXAMPLES: &str = "\
 Examples:

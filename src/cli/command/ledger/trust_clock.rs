@@ -1,14 +1,14 @@
 //! `jeton ledger trust-clock`: the operator says that the clock of a node is right.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_service::base::api::node::{NewClockTrust, TrustedClock};
 
-use crate::api::node::{NewClockTrust, TrustedClock};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
-use crate::failure::Failure;
-use crate::token::AdminRole;
 
 const EXAMPLES: &str = "\
 Examples:

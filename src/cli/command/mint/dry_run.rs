@@ -1,13 +1,14 @@
 //! `jeton mint --dry-run`: who would get which link.
 
+use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_core::token::UnixSeconds;
+use jeton_service::mint::bulk::OrderRow;
+use jeton_service::mint::bulk::orders_csv::Orders;
+
 use crate::cli::terminal::format::{ListFormat, MintFormat};
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::{Column, Table, TableParts};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mint::bulk::OrderRow;
-use crate::mint::bulk::orders_csv::Orders;
-use crate::token::UnixSeconds;
 
 /// How many lines are shown together.
 const PART_LEN: usize = 1_000;

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::people::{ChangedUserSettings, NewUserSettings};
+use jeton_core::failure::Failure;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_service::base::api::people::{ChangedUserSettings, NewUserSettings};
+use jeton_service::base::humanize::local_time;
+use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::mint::expiry::{Expiry, ExpiryError};
+
 use crate::cli::command::user::set::warnings;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint::bulk::orders_csv::Orders;
-use crate::mint::expiry::{Expiry, ExpiryError};
-use crate::token::{UnixSeconds, UserName};
 
 pub(super) fn parse(text: &str) -> Result<Expiry, ExpiryError> {
     text.parse().map_err(ExpiryError::for_access)

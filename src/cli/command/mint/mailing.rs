@@ -6,27 +6,28 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, ValueHint};
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
+use jeton_core::text::counted;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_text::without_steering;
+use jeton_core::text::shell;
+use jeton_core::token::{Batch, UnixSeconds, UserName};
+use jeton_service::base::humanize::local_time;
+use jeton_service::base::share::Language;
+use jeton_service::mail::journal::Journal;
+use jeton_service::mail::recipients::{self, MAILS_MAX, Posting, PostingState};
+use jeton_service::mail::run::{AfterSending, MailRun, RunEvent};
+use jeton_service::mail::{Destination, Mailer};
+use jeton_service::mint::Minter;
+use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::mint::bulk::{MintedPart, MintedParts, Recipient, sheet};
+use jeton_service::node::config::Config;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, progress};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::{counted, local_time};
-use crate::mail::journal::Journal;
-use crate::mail::recipients::{self, MAILS_MAX, Posting, PostingState};
-use crate::mail::run::{AfterSending, MailRun, RunEvent};
-use crate::mail::{Destination, Mailer};
-use crate::mint::Minter;
-use crate::mint::bulk::orders_csv::Orders;
-use crate::mint::bulk::{MintedPart, MintedParts, Recipient, sheet};
-use crate::os::clock::SystemClock;
-use crate::share::Language;
-use crate::text::mail_address::MailAddress;
-use crate::text::plain_text::without_steering;
-use crate::text::shell;
-use crate::token::{Batch, UnixSeconds, UserName};
 
 /// The journal of a table that is no file, such as stdin.
 const JOURNAL_OF_STREAM: &str = "jeton.mail-journal";

@@ -13,6 +13,26 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::{processors, random};
+use jeton_core::problem::Problem;
+use jeton_core::profile::ProfileError;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::{
+    Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit, UserName,
+};
+use jeton_service::base::share::{Language, Sender};
+use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::mint::bulk::sheet::SheetDesign;
+use jeton_service::mint::bulk::{
+    MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv, sheet,
+};
+use jeton_service::mint::expiry::Expiry;
+use jeton_service::mint::order_check::OrderCheck;
+use jeton_service::mint::permission::Permissions;
+use jeton_service::mint::{Minter, Order};
+use jeton_service::node::config::{Config, source};
 
 use self::mailing::{Mailed, Mailing, MailingArgs};
 use self::service::{MintService, SentLinks};
@@ -21,22 +41,6 @@ use crate::cli::minting::{self, MinterArgs, PermissionArgs, RecordArgs};
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::{output, progress};
 use crate::client::AdminClient;
-use crate::config::{Config, source};
-use crate::failure::Failure;
-use crate::mint::bulk::orders_csv::Orders;
-use crate::mint::bulk::sheet::SheetDesign;
-use crate::mint::bulk::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv, sheet};
-use crate::mint::expiry::Expiry;
-use crate::mint::order_check::OrderCheck;
-use crate::mint::permission::Permissions;
-use crate::mint::{Minter, Order};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::{processors, random};
-use crate::problem::Problem;
-use crate::profile::ProfileError;
-use crate::share::{Language, Sender};
-use crate::text::plain_text::error_chain;
-use crate::token::{Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit, UserName};
 
 /// The most cards of a sheet, whose links are held in memory. Such a sheet exceeds a gigabyte.
 const CARDS_MAX: usize = 100_000;

@@ -1,12 +1,13 @@
 //! Warns if the VPN server would refuse the profiles of new links.
 
+use jeton_core::problem::Problem;
+use jeton_core::text::plain_text::one_line;
+use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds};
+use jeton_openvpn::findings::{Examination, FindingName, Sampling};
+use jeton_service::node::vpn_watch::examine;
+
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
-use crate::node::vpn_watch::examine;
-use crate::problem::Problem;
-use crate::text::plain_text::one_line;
-use crate::token::{NewUserName, ProfileKind, UnixSeconds};
-use crate::vpn::findings::{Examination, FindingName, Sampling};
 
 /// The most users whose profiles are compared with the servers.
 const USERS_MAX: usize = 16;

@@ -6,22 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{Token, UnixSeconds, UserName};
+use jeton_ledger::Note;
+use jeton_service::base::api::access_limits::AccessLimits;
+use jeton_service::base::api::tokens::LinkRecord;
+use jeton_service::base::humanize::local_time;
+use jeton_service::mint::Minted;
+use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
 
-use crate::api::access_limits::AccessLimits;
-use crate::api::tokens::LinkRecord;
 use crate::cli::terminal::{output, progress};
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::{counted, local_time};
-use crate::ledger::Note;
-use crate::mint::Minted;
-use crate::mint::bulk::orders_csv::Orders;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::problem::Problem;
-use crate::text::mail_address::MailAddress;
-use crate::token::{Token, UnixSeconds, UserName};
 
 /// How long `mint` waits for the first answer of a service that it does not need.
 const FIRST_ANSWER_TIME: Duration = Duration::from_secs(1);

@@ -2,14 +2,15 @@
 
 use std::io::{self, IsTerminal as _};
 
+use jeton_core::failure::Failure;
+use jeton_service::base::humanize::local_time;
+use jeton_service::mint::Minted;
+use jeton_service::mint::bulk::MintedPart;
+
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, qr};
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint::Minted;
-use crate::mint::bulk::MintedPart;
 
 /// Draws the QR code of each link on stderr.
 pub(super) fn draw(minted: &[Minted]) -> Result<(), Failure> {
@@ -100,14 +101,14 @@ mod tests {
     use std::num::NonZeroU32;
 
     use clap::ValueEnum as _;
+    use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
+    use jeton_service::mint::Order;
+    use jeton_service::mint::bulk::{TableOptions, orders_csv};
+    use jeton_service::mint::order_check::OrderCheck;
+    use jeton_service::mint::permission::Permissions;
+    use jeton_service::mint::samples::{mint, order};
 
     use super::*;
-    use crate::mint::Order;
-    use crate::mint::bulk::{TableOptions, orders_csv};
-    use crate::mint::order_check::OrderCheck;
-    use crate::mint::permission::Permissions;
-    use crate::mint::tests::{mint, order};
-    use crate::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
 
     const NOW: u64 = 1_795_435_200;
 

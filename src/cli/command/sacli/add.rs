@@ -6,19 +6,21 @@ use std::path::Path;
 use std::slice;
 use std::time::Duration;
 
-use crate::api::inspection::Would;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::random;
+use jeton_core::problem::Problem;
+use jeton_service::base::api::inspection::Would;
+use jeton_service::base::net::local_socket;
+use jeton_service::mint::order_check::OrderCheck;
+use jeton_service::mint::permission::Permissions;
+use jeton_service::mint::{Links, Minted, Order};
+use jeton_service::node::config::{Config, source};
+
 use crate::cli::global::Global;
 use crate::cli::minting::{self, MinterArgs, PermissionArgs};
 use crate::cli::terminal::output;
 use crate::client::{AdminClient, ClientError};
-use crate::config::{Config, source};
-use crate::failure::Failure;
-use crate::mint::order_check::OrderCheck;
-use crate::mint::permission::Permissions;
-use crate::mint::{Links, Minted, Order};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::{local_socket, random};
-use crate::problem::Problem;
 
 /// The time limit for a connection that only tests whether a node listens.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -155,9 +157,10 @@ fn cannot_ask(failure: &Failure) -> String {
 
 #[cfg(test)]
 mod tests {
+    use jeton_service::mint::samples::{mint, order};
+
     use super::*;
     use crate::client::fake_node::{FakeNode, USERS, client_of};
-    use crate::mint::tests::{mint, order};
 
     const DELIVER: &str = r#"{"would":"deliver","reason":null,"uses_left":1}"#;
     const NO: &str = r#"{"error":{"code":"x","message":"no","hint":"ask"}}"#;

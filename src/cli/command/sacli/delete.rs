@@ -5,16 +5,17 @@
 
 use std::path::Path;
 
-use crate::api::revocations::NewRevocation;
-use crate::api::tokens::TokenInfo;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::{Nonce, UnixSeconds};
+use jeton_ledger::{StateFilter, TokenState};
+use jeton_service::base::api::revocations::NewRevocation;
+use jeton_service::base::api::tokens::TokenInfo;
+
 use crate::cli::command::revoke;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
 use crate::client::query::TokenFilter;
-use crate::failure::Failure;
-use crate::ledger::{StateFilter, TokenState};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::{Nonce, UnixSeconds};
 
 /// Revokes the token of `argument`, which is an id, a token or a link.
 pub(super) fn run(node: &AdminClient, argument: &str, trusted: &Path) -> Result<(), Failure> {
@@ -92,9 +93,10 @@ fn unknown(nonce: Nonce) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::Batch;
+
     use super::*;
     use crate::client::fake_node::{FakeNode, client_of};
-    use crate::token::Batch;
 
     /// One hour before the token below expires.
     const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);

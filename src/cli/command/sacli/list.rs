@@ -1,15 +1,15 @@
 //! `ListProfileTokens`: lists the tokens that are still valid.
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UserName;
+use jeton_service::base::api::tokens::TokenInfo;
 use serde_json::Value;
 
-use crate::api::tokens::TokenInfo;
 use crate::cli::command::list;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
 use crate::client::query::TokenFilter;
-use crate::failure::Failure;
-use crate::token::UserName;
 
 /// Lists the valid tokens of one user or of all users.
 pub(super) fn run(

@@ -11,6 +11,9 @@ use std::fmt;
 use std::path::Path;
 
 use clap::Parser;
+use jeton_core::failure::Failure;
+use jeton_core::token::{Lifetime, NewUserName, ProfileKind, UseLimit, UserName};
+use jeton_service::mint::{Links, Order};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -19,9 +22,6 @@ use crate::cli::global::{Global, VERSION};
 use crate::cli::minting::{MinterArgs, PermissionArgs};
 use crate::cli::terminal::format::ListFormat;
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::mint::{Links, Order};
-use crate::token::{Lifetime, NewUserName, ProfileKind, UseLimit, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

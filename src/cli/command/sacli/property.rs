@@ -1,8 +1,9 @@
 //! `UserPropPut` and `UserPropDel` of `prop_autologin`, the only property that jeton has.
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UserName;
+
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::token::UserName;
 
 pub(super) const AUTOLOGIN: &str = "prop_autologin";
 

@@ -4,22 +4,22 @@ use std::collections::BTreeSet;
 use std::thread;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_core::text::shell;
+use jeton_core::token::UserName;
+use jeton_service::base::api::users::BlockInfo;
+use jeton_service::base::api::ways_in::{REVOKE_UNLISTED, UserAccess};
+use jeton_service::node::config::Config;
 use serde_json::Value;
 
-use crate::api::access::{REVOKE_UNLISTED, UserAccess};
-use crate::api::users::BlockInfo;
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::{Shutout, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::problem::Problem;
-use crate::text::shell;
-use crate::token::UserName;
 
 const BLOCK_EXAMPLES: &str = "\
 Examples:

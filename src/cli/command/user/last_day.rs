@@ -1,13 +1,14 @@
 //! `jeton user confirm-last-day`: revokes the devices that jeton has spared after a leap of the clock.
 
+use jeton_core::failure::Failure;
+use jeton_core::token::UserName;
+use jeton_service::node::config::Config;
+
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::Shutout;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::token::UserName;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -1,18 +1,18 @@
 //! `jeton user list`: one row for each user.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_service::base::api::users::UserInfo;
+use jeton_service::mint::expiry::{Expiry, ExpiryError};
+use jeton_service::mint::users_file;
 use serde_json::json;
 
-use crate::api::users::UserInfo;
 use crate::cli::command::device::list::last_seen_text;
 use crate::cli::terminal::format::UserFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::mint::expiry::{Expiry, ExpiryError};
-use crate::mint::users_file;
-use crate::os::clock::{Clock as _, SystemClock};
 
 const EXAMPLES: &str = "\
 Examples:

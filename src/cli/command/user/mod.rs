@@ -8,18 +8,18 @@ mod show;
 mod sync;
 
 use clap::Subcommand;
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::text::shell;
+use jeton_core::token::{NewUserName, UserName};
+use jeton_service::base::api::users::{UserInfo, UserList};
 
-use crate::api::users::{UserInfo, UserList};
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::typos::alike_warning;
-use crate::failure::Failure;
-use crate::problem::Problem;
-use crate::text::shell;
-use crate::token::{NewUserName, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

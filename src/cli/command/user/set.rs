@@ -1,20 +1,20 @@
 //! `jeton user set`: a user's last day of access, mail address and company account.
 
 use clap::{ArgGroup, Args};
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::problem::Problem;
+use jeton_core::text::mail_address::{MailAddress, NotAnAddress};
+use jeton_core::text::shell;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_service::base::api::people::{ChangedUserSettings, NewUserSettings};
+use jeton_service::base::humanize::local_time;
+use jeton_service::mint::expiry::{Expiry, ExpiryError};
+use jeton_service::sign_in::AccountCode;
 
-use crate::api::people::{ChangedUserSettings, NewUserSettings};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::mint::expiry::{Expiry, ExpiryError};
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::problem::Problem;
-use crate::sign_in::AccountCode;
-use crate::text::mail_address::{MailAddress, NotAnAddress};
-use crate::text::shell;
-use crate::token::{UnixSeconds, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -1,19 +1,19 @@
 //! `jeton user show`: the settings, links and devices of one user.
 
 use clap::Args;
+use jeton_core::failure::Failure;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::UserName;
+use jeton_service::base::api::users::{UserDetails, UserLinkInfo};
+use jeton_service::base::humanize::local_time;
 use serde_json::json;
 
-use crate::api::users::{UserDetails, UserLinkInfo};
 use crate::cli::command::device;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::{self, Table};
 use crate::client::AdminClient;
-use crate::failure::Failure;
-use crate::humanize::local_time;
-use crate::text::mail_address::MailAddress;
-use crate::token::UserName;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -3,21 +3,21 @@
 use std::path::PathBuf;
 
 use clap::ValueHint;
+use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_core::token::{AdminRole, UserName};
+use jeton_service::base::api::staff::{SparingReason, StaffList, StaffPlan, StaffRefusal};
+use jeton_service::mint::bulk::{TableOptions, staff_table};
+use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::block::block_users;
-use crate::api::staff::{SparingReason, StaffList, StaffPlan, StaffRefusal};
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
-use crate::config::Config;
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::mint::bulk::{TableOptions, staff_table};
-use crate::problem::Problem;
-use crate::token::{AdminRole, UserName};
 
 const EXAMPLES: &str = "\
 Examples:

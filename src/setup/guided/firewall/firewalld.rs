@@ -1,9 +1,10 @@
 //! Asks firewalld about a port.
 
+use jeton_core::text::shell;
+use jeton_openvpn::server::IpFamily;
+
 use super::ports;
 use crate::setup::guided::program::output;
-use crate::text::shell;
-use crate::vpn::server::IpFamily;
 
 /// Returns the command that opens `port`, if the zone of the interface `uplink` closes it.
 pub(super) fn opening_command(family: IpFamily, uplink: Option<&str>, port: u16) -> Option<String> {

@@ -10,9 +10,10 @@ mod ufw;
 use std::net::IpAddr;
 use std::path::Path;
 
+use jeton_core::os::input;
+use jeton_openvpn::server::IpFamily;
+
 use super::program::output;
-use crate::os::input;
-use crate::vpn::server::IpFamily;
 
 const NOT_SAVED: &str = "That lasts until the rules are loaded again: add it to their file, too.";
 

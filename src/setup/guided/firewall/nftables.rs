@@ -1,7 +1,8 @@
 //! Reads the output of `nft list ruleset`. Pure.
 
+use jeton_openvpn::server::IpFamily;
+
 use super::ports;
-use crate::vpn::server::IpFamily;
 
 /// Returns the family, table and name of a chain that drops incoming packets, unless a rule of its
 /// table accepts `port`.

@@ -1,7 +1,8 @@
 //! Reads the output of `ufw status verbose`. Pure.
 
+use jeton_openvpn::server::IpFamily;
+
 use super::ports;
-use crate::vpn::server::IpFamily;
 
 /// A rule for incoming packets from anywhere.
 struct UfwRule<'a> {

@@ -5,13 +5,14 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{fs, thread};
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::raft::LedgerCopy;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
+
 use crate::client::AdminClient;
 use crate::client::query::DownloadFilter;
-use crate::config::Config;
-use crate::ledger::raft::LedgerCopy;
-use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::token::{UnixSeconds, UserName};
 
 /// How long the service and its files can hold up the removal of a package.
 const TIMEOUT: Duration = Duration::from_secs(30);

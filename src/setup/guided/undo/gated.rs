@@ -5,19 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 
+use jeton_core::os::input;
+use jeton_core::text::counted;
+use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
+use jeton_ledger::{DownloadRule, DownloadRules};
+use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::pki;
+use jeton_openvpn::pki::PkiCommands;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::enforce::gate::{ROOT_RULES, read_rules};
+use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Deserialize;
 
-use crate::config::{Config, ProfilesConfig};
-use crate::humanize::counted;
-use crate::ledger::{DownloadRule, DownloadRules};
-use crate::os::input;
 use crate::setup::guided::wording;
-use crate::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
-use crate::vpn::findings::ServerInspection;
-use crate::vpn::gate::{ROOT_RULES, read_rules};
-use crate::vpn::pki;
-use crate::vpn::pki::PkiCommands;
-use crate::vpn::server::VpnServer;
 
 /// The most bytes of the audit log that are read: about a million lines.
 const AUDIT_LEN_MAX: u64 = 256 << 20;

@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_core::text::counted;
+use jeton_openvpn::pki;
+use jeton_openvpn::pki::PkiCommands;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::certificates::ca::CertificateChain;
+use jeton_service::node::config::{Config, ProfilesConfig};
+
 use super::device_count::DeviceCount;
-use crate::ca::CertificateChain;
-use crate::config::{Config, ProfilesConfig};
-use crate::failure::Failure;
-use crate::humanize::counted;
-use crate::os::{durable, input};
 use crate::setup::authority::files::{CERTIFICATE, KEY};
 use crate::setup::guided::server_file::WRITABLE;
 use crate::setup::guided::wording;
 use crate::setup::layout::Layout;
-use crate::vpn::pki;
-use crate::vpn::pki::PkiCommands;
-use crate::vpn::server::VpnServer;
 
 /// How many digits of the serial number are in the name of a copy.
 const SERIAL_DIGITS: usize = 8;

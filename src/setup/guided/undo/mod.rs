@@ -11,18 +11,19 @@ mod issued;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_openvpn::pki;
+use jeton_openvpn::server::VpnServer;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::{Config, ConfigError, Environment, ProfilesConfig};
+
 use self::issued::{CaCertificate, entries};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
 use super::task_limit::TaskLimitDropIn;
 use super::{apparmor, block, ca_directory, wording};
-use crate::config::{Config, ConfigError, Environment, ProfilesConfig};
-use crate::failure::Failure;
-use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::setup::grant;
 use crate::setup::layout::Layout;
-use crate::vpn::pki;
-use crate::vpn::server::VpnServer;
 
 /// The directories that purging the package empties.
 const PURGED: [&str; 3] = ["/etc/jeton", "/var/cache/jeton", "/var/lib/jeton"];

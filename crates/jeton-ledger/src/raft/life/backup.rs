@@ -7,9 +7,10 @@
 //!
 //! A ledger that begins from it needs the members only to ask whether they are gone.
 
-use crate::ledger::State;
-use crate::ledger::snapshot::{self, SnapshotError};
-use crate::text::format_version::NewerFormat;
+use jeton_core::text::format_version::NewerFormat;
+
+use crate::State;
+use crate::snapshot::{self, SnapshotError};
 
 const FIRST_LINE: &str = "jeton ledger backup 1\n";
 const MEMBER: &str = "member ";

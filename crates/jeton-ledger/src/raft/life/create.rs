@@ -4,13 +4,14 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use jeton_core::os::clock::Clock;
+use jeton_core::os::durable;
+
 use super::open::{JOINED, Opening, Options};
 use super::restore::LedgerCopy;
-use crate::ledger::log::{FileDisk, LedgerId, Log, SegmentLen};
-use crate::ledger::raft::node::RaftLedger;
-use crate::ledger::raft::store::{Identity, OpenError, write_clone_guard};
-use crate::os::clock::Clock;
-use crate::os::durable;
+use crate::log::{FileDisk, LedgerId, Log, SegmentLen};
+use crate::raft::node::RaftLedger;
+use crate::raft::store::{Identity, OpenError, write_clone_guard};
 
 const FILE_MODE: u32 = 0o600;
 

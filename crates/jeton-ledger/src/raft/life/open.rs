@@ -8,31 +8,27 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use jeton_core::os::clock::Clock;
+use jeton_core::os::{file_access, random};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::watch;
 
-use crate::ledger::log::{
-    Disk, FileDisk, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer,
-};
-use crate::ledger::raft::members::Changes;
-use crate::ledger::raft::node::{
-    Announcement, Maintenance, MaintenanceContext, RaftLedger, Reachability,
-};
-use crate::ledger::raft::peers::{
+use crate::log::{Disk, FileDisk, LedgerId, Log, LogError, LogState, Recovery, SegmentLen, Writer};
+use crate::raft::members::Changes;
+use crate::raft::node::{Announcement, Maintenance, MaintenanceContext, RaftLedger, Reachability};
+use crate::raft::peers::{
     Alone, ElectionTimeout, IncomingSnapshot, MESSAGE_FORMATS, Peers, RaftConnections, Transport,
     View,
 };
-use crate::ledger::raft::runtime::Panics;
-use crate::ledger::raft::spend::{Batcher, Forwarder};
-use crate::ledger::raft::store::{
+use crate::raft::runtime::Panics;
+use crate::raft::spend::{Batcher, Forwarder};
+use crate::raft::store::{
     Acknowledged, Applied, ClockWatch, Compactor, Identity, Incarnations, LogStore, OpenError,
     Raft, SnapshotFiles, StateMachine, check_clone_guard, log_store, write_clone_guard,
 };
-use crate::ledger::raft::types::{LogId, Member, SnapshotMeta};
-use crate::ledger::snapshot::SnapshotError;
-use crate::ledger::{Command, State, StateVersion, snapshot};
-use crate::os::clock::Clock;
-use crate::os::{file_access, random};
+use crate::raft::types::{LogId, Member, SnapshotMeta};
+use crate::snapshot::SnapshotError;
+use crate::{Command, State, StateVersion, snapshot};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::life::open";
 

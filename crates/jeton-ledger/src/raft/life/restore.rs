@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
+use jeton_core::token::{KeyId, UnixSeconds};
 use openraft::EntryPayload;
 
 use super::backup::decode_backup;
 use super::open::{check_permissions, last_state};
-use crate::ledger::log::{FileDisk, LedgerId, Log, LogError};
-use crate::ledger::raft::store::{Identity, OpenError, SnapshotFiles, log_store};
-use crate::ledger::raft::types::RaftEntry;
-use crate::ledger::{AccessChange, Command, Entry, Revocation, State, StateVersion};
-use crate::token::{KeyId, UnixSeconds};
+use crate::log::{FileDisk, LedgerId, Log, LogError};
+use crate::raft::store::{Identity, OpenError, SnapshotFiles, log_store};
+use crate::raft::types::RaftEntry;
+use crate::{AccessChange, Command, Entry, Revocation, State, StateVersion};
 
 /// An older copy of a ledger. It is locked until this is dropped, so no node can serve it.
 pub struct LedgerCopy {

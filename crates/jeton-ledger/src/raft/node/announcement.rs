@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
-use crate::ledger::raft::peers::{PeerAddress, Peers, Request, View};
-use crate::ledger::raft::runtime::{sleep, spawn, timeout};
+use crate::raft::peers::{PeerAddress, Peers, Request, View};
+use crate::raft::runtime::{sleep, spawn, timeout};
 
 /// How long a node waits for voters that it cannot reach. No election begins earlier anyway.
 const ANNOUNCE_MAX: Duration = Duration::from_millis(500);

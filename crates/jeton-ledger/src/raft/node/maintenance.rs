@@ -26,13 +26,13 @@ use tokio::task::JoinHandle;
 
 use super::announcement::Announcement;
 use super::reachability::Reachability;
-use crate::ledger::State;
-use crate::ledger::raft::members::Changes;
-use crate::ledger::raft::peers::{MemberChange, Peers, Request, View};
-use crate::ledger::raft::runtime::{Instant, Panics, off_thread, sleep, spawn, timeout};
-use crate::ledger::raft::spend::Forwarder;
-use crate::ledger::raft::store::{Compactor, Raft};
-use crate::ledger::size::Size;
+use crate::State;
+use crate::raft::members::Changes;
+use crate::raft::peers::{MemberChange, Peers, Request, View};
+use crate::raft::runtime::{Instant, Panics, off_thread, sleep, spawn, timeout};
+use crate::raft::spend::Forwarder;
+use crate::raft::store::{Compactor, Raft};
+use crate::size::Size;
 
 const LOG_TARGET: &str = "jeton::ledger::raft::node::maintenance";
 

@@ -5,11 +5,11 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use super::RaftLedger;
-use crate::ledger::membership::{Membership, MembershipFuture};
-use crate::ledger::raft::peers::{CallError, MemberChange, Request, Response, RoleChange};
-use crate::ledger::raft::runtime::{Instant, sleep, timeout};
-use crate::ledger::raft::types::Member;
-use crate::ledger::{
+use crate::membership::{Membership, MembershipFuture};
+use crate::raft::peers::{CallError, MemberChange, Request, Response, RoleChange};
+use crate::raft::runtime::{Instant, sleep, timeout};
+use crate::raft::types::Member;
+use crate::{
     ChangeUnavailable, MemberList, MemberRole, MemberStatus, MembershipError, NodeId,
     OutcomeUnknown,
 };

@@ -3,7 +3,7 @@
 //! | file | what it holds |
 //! |---|---|
 //! | `mod` | [`Ledger`] for [`RaftLedger`], and its shutdown |
-//! | `membership` | [`Membership`](crate::ledger::Membership) for [`RaftLedger`] |
+//! | `membership` | [`Membership`](crate::Membership) for [`RaftLedger`] |
 //! | `readiness` | whether it can grant a use now, who leads, and how old its state is |
 //! | `announcement` | tells the voters of each start |
 //! | `receive` | the server side: what it does with the messages of other nodes |
@@ -25,23 +25,23 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::token::{UnixSeconds, UseLimit, UserName, VerifiedToken};
 use tokio::sync::watch;
 
-use crate::ledger::log::Writer;
-use crate::ledger::raft::members::Changes;
-use crate::ledger::raft::peers::{IncomingSnapshot, PeerRefusal, Peers, View};
-use crate::ledger::raft::runtime::{sleep, timeout};
-use crate::ledger::raft::spend::{Batcher, Forwarder};
-use crate::ledger::raft::store::{Applied, Compactor, Identity, LogStore, Raft};
-use crate::ledger::{
+use crate::log::Writer;
+use crate::raft::members::Changes;
+use crate::raft::peers::{IncomingSnapshot, PeerRefusal, Peers, View};
+use crate::raft::runtime::{sleep, timeout};
+use crate::raft::spend::{Batcher, Forwarder};
+use crate::raft::store::{Applied, Compactor, Identity, LogStore, Raft};
+use crate::{
     AccessChange, ClockFault, Command, DeviceSpend, DownloadId, DownloadPage, DownloadQuery,
     DownloadRecord, DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError,
     LedgerFuture, LedgerStatus, Note, Outcome, OutcomeUnknown, RegistryChange, RequestId,
     Revocation, Spend, SpendRefusal, Standing, State, StateAt, StateVersion, TimeRange, TokenPage,
     TokenQuery, TokenRecord, Unavailable, Unready,
 };
-use crate::os::disk_fault::DiskFault;
-use crate::token::{UnixSeconds, UseLimit, UserName, VerifiedToken};
 
 pub(crate) use announcement::Announcement;
 pub(crate) use maintenance::{Maintenance, MaintenanceContext};

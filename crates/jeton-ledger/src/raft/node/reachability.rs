@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::ledger::raft::peers::{Peers, View};
+use crate::raft::peers::{Peers, View};
 
 /// How long the others may take to reach a node after its start.
 const REACHED_WITHIN: Duration = Duration::from_secs(10);

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::text::plain_text::error_chain;
 use openraft::ServerState;
 use openraft::type_config::async_runtime::Instant;
 
 use super::RaftLedger;
-use crate::ledger::{ClockFault, NodeId, Staleness, State, Unavailable, Unready};
-use crate::os::disk_fault::DiskFault;
-use crate::text::plain_text::error_chain;
+use crate::{ClockFault, NodeId, Staleness, State, Unavailable, Unready};
 
 /// How long a leader may be silent before it no longer counts as one, with equality. It sends
 /// heartbeats at least once a second, and by default six times.

@@ -3,16 +3,17 @@
 use std::io;
 use std::sync::Arc;
 
+use jeton_core::token::UnixSeconds;
+
 use super::RaftLedger;
-use crate::ledger::raft::peers::{
+use crate::raft::peers::{
     Envelope, MemberChange, PeerRefusal, Request, Response, SnapshotPiece, SnapshotProgress,
     decode_body, decode_head, encode,
 };
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::raft::store::{Snapshot, SnapshotSource};
-use crate::ledger::raft::types::{AppendEntriesResponse, LogId, SnapshotResponse, Vote};
-use crate::ledger::{Command, NodeId};
-use crate::token::UnixSeconds;
+use crate::raft::runtime::Instant;
+use crate::raft::store::{Snapshot, SnapshotSource};
+use crate::raft::types::{AppendEntriesResponse, LogId, SnapshotResponse, Vote};
+use crate::{Command, NodeId};
 
 impl RaftLedger {
     /// Handles a message of another node and returns the answer. The transport has authenticated

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use futures_util::stream::{Stream, StreamExt as _, unfold};
 
-use crate::ledger::raft::runtime::{Instant, timeout_at};
-use crate::ledger::raft::types::AppendEntriesRequest;
+use crate::raft::runtime::{Instant, timeout_at};
+use crate::raft::types::AppendEntriesRequest;
 
 /// How long the announcement of a commit waits for entries. It delays revocations on the other nodes by at
 /// most this.
@@ -46,8 +46,8 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::ledger::NodeId;
-    use crate::ledger::raft::types::{LogId, RaftEntry, Vote};
+    use crate::NodeId;
+    use crate::raft::types::{LogId, RaftEntry, Vote};
 
     fn request(committed: u64, entries: &[u64]) -> AppendEntriesRequest {
         let vote = Vote::new_committed(1, NodeId(1));

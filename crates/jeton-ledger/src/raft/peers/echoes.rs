@@ -12,8 +12,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::NodeId;
-use crate::ledger::raft::store::ClockReading;
+use crate::NodeId;
+use crate::raft::store::ClockReading;
 
 /// The least distance between two times of messages that are kept.
 const RESOLUTION: Duration = Duration::from_millis(50);
@@ -108,9 +108,10 @@ impl Echoes {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::UnixSeconds;
+
     use super::*;
-    use crate::ledger::raft::runtime::Instant;
-    use crate::token::UnixSeconds;
+    use crate::raft::runtime::Instant;
 
     #[test]
     fn a_message_counts_as_sent_at_the_last_kept_time_before_it() {

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 
 use parking_lot::Mutex;
 
-use crate::ledger::NodeId;
+use crate::NodeId;
 
 /// The formats that this node speaks, and the one to use with each peer.
 #[derive(Debug)]

@@ -8,22 +8,22 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use jeton_core::token::UnixSeconds;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::echoes::Confirmation;
 use super::snapshot_transfer::{SnapshotPiece, SnapshotProgress};
-use crate::ledger::raft::store::{Acknowledged, History, PeerRecord, ReplicaHash};
-use crate::ledger::raft::types::{
+use crate::raft::store::{Acknowledged, History, PeerRecord, ReplicaHash};
+use crate::raft::types::{
     AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
-use crate::ledger::{
+use crate::{
     Command, LedgerError, MemberStatus, MembershipError, NodeId, Outcome, OutcomeUnknown,
     StateVersion, Unavailable, UnknownStateVersion,
 };
-use crate::token::UnixSeconds;
 
 /// The newest message format. Any change of the bytes raises it, except a new [`Command`]: no node
 /// sends one before the state version shows that all members know it.

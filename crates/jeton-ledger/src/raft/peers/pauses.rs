@@ -12,8 +12,8 @@ use openraft::ServerState;
 use parking_lot::Mutex;
 
 use super::election_timeout::ElectionTimeout;
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::raft::types::{LogId, RaftMetrics, Vote};
+use crate::raft::runtime::Instant;
+use crate::raft::types::{LogId, RaftMetrics, Vote};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::peers::pauses";
 
@@ -90,7 +90,7 @@ mod tests {
     use tokio::time::advance;
 
     use super::*;
-    use crate::ledger::NodeId;
+    use crate::NodeId;
 
     fn vote(term: u64) -> Vote {
         Vote::new_committed(term, NodeId(1))

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::ledger::NodeId;
-use crate::ledger::raft::runtime::Instant;
+use crate::NodeId;
+use crate::raft::runtime::Instant;
 
 /// How long an error is listed after it was last seen. Nodes that need to exchange messages do so
 /// many times in this period.

@@ -18,14 +18,14 @@ use super::exchange::{CallError, Peers};
 use super::message::{Request, Response};
 use super::snapshot_transfer::{SnapshotPiece, SnapshotProgress};
 use super::transport::PeerAddress;
-use crate::ledger::NodeId;
-use crate::ledger::raft::runtime::{off_thread, sleep};
-use crate::ledger::raft::store::{Snapshot, SnapshotSource};
-use crate::ledger::raft::types::{
+use crate::NodeId;
+use crate::raft::runtime::{off_thread, sleep};
+use crate::raft::store::{Snapshot, SnapshotSource};
+use crate::raft::types::{
     AppendEntriesRequest, AppendEntriesResponse, Member, RaftEntry, SnapshotResponse,
     TransferLeaderRequest, TransferLeaderResponse, TypeConfig, Vote, VoteRequest, VoteResponse,
 };
-use crate::ledger::size::Size;
+use crate::size::Size;
 
 /// How long to wait for a response before the same request is sent again, on another connection.
 /// TCP waits longer before it retransmits a lost packet.
@@ -243,12 +243,12 @@ fn unexpected(answer: Response) -> RPCError<TypeConfig> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::UnixSeconds;
     use openraft::vote::RaftLeaderId as _;
 
     use super::*;
-    use crate::ledger::raft::types::LogId;
-    use crate::ledger::{Command, Entry};
-    use crate::token::UnixSeconds;
+    use crate::raft::types::LogId;
+    use crate::{Command, Entry};
 
     #[test]
     fn a_request_is_cut_to_what_one_message_carries() {

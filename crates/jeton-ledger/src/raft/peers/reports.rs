@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 
 use super::message::Envelope;
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::{CLOCK_OFFSET_MAX, NodeId, StateVersion};
-use crate::token::UnixSeconds;
+use crate::raft::runtime::Instant;
+use crate::{CLOCK_OFFSET_MAX, NodeId, StateVersion};
 
 /// How long a reported clock or address is used.
 const FRESH: Duration = Duration::from_secs(10);

@@ -7,8 +7,8 @@
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::raft::types::{SnapshotMeta, Vote};
-use crate::ledger::size::Size;
+use crate::raft::types::{SnapshotMeta, Vote};
+use crate::size::Size;
 
 /// How many bytes of a snapshot one message carries.
 pub(crate) const PIECE_LEN: Size = Size { shipped: 4 * 1024 * 1024, in_tests: 1_024 };
@@ -90,8 +90,8 @@ mod tests {
     use openraft::vote::RaftLeaderId as _;
 
     use super::*;
-    use crate::ledger::NodeId;
-    use crate::ledger::raft::types::LogId;
+    use crate::NodeId;
+    use crate::raft::types::LogId;
 
     fn snapshot(len: usize) -> (WholeSnapshot, u32) {
         let bytes: Vec<u8> = (0..len).map(|index| u8::try_from(index % 251).unwrap()).collect();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::ledger::NodeId;
+use crate::NodeId;
 
 /// The length limit of a message and of an answer, in bytes. A transport may reject longer ones.
 pub const MESSAGE_LEN_MAX: usize = 16 * 1024 * 1024;
@@ -18,7 +18,7 @@ pub type Reply<'a> = Pin<Box<dyn Future<Output = Result<Vec<u8>, TransportError>
 /// Carries messages between the nodes of a ledger.
 ///
 /// It authenticates both sides: a call reaches the node with that id or none, and the receiver
-/// passes the sender's id to [`RaftLedger::receive`](crate::ledger::raft::RaftLedger::receive). A
+/// passes the sender's id to [`RaftLedger::receive`](crate::raft::RaftLedger::receive). A
 /// message may be delivered twice or late, but never altered.
 pub trait Transport: Debug + Send + Sync {
     /// Delivers `message` to the node `to` and returns its answer. Gives up after `within`.

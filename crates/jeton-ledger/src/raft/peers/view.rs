@@ -8,10 +8,10 @@ use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 use openraft::{Instant, ServerState};
 
 use super::transport::PeerAddress;
-use crate::ledger::NodeId;
-use crate::ledger::raft::runtime::Panics;
-use crate::ledger::raft::store::Raft;
-use crate::ledger::raft::types::{LeaderId, Member, MetricsWatch, RaftMetrics, StoredMembership};
+use crate::NodeId;
+use crate::raft::runtime::Panics;
+use crate::raft::store::Raft;
+use crate::raft::types::{LeaderId, Member, MetricsWatch, RaftMetrics, StoredMembership};
 
 /// How recently a member must have answered to be promoted or to become the leader.
 const ANSWERED: Duration = Duration::from_secs(2);

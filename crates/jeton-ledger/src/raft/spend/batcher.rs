@@ -8,15 +8,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::forward::{BatchResult, Forwarder};
 use super::group_commit::{Concurrency, GroupCommit};
-use crate::ledger::raft::peers::View;
-use crate::ledger::raft::runtime::{Instant, Panics, sleep, spawn, timeout_at};
-use crate::ledger::raft::store::{CommandDigest, Compactor, Step, report};
-use crate::ledger::{Command, LedgerError, Outcome, OutcomeUnknown, Unavailable};
-use crate::token::UnixSeconds;
+use crate::raft::peers::View;
+use crate::raft::runtime::{Instant, Panics, sleep, spawn, timeout_at};
+use crate::raft::store::{CommandDigest, Compactor, Step, report};
+use crate::{Command, LedgerError, Outcome, OutcomeUnknown, Unavailable};
 
 /// How many commands may wait before more are rejected.
 const QUEUE_MAX: usize = 16_384;

@@ -4,22 +4,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::token::UnixSeconds;
 use openraft::errors::{ClientWriteError, Fatal, RaftError};
 use openraft::impls::ProgressResponder;
 use tokio::sync::Mutex;
 
 use super::proposals::Proposals;
 use super::timestamp::LeaderClock;
-use crate::ledger::raft::peers::{CallError, PeerAddress, Peers, Request, Response, View};
-use crate::ledger::raft::runtime::{Instant, timeout_at};
-use crate::ledger::raft::store::{LogStore, Raft};
-use crate::ledger::raft::types::WriteError;
-use crate::ledger::size::Size;
-use crate::ledger::{
+use crate::raft::peers::{CallError, PeerAddress, Peers, Request, Response, View};
+use crate::raft::runtime::{Instant, timeout_at};
+use crate::raft::store::{LogStore, Raft};
+use crate::raft::types::WriteError;
+use crate::size::Size;
+use crate::{
     Command, Entry, LastDayState, LedgerError, Outcome, OutcomeUnknown, Unavailable, Unready,
 };
-use crate::os::disk_fault::DiskFault;
-use crate::token::UnixSeconds;
 
 const LOG_TARGET: &str = "jeton::ledger::raft::spend::forward";
 
@@ -27,7 +27,7 @@ const LOG_TARGET: &str = "jeton::ledger::raft::spend::forward";
 pub(crate) const FORWARD_WITHIN: Duration = Duration::from_secs(2);
 
 /// For how long a command may be repeated, in seconds of the log's time. Its verdict is remembered
-/// for [`VERDICT_MEMORY`](crate::ledger::VERDICT_MEMORY), which is longer, so a repetition is never
+/// for [`VERDICT_MEMORY`](crate::VERDICT_MEMORY), which is longer, so a repetition is never
 /// counted.
 const REPEAT_WITHIN: u64 = 15;
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::Receiver;
 
-use crate::ledger::raft::runtime::{Instant, timeout_at};
+use crate::raft::runtime::{Instant, timeout_at};
 
 /// How long after the last batch a batch stops waiting. A timer may add a millisecond.
 const INTERVAL_MAX: Duration = Duration::from_millis(4);

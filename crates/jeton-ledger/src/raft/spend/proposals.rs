@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
-
-use crate::token::UnixSeconds;
 
 /// Proposals without an outcome. One whose caller has given up stays until a later one is applied.
 #[derive(Debug, Default)]

@@ -8,9 +8,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::ledger::CLOCK_OFFSET_MAX;
-use crate::ledger::raft::peers::{Peers, is_off};
-use crate::token::UnixSeconds;
+use jeton_core::token::UnixSeconds;
+
+use crate::CLOCK_OFFSET_MAX;
+use crate::raft::peers::{Peers, is_off};
 
 /// A longer step of the clock, in seconds, means that the whole cluster was down, or that its
 /// clocks are wrong; not that two clocks differ.

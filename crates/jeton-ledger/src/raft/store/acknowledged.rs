@@ -9,8 +9,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::NodeId;
-use crate::ledger::raft::types::{LogId, Vote};
+use crate::NodeId;
+use crate::raft::types::{LogId, Vote};
 
 /// The last vote on a node's disk, and the last entry there of the leader that it voted for.
 ///

@@ -5,12 +5,12 @@
 //! file = first line | crc32 u32, little-endian, of the rest | postcard of a value
 //! ```
 
+use jeton_core::text::format_version::NewerFormat;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::error::OpenError;
-use crate::ledger::log::Disk;
-use crate::text::format_version::NewerFormat;
+use crate::log::Disk;
 
 /// Rejects the file `name` if its format is newer than that of `first_line`. Other faults are left to
 /// its reader.

@@ -14,15 +14,15 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::os::clock::Clock;
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
 use super::error::OpenError;
-use crate::ledger::log::Disk;
-use crate::ledger::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
-use crate::os::clock::Clock;
-use crate::token::UnixSeconds;
+use crate::log::Disk;
+use crate::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 
 const FILE: &str = "clock";
 const UNFINISHED: &str = "clock.tmp";
@@ -214,7 +214,7 @@ mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
 
     use super::*;
-    use crate::ledger::log::FileDisk;
+    use crate::log::FileDisk;
 
     const BOOTED: u64 = 1_790_000_000;
     const HOUR: u64 = 3_600;

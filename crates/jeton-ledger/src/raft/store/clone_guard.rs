@@ -19,14 +19,14 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
+use jeton_core::os::{durable, input};
 use rustix::fs::{fstatfs, statfs};
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
 use super::error::OpenError;
 use super::identity::Identity;
-use crate::ledger::log::{Disk as _, FileDisk, LogError};
-use crate::os::{durable, input};
+use crate::log::{Disk as _, FileDisk, LogError};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::store::clone_guard";
 

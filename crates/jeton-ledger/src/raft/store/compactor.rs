@@ -8,9 +8,9 @@ use openraft::type_config::async_runtime::watch::WatchReceiver as _;
 use super::error::OpenError;
 use super::machine::Raft;
 use super::snapshot_files::SnapshotFiles;
-use crate::ledger::log::Writer;
-use crate::ledger::raft::runtime::{Instant, sleep, timeout};
-use crate::ledger::raft::types::LogId;
+use crate::log::Writer;
+use crate::raft::runtime::{Instant, sleep, timeout};
+use crate::raft::types::LogId;
 
 /// A snapshot that is so many times as long as the log after it is due. With less, more log is in
 /// memory, and a start applies more of it; with more, the disk writes more snapshots.

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, io};
 
+use jeton_core::text::format_version::NewerFormat;
 use thiserror::Error;
 
 use super::identity::IdentityError;
 use super::snapshot_files::SnapshotFileError;
-use crate::ledger::UnknownStateVersion;
-use crate::ledger::log::LogError;
-use crate::ledger::snapshot::SnapshotError;
-use crate::text::format_version::NewerFormat;
+use crate::UnknownStateVersion;
+use crate::log::LogError;
+use crate::snapshot::SnapshotError;
 
 /// Why a ledger could not be created or opened.
 #[derive(Debug, Error)]

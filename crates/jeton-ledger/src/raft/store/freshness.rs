@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 
-use crate::ledger::raft::runtime::Instant;
-use crate::token::UnixSeconds;
+use crate::raft::runtime::Instant;
 
 /// At most this many confirmed entries wait until they are applied.
 const PENDING_MAX: usize = 256;

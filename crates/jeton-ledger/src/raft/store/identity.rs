@@ -4,13 +4,13 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::input;
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::token::UnixSeconds;
 use serde::Deserialize;
 use thiserror::Error;
 
-use crate::ledger::NodeId;
-use crate::os::input;
-use crate::text::format_version::NewerFormat;
-use crate::token::UnixSeconds;
+use crate::NodeId;
 
 const FILE: &str = "identity.toml";
 const FORMAT: u32 = 1;

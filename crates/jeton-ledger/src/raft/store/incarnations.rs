@@ -32,8 +32,8 @@ use serde::{Deserialize, Serialize};
 use super::acknowledged::Acknowledged;
 use super::checksummed;
 use super::error::OpenError;
-use crate::ledger::log::Disk;
-use crate::ledger::{NodeId, StateVersion};
+use crate::log::Disk;
+use crate::{NodeId, StateVersion};
 
 const FILE: &str = "runs";
 const UNFINISHED: &str = "runs.tmp";
@@ -370,8 +370,8 @@ mod tests {
     use openraft::vote::RaftLeaderId as _;
 
     use super::*;
-    use crate::ledger::log::FileDisk;
-    use crate::ledger::raft::types::{LogId, Vote};
+    use crate::log::FileDisk;
+    use crate::raft::types::{LogId, Vote};
 
     fn open(dir: &Path, current: u64) -> Incarnations {
         open_at(dir, current, 0)

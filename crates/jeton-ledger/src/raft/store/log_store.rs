@@ -1,4 +1,4 @@
-//! openraft's log storage: votes and entries become records of [`ledger::log`](crate::ledger::log),
+//! openraft's log storage: votes and entries become records of [`ledger::log`](crate::log),
 //! acknowledged once they are durable.
 
 use std::fmt::Debug;
@@ -8,6 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::text::format_version::NewerFormat;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
@@ -18,12 +20,10 @@ use tokio::sync::oneshot;
 use super::acknowledged::Acknowledged;
 use super::error::OpenError;
 use super::steps::{EntrySummary, Step, report};
-use crate::ledger::log::{self, Record, Writer};
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
-use crate::ledger::{Command, StateVersion};
-use crate::os::disk_fault::DiskFault;
-use crate::text::format_version::NewerFormat;
+use crate::log::{self, Record, Writer};
+use crate::raft::runtime::Instant;
+use crate::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
+use crate::{Command, StateVersion};
 
 /// How long the log may take to make anything durable before its disk counts as hung. A sync takes
 /// milliseconds, and on a bad disk some tenths of a second.

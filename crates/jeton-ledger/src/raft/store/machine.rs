@@ -9,6 +9,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
 use futures_util::{Stream, TryStreamExt as _};
+use jeton_core::token::UnixSeconds;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 
@@ -16,15 +17,12 @@ use super::freshness::Freshness;
 use super::replica_hashes::{ReplicaHash, ReplicaHashes};
 use super::snapshot_files::{Snapshot, SnapshotFiles, SnapshotSource};
 use super::steps::{Step, report};
-use crate::ledger::raft::runtime::{Instant, off_thread, sleep, spawn};
-use crate::ledger::raft::types::{
-    LogId, Member, RaftEntry, SnapshotMeta, StoredMembership, TypeConfig,
-};
-use crate::ledger::{
+use crate::raft::runtime::{Instant, off_thread, sleep, spawn};
+use crate::raft::types::{LogId, Member, RaftEntry, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::{
     LedgerError, NodeId, Outcome, State, StateAt, StateVersion, Unavailable, UnknownStateVersion,
     snapshot,
 };
-use crate::token::UnixSeconds;
 
 /// How long to wait before another attempt to save a snapshot that the leader sent.
 const INSTALL_AGAIN: Duration = Duration::from_secs(1);

@@ -6,11 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::{NodeId, State, snapshot};
-use crate::token::UnixSeconds;
+use crate::{NodeId, State, snapshot};
 
 /// The time between two hashes, in seconds of the log's time. A hash reads the whole state, on a
 /// thread of its own.

@@ -17,17 +17,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::text::plain_text::error_chain;
 use parking_lot::{Mutex, MutexGuard};
 use thiserror::Error;
 
-use crate::ledger::log::{Disk, DiskFile};
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::raft::types::{SnapshotMeta, TypeConfig};
-use crate::ledger::snapshot::NextBytes;
-use crate::ledger::{State, snapshot};
-use crate::os::disk_fault::DiskFault;
-use crate::text::format_version::NewerFormat;
-use crate::text::plain_text::error_chain;
+use crate::log::{Disk, DiskFile};
+use crate::raft::runtime::Instant;
+use crate::raft::types::{SnapshotMeta, TypeConfig};
+use crate::snapshot::NextBytes;
+use crate::{State, snapshot};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::store::snapshot_files";
 
@@ -331,9 +331,10 @@ fn read_meta(input: NextBytes<'_>) -> Option<SnapshotMeta> {
 mod tests {
     use std::fs::{self, File};
 
+    use jeton_core::token::UnixSeconds;
+
     use super::*;
-    use crate::ledger::log::FileDisk;
-    use crate::token::UnixSeconds;
+    use crate::log::FileDisk;
 
     /// An operator who is told of damage replaces the ledger. A disk that fails may recover.
     #[test]

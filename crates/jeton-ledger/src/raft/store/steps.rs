@@ -7,11 +7,11 @@ use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use crate::ledger::raft::types::{LogId, RaftEntry, Vote};
-use crate::ledger::{Command, NodeId, Outcome};
+use crate::raft::types::{LogId, RaftEntry, Vote};
+use crate::{Command, NodeId, Outcome};
 
 #[cfg(test)]
-pub(crate) use crate::ledger::raft::tests::trace::report;
+pub(crate) use crate::raft::tests::trace::report;
 
 const LOG_TARGET: &str = "jeton::ledger::raft::store::steps";
 

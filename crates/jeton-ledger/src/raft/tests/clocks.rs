@@ -2,7 +2,7 @@
 
 use super::world::{World, simulate};
 use super::*;
-use crate::ledger::{TimeRange, Unready};
+use crate::{TimeRange, Unready};
 
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;

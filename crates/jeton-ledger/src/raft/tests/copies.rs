@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::*;
-use crate::ledger::{Command, Entry};
+use crate::{Command, Entry};
 
 /// Copies a directory as a backup does, without its inode numbers.
 fn copy_dir(from: &Path, to: &Path) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::try_join_all;
+use jeton_core::os::disk_fault::DiskFault;
 use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
 use openraft::vote::RaftLeaderId as _;
 use tokio::time::{Instant, sleep};
@@ -12,14 +13,13 @@ use tokio::time::{Instant, sleep};
 use super::sim_disk::{DiskFailure, Survivors};
 use super::world::{LogRetention, World, simulate};
 use super::*;
-use crate::ledger::log::Disk as _;
-use crate::ledger::raft::store::{Acknowledged, SnapshotSource};
-use crate::ledger::raft::types::{LogId, Vote};
-use crate::ledger::{
+use crate::log::Disk as _;
+use crate::raft::store::{Acknowledged, SnapshotSource};
+use crate::raft::types::{LogId, Vote};
+use crate::{
     Command, Entry, Membership as _, Note, PkiDevice, PkiSerial, RegistryChange, TokenRecord,
     Unavailable, Unready,
 };
-use crate::os::disk_fault::DiskFault;
 
 const MIB: usize = 1024 * 1024;
 
@@ -164,7 +164,7 @@ fn a_node_whose_engine_has_stopped_says_why_and_the_leader_misses_it_within_ten_
                 let others = (1..=3).filter(|id| *id != stopped);
                 let lists = others.map(|id| world.node(id).members_known_here());
                 let mut seen = lists.filter(|list| list.is_by_leader).flat_map(|list| list.members);
-                let is_missed = |member: &crate::ledger::MemberStatus| {
+                let is_missed = |member: &crate::MemberStatus| {
                     member.node_id == NodeId(stopped)
                         && member.last_contact.is_none_or(|ago| ago > Duration::from_secs(5))
                 };

@@ -6,7 +6,7 @@ use tokio::time::sleep;
 
 use super::world::{World, simulate};
 use super::{spend, *};
-use crate::ledger::{Command, Entry, Membership as _, Unready};
+use crate::{Command, Entry, Membership as _, Unready};
 
 /// How long the nodes may take to notice a difference.
 const NOTICED_WITHIN: Duration = Duration::from_secs(65);

@@ -12,7 +12,7 @@ use super::network::NetworkFaults;
 use super::sim_disk::DiskFailure;
 use super::world::simulate;
 use super::{spend, *};
-use crate::ledger::{Command, Membership as _};
+use crate::{Command, Membership as _};
 
 #[test]
 fn a_repeated_request_whose_response_was_lost_counts_once() {

@@ -12,7 +12,7 @@ use super::network::NetworkFaults;
 use super::sim_disk::Survivors;
 use super::world::{World, simulate};
 use super::{spend, *};
-use crate::ledger::{Entry, Membership as _, NodeId, Unavailable, Unready};
+use crate::{Entry, Membership as _, NodeId, Unavailable, Unready};
 
 async fn granted(world: &World, node: u64, request: u32) -> u32 {
     world.node(node).spend(spend(1, 1_000, request)).await.unwrap().unwrap().used()

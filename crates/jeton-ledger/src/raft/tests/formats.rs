@@ -1,5 +1,6 @@
 //! The formats on disk and between nodes: those of a newer jeton, and those of the release before.
 
+use jeton_core::text::plain_text::error_chain;
 use openraft::EntryPayload;
 
 use super::super::store::log_store;
@@ -7,9 +8,8 @@ use super::super::types::RaftEntry;
 use super::upgrade::restart_with;
 use super::world::{World, simulate};
 use super::*;
-use crate::ledger::log::Record;
-use crate::ledger::{Command, Entry, Membership as _};
-use crate::text::plain_text::error_chain;
+use crate::log::Record;
+use crate::{Command, Entry, Membership as _};
 
 /// What the release before this one supports: 0.2.0. A release moves these three forward.
 const STATE_VERSION_BEFORE: StateVersion = StateVersion::ACCESS_CHANGES;
@@ -54,7 +54,10 @@ async fn with_all_files() -> (tempfile::TempDir, PathBuf) {
 fn assert_newer(error: &OpenError) {
     assert!(error_chain(error).contains("written by a newer jeton"), "{error:?}");
     #[cfg(feature = "server")]
-    assert_eq!(crate::failure::Failure::new(error, "restore").hint(), crate::failure::NEWER);
+    assert_eq!(
+        jeton_core::failure::Failure::new(error, "restore").hint(),
+        jeton_core::failure::NEWER
+    );
 }
 
 /// Checks that the ledger does not open, and that not even a torn tail of its log is cut.

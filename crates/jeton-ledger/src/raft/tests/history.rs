@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use jeton_core::token::TokenId;
 use tokio::time::{sleep, timeout};
 
 use super::super::Options;
 use super::link::{Link, on_device, user};
 use super::world::World;
-use crate::ledger::{
+use crate::{
     DownloadId, DownloadRule, Ledger as _, LedgerError, PublicKeyHash, Revocation, Spend,
     SpendRefusal, State, VERDICT_MEMORY,
 };
-use crate::token::TokenId;
 
 /// How far the ledger's time may be ahead of the true time, in seconds.
 const AHEAD_MAX: u64 = 62;

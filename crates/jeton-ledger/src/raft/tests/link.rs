@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex};
 
+use jeton_core::token::{Batch, Nonce, ProfileKind, TokenId, UnixSeconds, UserName, VerifiedToken};
+
 use super::world::{NOW, World};
 use super::{spend, token_of};
-use crate::ledger::{DeviceOrigin, DeviceSpend, Issuance, NodeId, Platform, PublicKeyHash, Spend};
-use crate::token::{Batch, Nonce, ProfileKind, TokenId, UnixSeconds, UserName, VerifiedToken};
+use crate::{DeviceOrigin, DeviceSpend, Issuance, NodeId, Platform, PublicKeyHash, Spend};
 
 /// The number of clients.
 pub(super) const CLIENTS: u8 = 4;

@@ -14,7 +14,7 @@ use super::link::Link;
 use super::random_faults::FaultInjector;
 use super::story::note;
 use super::world::World;
-use crate::ledger::{Ledger as _, NodeId};
+use crate::{Ledger as _, NodeId};
 
 /// How long a majority of a healed cluster may take to grant a use.
 const GRANTS_WITHIN: Duration = Duration::from_secs(5);

@@ -13,7 +13,7 @@ use super::super::types::{Vote, VoteRequest};
 use super::network::NetworkFaults;
 use super::world::{World, simulate};
 use super::{nodes, spend, token_of, *};
-use crate::ledger::{MemberRole, Membership as _, MembershipError, NodeId, Revocation};
+use crate::{MemberRole, Membership as _, MembershipError, NodeId, Revocation};
 
 /// Spends once; returns the count if the spend is granted.
 async fn granted(ledger: &RaftLedger, number: u8, max: u32, request: u32) -> Option<u32> {

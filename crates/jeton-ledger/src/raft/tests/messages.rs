@@ -13,7 +13,7 @@ use super::super::store::{History, PeerRecord};
 use super::super::types::{Vote, VoteRequest};
 use super::world::{World, simulate};
 use super::{nodes, spend, token_of, *};
-use crate::ledger::{Command, Membership as _, NodeId, Revocation};
+use crate::{Command, Membership as _, NodeId, Revocation};
 
 /// Has a message arrive, and returns the answer.
 pub(super) async fn deliver(world: &World, head: &Envelope, request: &Request) -> Response {

@@ -22,7 +22,7 @@ mod random_faults;
 mod registry;
 pub(super) mod seeded;
 mod seeds;
-#[path = "../../../../tests/support/sim_disk.rs"]
+#[path = "../../../tests/support/sim_disk.rs"]
 #[expect(
     dead_code,
     clippy::cast_possible_truncation,
@@ -44,25 +44,24 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
+use jeton_core::os::clock::ManualClock;
+use jeton_core::token::{
+    Batch, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TokenId,
+    TrustedKey, TrustedKeys, UnixSeconds, UseLimit, UserName, VerifiedToken, sign, verify,
+};
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
-
-use sim_disk::{DiskFailure, SimDisk};
 
 use super::life::Opening;
 use super::store::{Applied, LogStore, SnapshotFiles, StateMachine};
 use super::types::{SnapshotMeta, TypeConfig};
 use super::*;
-use crate::ledger::log::{FileDisk, LedgerId, Log, LogError, LogState, SegmentLen, Writer};
-use crate::ledger::{
+use crate::log::{FileDisk, LedgerId, Log, LogError, LogState, SegmentLen, Writer};
+use crate::{
     Ledger, LedgerError, NodeId, RequestId, Revocation, Spend, SpendRefusal, State, StateVersion,
     snapshot,
 };
-use crate::os::clock::ManualClock;
-use crate::token::{
-    Batch, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TokenId,
-    TrustedKey, TrustedKeys, UnixSeconds, UseLimit, UserName, VerifiedToken, sign, verify,
-};
+use sim_disk::{DiskFailure, SimDisk};
 
 const NOW: u64 = 1_790_000_000;
 

@@ -10,7 +10,7 @@ use super::super::peers::{MESSAGE_LEN_MAX, PIECE_LEN, Request, decode_body, deco
 use super::super::{PeerAddress, Reply, Transport, TransportError};
 use super::story::note;
 use super::world::World;
-use crate::ledger::NodeId;
+use crate::NodeId;
 
 /// How many messages a node may send to another one in a second of virtual time. Nodes that work as
 /// they should send some 300 at most.

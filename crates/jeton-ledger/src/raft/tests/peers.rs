@@ -10,7 +10,7 @@ use super::super::types::{Member, Vote, VoteRequest};
 use super::messages::deliver;
 use super::world::{World, simulate};
 use super::*;
-use crate::ledger::{Command, Entry, Membership as _, Unavailable};
+use crate::{Command, Entry, Membership as _, Unavailable};
 
 /// Creates the voters 1, 2 and 3, of which the first leads, and the learner 4. Only the leader
 /// talks to a learner by itself.

@@ -16,7 +16,7 @@ use super::sim_disk::{DiskFailure, SimDisk};
 use super::story::note;
 use super::world::World;
 use super::{nodes, upgrade};
-use crate::ledger::{Ledger as _, Membership as _, MembershipError, NodeId};
+use crate::{Ledger as _, Membership as _, MembershipError, NodeId};
 
 /// The highest number of machines, including those that were replaced.
 const MACHINES_MAX: usize = 6;

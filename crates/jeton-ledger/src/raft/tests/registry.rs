@@ -4,20 +4,20 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use jeton_core::token::{Batch, Nonce, UnixSeconds, UserName};
 use tokio::time::{sleep, timeout};
 
 use super::history::{ClientHistory, PATIENCE, random_node};
 use super::link::on_device;
 use super::spend;
 use super::world::{NOW, World, simulate};
-use crate::ledger::raft::MESSAGE_FORMATS;
-use crate::ledger::size::IS_SHIPPED;
-use crate::ledger::{
+use crate::raft::MESSAGE_FORMATS;
+use crate::size::IS_SHIPPED;
+use crate::{
     AccountHash, DeviceId, DeviceRef, Issuance, LastDayState, Ledger as _, LedgerError,
     MachineCredential, NodeId, Note, PkiDevice, PkiSerial, PublicKeyHash, RegistryChange,
     RevocationCause, SignInLimits, State, StateVersion, TokenRecord, Unavailable,
 };
-use crate::token::{Batch, Nonce, UnixSeconds, UserName};
 
 /// Each contractor has one link more than these limits allow devices.
 const LIMITS: SignInLimits = SignInLimits { devices: 2, certificate_days: NonZeroU32::MAX };

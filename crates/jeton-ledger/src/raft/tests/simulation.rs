@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use jeton_core::token::Nonce;
 use tokio::time::{Instant, sleep};
 
 use super::history::{ClientHistory, ResponseCounts};
@@ -13,9 +14,8 @@ use super::random_faults::{FaultInjector, FaultKind, Role};
 use super::seeds::{self, Faults, print_line};
 use super::world::{LogRetention, World, simulate};
 use super::{liveness, registry, sole_voter, spend};
-use crate::ledger::size::IS_SHIPPED;
-use crate::ledger::{Ledger as _, Note, Spend, StateVersion};
-use crate::token::Nonce;
+use crate::size::IS_SHIPPED;
+use crate::{Ledger as _, Note, Spend, StateVersion};
 
 /// Small enough that a run takes several snapshots and that a lagging node needs one.
 const LOG_RETENTION: LogRetention = LogRetention { snapshot_every: 8_000, entries: 5 };

@@ -3,7 +3,7 @@
 use super::processor::DiskDelays;
 use super::world::{LogRetention, simulate};
 use super::*;
-use crate::ledger::Membership as _;
+use crate::Membership as _;
 
 #[test]
 fn a_leader_keeps_its_learner_fresh_while_a_small_file_hangs() {

@@ -13,7 +13,7 @@ use super::seeds::Faults;
 use super::story::note;
 use super::world::World;
 use super::{spend, trace, wait_secs};
-use crate::ledger::{Ledger as _, NodeId};
+use crate::{Ledger as _, NodeId};
 
 const VOTER: u64 = 1;
 

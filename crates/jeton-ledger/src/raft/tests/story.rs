@@ -61,6 +61,6 @@ impl Drop for Story {
 
 /// Adds an event to the story of a simulation; takes what `format!` takes.
 macro_rules! note {
-    ($($event:tt)*) => { $crate::ledger::raft::tests::story::Story::add(&format!($($event)*)) };
+    ($($event:tt)*) => { $crate::raft::tests::story::Story::add(&format!($($event)*)) };
 }
 pub(super) use note;

@@ -13,9 +13,9 @@ use openraft::vote::RaftLeaderId as _;
 
 use super::processor;
 use super::protocol::{Action, Ballot, Log, Node, Protocol};
-use crate::ledger::raft::store::{Acknowledged, CommandDigest, EntrySummary, Step, Voters};
-use crate::ledger::raft::types::{LogId, Vote};
-use crate::ledger::{Command, Ledger as _, NodeId, Outcome};
+use crate::raft::store::{Acknowledged, CommandDigest, EntrySummary, Step, Voters};
+use crate::raft::types::{LogId, Vote};
+use crate::{Command, Ledger as _, NodeId, Outcome};
 
 thread_local! {
     static TRACE: RefCell<Option<Trace>> = const { RefCell::new(None) };

@@ -12,7 +12,7 @@ use super::super::types::RaftEntry;
 use super::super::{MESSAGE_FORMAT, MESSAGE_FORMATS};
 use super::world::{World, simulate};
 use super::{nodes, spend, *};
-use crate::ledger::{
+use crate::{
     Command, DownloadId, DownloadRule, Entry, Issuance, Membership as _, PublicKeyHash,
     TokenRecord, Unavailable, Unready,
 };

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Once};
 use std::task::Waker;
 use std::time::Duration;
 
+use jeton_core::os::clock::Clock;
 use openraft::AsyncRuntime as _;
 use tokio::time::{Instant, sleep};
 
@@ -26,10 +27,9 @@ use super::sim_disk::{Dice, DiskFailure, SimDisk, Survivors};
 use super::story::{Story, is_quiet, note};
 use super::trace::{self, Tracing};
 use super::*;
-use crate::ledger::log::{LedgerId, Log, SegmentLen, Turn, Writer};
-use crate::ledger::size::IS_SHIPPED;
-use crate::ledger::{Membership as _, NodeId, StateVersion, snapshot};
-use crate::os::clock::Clock;
+use crate::log::{LedgerId, Log, SegmentLen, Turn, Writer};
+use crate::size::IS_SHIPPED;
+use crate::{Membership as _, NodeId, StateVersion, snapshot};
 
 pub(super) const NOW: u64 = 1_790_000_000;
 const LEDGER: [u8; 16] = [7; 16];

@@ -1,7 +1,7 @@
 //! Last days of access, and revocations in the installer's PKI.
 
 use super::*;
-use crate::ledger::{LastDayState, RevocationCause};
+use crate::{LastDayState, RevocationCause};
 
 impl TestLedger {
     fn set_last_day(&mut self, until: Option<UnixSeconds>) {

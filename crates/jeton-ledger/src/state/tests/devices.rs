@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use super::*;
-use crate::ledger::{ProfileChange, Registry, Revocation, Spend};
+use crate::{ProfileChange, Registry, Revocation, Spend};
 
 #[test]
 fn a_renewal_replaces_the_device_and_keeps_its_label() {

@@ -5,14 +5,15 @@ mod devices;
 mod sign_in;
 mod versions;
 
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+
 use super::registry::DAY;
-use crate::ledger::{
+use crate::{
     AccessChange, BasisDigest, Command, DeviceDetails, DeviceId, DeviceOrigin, DeviceRef,
     DeviceSpend, DownloadId, Entry, Issuance, NodeId, Note, Outcome, PkiDevice, PkiSerial,
     Platform, ProfileBasis, PublicKeyHash, RegistryChange, RequestId, SpendRefusal, State,
     StateVersion, TlsKeyBasis, TokenRecord, UserSettings, snapshot,
 };
-use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 
 const START: UnixSeconds = UnixSeconds::new(1_800_000_000);
 

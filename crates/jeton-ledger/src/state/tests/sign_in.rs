@@ -1,9 +1,7 @@
 //! Bindings of accounts, and the limits of devices that users add themselves.
 
 use super::*;
-use crate::ledger::{
-    AccountHash, BindingRefusal, DownloadRule, IndexGap, Revocation, SignInLimits,
-};
+use crate::{AccountHash, BindingRefusal, DownloadRule, IndexGap, Revocation, SignInLimits};
 
 fn account(subject: &str) -> AccountHash {
     AccountHash::new("https://login.example.com", subject)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use super::*;
-use crate::ledger::{
+use crate::{
     AccountHash, MachineCredential, Registry, RevocationCause, ServerName, ServerReport,
     SignInLimits, Spend,
 };

@@ -1,6 +1,6 @@
 //! The two orders of the table: that of its records, and that of its index. Pure.
 
-use crate::token::{KeyId, Nonce, TokenId, UnixSeconds};
+use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds};
 
 /// The first bytes of a key: its time, its key id, and the batch in its nonce.
 pub(super) const PREFIX_LEN: usize = 13;

@@ -17,12 +17,12 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use std::sync::Arc;
 
+use jeton_core::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use serde::Serialize;
 
 use self::key::{Key, PREFIX_LEN, Place};
 use super::shared_map::SharedMap;
-use crate::ledger::{Note, TokenRecord, TokenUse};
-use crate::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use crate::{Note, TokenRecord, TokenUse};
 
 /// The bytes of a full chunk. After a clone, a change copies one chunk.
 const CHUNK_LEN_MAX: usize = 8 * 1024;
@@ -35,7 +35,7 @@ const RECORD_LEN_USUAL: usize = 128;
 
 /// Tokens with their uses, by expiry and by id. A clone copies none of them.
 #[derive(Clone, Debug, Default)]
-pub(in crate::ledger) struct TokenTable {
+pub(crate) struct TokenTable {
     /// In their order. None is empty.
     chunks: Vec<Chunk>,
     /// The number of tokens.
@@ -58,11 +58,11 @@ struct Chunk {
 }
 
 /// The records of a table, without its index.
-pub(in crate::ledger) struct Records(Vec<Chunk>);
+pub(crate) struct Records(Vec<Chunk>);
 
 /// A token of the table. A list looks at most of them without unpacking them.
 #[derive(Clone, Copy)]
-pub(in crate::ledger) struct PackedToken<'a> {
+pub(crate) struct PackedToken<'a> {
     key: Key,
     rest: &'a [u8],
 }
@@ -72,7 +72,7 @@ type Rest<User, Text> = (u64, ProfileKind, UseLimit, u32, User, Text);
 
 impl TokenTable {
     /// Returns a token and its uses.
-    pub(in crate::ledger) fn get(&self, id: TokenId) -> Option<TokenUse> {
+    pub(crate) fn get(&self, id: TokenId) -> Option<TokenUse> {
         let first = Place::of(&Key::new(UnixSeconds::default(), id));
         // Two nonces may end alike.
         let mut alike = self.places.range_from(first).take_while(|(place, ())| place.0 == first.0);
@@ -84,7 +84,7 @@ impl TokenTable {
     }
 
     /// Adds a token, or replaces its uses and note.
-    pub(in crate::ledger) fn insert(&mut self, token: &TokenUse) {
+    pub(crate) fn insert(&mut self, token: &TokenUse) {
         let key = Key::new(token.record.expires_at, token.record.token);
         let new = PackedToken { key, rest: &pack(&key, token) };
         if self.places.get(&Place::of(&key)).is_none() {
@@ -109,17 +109,17 @@ impl TokenTable {
     }
 
     /// Returns the number of tokens.
-    pub(in crate::ledger) const fn len(&self) -> usize {
+    pub(crate) const fn len(&self) -> usize {
         self.len
     }
 
     /// Returns all tokens, by expiry.
-    pub(in crate::ledger) fn iter(&self) -> impl Iterator<Item = TokenUse> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = TokenUse> {
         self.chunks.iter().flat_map(Chunk::tokens).map(PackedToken::unpack)
     }
 
     /// Returns the tokens after the place of one that expires at `expires_at`, by expiry.
-    pub(in crate::ledger) fn after(
+    pub(crate) fn after(
         &self,
         expires_at: UnixSeconds,
         id: TokenId,
@@ -130,7 +130,7 @@ impl TokenTable {
     }
 
     /// Removes the tokens whose expiry `is_past`. It must be `true` only for the first ones.
-    pub(in crate::ledger) fn forget(&mut self, is_past: impl Fn(UnixSeconds) -> bool) {
+    pub(crate) fn forget(&mut self, is_past: impl Fn(UnixSeconds) -> bool) {
         let begun = self.chunks.partition_point(|chunk| is_past(chunk.start.expires_at()));
         // The tokens of a chunk are before the start of the next one.
         let whole = self.chunks.drain(..begun.saturating_sub(1));
@@ -155,13 +155,13 @@ impl TokenTable {
     }
 
     /// Returns all that a snapshot needs of the table.
-    pub(in crate::ledger) fn into_records(self) -> Records {
+    pub(crate) fn into_records(self) -> Records {
         Records(self.chunks)
     }
 
     /// Returns the table with these parts, or `None` if they are not what [`Records::write`]
     /// passes on.
-    pub(in crate::ledger) fn read(parts: Vec<Vec<u8>>) -> Option<Self> {
+    pub(crate) fn read(parts: Vec<Vec<u8>>) -> Option<Self> {
         let (mut places, mut last) = (Vec::new(), None);
         for mut rest in parts.iter().map(Vec::as_slice) {
             while !rest.is_empty() {
@@ -188,7 +188,7 @@ impl TokenTable {
 
 impl Records {
     /// Passes all records to `sink`, in parts that follow from the tokens alone.
-    pub(in crate::ledger) fn write(self, mut sink: impl FnMut(&[u8])) {
+    pub(crate) fn write(self, mut sink: impl FnMut(&[u8])) {
         let mut part = Vec::with_capacity(2 * CHUNK_LEN_MAX);
         for chunk in self.0 {
             for token in chunk.tokens() {
@@ -310,20 +310,20 @@ impl Chunk {
 }
 
 impl PackedToken<'_> {
-    pub(in crate::ledger) fn expires_at(self) -> UnixSeconds {
+    pub(crate) fn expires_at(self) -> UnixSeconds {
         self.key.expires_at()
     }
 
-    pub(in crate::ledger) fn id(self) -> TokenId {
+    pub(crate) fn id(self) -> TokenId {
         self.key.token()
     }
 
-    pub(in crate::ledger) fn is_of(self, user: &UserName) -> bool {
+    pub(crate) fn is_of(self, user: &UserName) -> bool {
         let start = postcard::take_from_bytes::<(u64, ProfileKind, UseLimit, u32, &str)>(self.rest);
         start.is_ok_and(|((.., name), _)| name == user.as_str())
     }
 
-    pub(in crate::ledger) fn unpack(self) -> TokenUse {
+    pub(crate) fn unpack(self) -> TokenUse {
         #[expect(clippy::expect_used, reason = "records are checked when they are read")]
         let (lifetime, kind, uses, used, user, note): Rest<UserName, Note> =
             postcard::from_bytes(self.rest).expect("a record that was checked decodes");
@@ -398,12 +398,12 @@ fn checked_key(record: &[u8]) -> Option<Key> {
 mod tests {
     use std::collections::BTreeMap;
 
+    use jeton_core::token::{Batch, KeyId, Nonce};
     use proptest::collection::vec;
     use proptest::prelude::*;
 
     use super::key::TIME_MAX;
     use super::*;
-    use crate::token::{Batch, KeyId, Nonce};
 
     /// Returns token `number`, of which several expire at once. Its note fills a chunk soon.
     fn token(number: u16, used: u32) -> TokenUse {

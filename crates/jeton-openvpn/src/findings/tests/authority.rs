@@ -2,7 +2,7 @@
 
 use super::pki::{TestCert, VALID, ca_params, day};
 use super::{Case, Site, absent, warning};
-use crate::vpn::findings::FindingName::{AuthorityCopyOutdated, AuthoritySignsServers, OtherAuthority};
+use crate::findings::FindingName::{AuthorityCopyOutdated, AuthoritySignsServers, OtherAuthority};
 
 pub(super) const CASES: &[Case] = &[
     warning(AuthoritySignsServers, "no extended key usage", |site| {

@@ -4,7 +4,7 @@ use std::fs;
 
 use super::pki::{TestCert, day};
 use super::{Case, Site, absent, fault, stops, warning};
-use crate::vpn::findings::FindingName::{
+use crate::findings::FindingName::{
     AuthorityRevoked, ClientRevoked, CrlExpired, CrlExpires, CrlFileDiffers, CrlInvalid,
     CrlUnreadable, CrlVerifyMissing,
 };

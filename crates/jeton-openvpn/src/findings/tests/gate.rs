@@ -1,9 +1,10 @@
 //! Whether the server asks the gate, and the gate can answer.
 
 use super::{Case, Site, absent, fault, stops};
-use crate::vpn::findings::FindingName::{GateCannotRun, GateMissing, GateRulesUnread, GateTmpDirFull};
+use crate::findings::FindingName::{GateCannotRun, GateMissing, GateRulesUnread, GateTmpDirFull};
 
-const SERVER_KEY: &str = include_str!("../../../../tests/data/unsafe-test-tls-crypt-v2-server.key");
+const SERVER_KEY: &str =
+    include_str!("../../../../../tests/data/unsafe-test-tls-crypt-v2-server.key");
 
 pub(super) const CASES: &[Case] = &[
     fault(GateMissing, "no command", use_device_keys).saying("tls-crypt-v2-verify"),

@@ -1,8 +1,11 @@
 //! A server by itself, and files that cannot be read.
 
+use jeton_core::os::file_version::FileStamp;
+
 use super::{Case, Site, absent, fault, warning};
-use crate::os::file_version::FileStamp;
-use crate::vpn::findings::FindingName::{ManagementSocketExposed, ProfilesUnreadable, ServerNotRestarted, ServerUnreadable};
+use crate::findings::FindingName::{
+    ManagementSocketExposed, ProfilesUnreadable, ServerNotRestarted, ServerUnreadable,
+};
 
 pub(super) const CASES: &[Case] = &[
     warning(ServerUnreadable, "an included file is missing", |site| site.server("config more"))

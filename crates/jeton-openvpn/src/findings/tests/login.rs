@@ -2,7 +2,7 @@
 
 use super::site::Site;
 use super::{Case, absent, fault, stops, warning};
-use crate::vpn::findings::FindingName::{
+use crate::findings::FindingName::{
     CertificateRequired, ClientConfigUnreadable, CodeNotAsked, NameRulesBypassed, PasswordRequired,
     PasswordUnchecked, ScriptCannotRun, UserNotAdmitted,
 };
@@ -41,9 +41,12 @@ pub(super) const CASES: &[Case] = &[
         site.server(PAM);
         site.server("auth-user-pass-optional");
     }),
-    warning(CodeNotAsked, "a quoted prompt", |site| pam(site, "\"vpn 'Your code' OTP\"")).saying("static-challenge"),
+    warning(CodeNotAsked, "a quoted prompt", |site| pam(site, "\"vpn 'Your code' OTP\""))
+        .saying("static-challenge"),
     warning(CodeNotAsked, "separate arguments", |site| pam(site, "vpn login USERNAME pin OTP")),
-    warning(CodeNotAsked, "openvpn-otp", |site| site.both("plugin openvpn-otp.so password_is_cr=1", "auth-user-pass")),
+    warning(CodeNotAsked, "openvpn-otp", |site| {
+        site.both("plugin openvpn-otp.so password_is_cr=1", "auth-user-pass")
+    }),
     absent(CodeNotAsked, "the password is the code", |site| pam(site, "\"OTP OTP PASSWORD\"")),
     absent(CodeNotAsked, "the profile asks", |site| {
         pam(site, "vpn pin OTP");
@@ -74,12 +77,17 @@ pub(super) const CASES: &[Case] = &[
         site.chmod("ccd/bob", 0o600);
     }),
     absent(ClientConfigUnreadable, "open files", |site| ccd(site, "alice", "user daemon")),
-    stops(NameRulesBypassed, "only known names", |site| ccd_with_devices(site, "bob", EXCLUSIVE)).saying("such as bob"),
+    stops(NameRulesBypassed, "only known names", |site| ccd_with_devices(site, "bob", EXCLUSIVE))
+        .saying("such as bob"),
     fault(NameRulesBypassed, "a user's file", |site| ccd_with_devices(site, "bob", "")),
-    warning(NameRulesBypassed, "a script", |site| ccd_with_devices(site, "DEFAULT", "learn-address x")),
+    warning(NameRulesBypassed, "a script", |site| {
+        ccd_with_devices(site, "DEFAULT", "learn-address x")
+    }),
     absent(NameRulesBypassed, "a file for all", |site| ccd_with_devices(site, "DEFAULT", "")),
     absent(NameRulesBypassed, "a device's file", |site| ccd_with_devices(site, "bob.4f3c2a10", "")),
-    absent(NameRulesBypassed, "the login names the user", |site| ccd_with_devices(site, "bob", "username-as-common-name")),
+    absent(NameRulesBypassed, "the login names the user", |site| {
+        ccd_with_devices(site, "bob", "username-as-common-name")
+    }),
     absent(NameRulesBypassed, "devices have the user's name", |site| {
         ccd_with_devices(site, "bob", "");
         site.has_plain_names = true;

@@ -4,9 +4,7 @@ use std::fs;
 
 use super::pki::{TestCert, day};
 use super::{Case, Site, absent, fault, warning};
-use crate::vpn::findings::FindingName::{
-    CrlVerifyOverridden, PkiRevocationsMissing,
-};
+use crate::findings::FindingName::{CrlVerifyOverridden, PkiRevocationsMissing};
 
 pub(super) const CASES: &[Case] = &[
     fault(PkiRevocationsMissing, "the CRL lacks one of two", |site| {

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::params::certificate_params;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, ExtendedKeyUsagePurpose,
     IsCa, Issuer, KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
 };
-
-use crate::ca::params::certificate_params;
-use crate::token::UnixSeconds;
 
 /// The time of every examination. It is in 2096, after the time of any file that a case writes.
 pub(super) const NOW: UnixSeconds = UnixSeconds::new(4_000_000_000);

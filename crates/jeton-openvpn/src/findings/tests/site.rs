@@ -5,17 +5,17 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
+use jeton_core::os::account::Account;
+use jeton_core::profile::{
+    IssuedProfiles, Passwords, Profile, ProfileError, ProfileSource, SharedFiles,
+};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use tempfile::TempDir;
 
 use super::pki::{NOW, TestCert, day};
-use crate::os::account::Account;
-use crate::profile::{
-    IssuedProfiles, Passwords, Profile, ProfileError, ProfileSource, SharedFiles,
-};
-use crate::token::{ProfileKind, UnixSeconds, UserName};
-use crate::vpn::findings::loading::LoadedServers;
-use crate::vpn::findings::pair::Calendar;
-use crate::vpn::findings::{Examination, Examiner, IssuedTerms, Sampling, ServerInspection};
+use crate::findings::loading::LoadedServers;
+use crate::findings::pair::Calendar;
+use crate::findings::{Examination, Examiner, IssuedTerms, Sampling, ServerInspection};
 
 /// The user of jeton's service, who owns no file of the site.
 const SERVICE_USER: u32 = 47_110;

@@ -1,13 +1,14 @@
 //! Which findings stop downloads, and for which users.
 
+use jeton_core::token::ProfileKind::UserLocked;
+
 use super::pki::{TestCert, client_params, day};
 use super::site::user;
 use super::{Site, check, fault, stops, warning};
-use crate::redeem::Stops;
-use crate::token::ProfileKind::UserLocked;
-use crate::vpn::findings::FindingName::{
+use crate::findings::FindingName::{
     CertificateExpires, CipherDiffers, ClientNotTrusted, CrlInvalid, RemoteNoHost,
 };
+use crate::findings::Stops;
 
 const OTHER_CIPHER: &str = "data-ciphers AES-256-CBC";
 

@@ -1,14 +1,14 @@
 //! Whether client and server accept each other's certificate.
 
+use jeton_core::x509::Certificate;
 use rcgen::{BasicConstraints, IsCa};
 
 use super::pki::{TestCert, VALID, ca_params, client_params, day, server_params};
 use super::{Case, Site, absent, stops, warning};
-use crate::vpn::findings::FindingName::{
+use crate::findings::FindingName::{
     CertificateExpired, CertificateExpires, ClientNameRefused, ClientNotTrusted, ServerNameDiffers,
     ServerNotTrusted,
 };
-use crate::x509::Certificate;
 
 pub(super) const CASES: &[Case] = &[
     stops(ServerNotTrusted, "another CA", |site| {

@@ -2,7 +2,7 @@
 
 use super::pki::{TestCert, VALID, ca_params, day};
 use super::{Case, Site, absent, stops, warning};
-use crate::vpn::findings::FindingName::{
+use crate::findings::FindingName::{
     CertificateExpired, ClientNameRefused, ClientNotTrusted, ClientRevoked,
 };
 
@@ -68,8 +68,8 @@ fn expired_root(site: &Site) -> String {
 
 /// Gives alice a certificate that a version 1 root has signed with SHA-1.
 fn old_pki(site: &mut Site) {
-    site.append("ca.crt", include_str!("../../../../tests/data/x509/version-1.crt"));
-    site.profile_block("cert", include_str!("../../../../tests/data/x509/sha-1.crt"));
+    site.append("ca.crt", include_str!("../../../../../tests/data/x509/version-1.crt"));
+    site.profile_block("cert", include_str!("../../../../../tests/data/x509/sha-1.crt"));
 }
 
 fn revoke_by_file(site: &mut Site, serial: u128) {

@@ -3,13 +3,14 @@
 //! A profile has no leaf certificate yet if each device gets its own. The checks then use what jeton
 //! puts into all certificates that it issues.
 
+use jeton_core::x509::{CLIENT_AUTH, Certificate};
+
 use super::{dates, rules};
-use crate::vpn::client::handshake;
-use crate::vpn::findings::finding::{FindingName, VpnFinding};
-use crate::vpn::findings::pair::Pairing;
-use crate::vpn::findings::{access, crls};
-use crate::vpn::server::PemSource;
-use crate::x509::{CLIENT_AUTH, Certificate};
+use crate::client::handshake;
+use crate::findings::finding::{FindingName, VpnFinding};
+use crate::findings::pair::Pairing;
+use crate::findings::{crls, permissions};
+use crate::server::PemSource;
 
 /// `digitalSignature`, the key usage of the certificates that jeton issues.
 const ISSUED_USAGE: u32 = 0x80;

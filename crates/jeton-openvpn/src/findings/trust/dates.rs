@@ -1,14 +1,15 @@
 //! Certificates that have expired, expire soon, or are not valid yet. Pure.
 
-use crate::vpn::findings::finding::{FindingName, VpnFinding};
-use crate::vpn::findings::pair::{Calendar, ClientSide};
-use crate::x509::Certificate;
+use jeton_core::x509::Certificate;
+
+use crate::findings::finding::{FindingName, VpnFinding};
+use crate::findings::pair::{Calendar, ClientSide};
 
 /// How long before a CA expires to warn, in seconds. Each of its devices may need a new profile.
 const CA_AHEAD_S: u64 = 180 * 86_400;
 
 /// Returns the findings of a profile's own certificates, which need no server.
-pub(in crate::vpn::findings) fn own_dates(
+pub(in crate::findings) fn own_dates(
     client: &ClientSide<'_>,
     calendar: &Calendar,
 ) -> Vec<VpnFinding> {

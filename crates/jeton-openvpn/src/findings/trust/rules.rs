@@ -1,6 +1,6 @@
 //! The checks that both sides make of their peer's certificates. Pure.
 
-use crate::x509::{CLIENT_AUTH, Certificate, ObjectIdentifier, SERVER_AUTH};
+use jeton_core::x509::{CLIENT_AUTH, Certificate, ObjectIdentifier, SERVER_AUTH};
 
 /// Returns the CA certificates that a side sends. If it has no `extra` certificates, OpenSSL takes
 /// them from the CAs that this side trusts.

@@ -1,11 +1,12 @@
 //! Why a client refuses the server's certificate.
 
+use jeton_core::text::shell;
+use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
+
 use super::{dates, rules};
-use crate::text::shell;
-use crate::vpn::client::handshake;
-use crate::vpn::findings::finding::{FindingName, VpnFinding};
-use crate::vpn::findings::pair::{ClientSide, Pairing};
-use crate::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
+use crate::client::handshake;
+use crate::findings::finding::{FindingName, VpnFinding};
+use crate::findings::pair::{ClientSide, Pairing};
 
 pub(super) fn findings(pair: &Pairing<'_>) -> Vec<VpnFinding> {
     let Some([leaf, extra @ ..]) = pair.side.certificates.as_deref() else { return Vec::new() };

@@ -4,11 +4,10 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::input;
 use rustix::param::clock_ticks_per_second;
 use rustix::time::{ClockId, clock_gettime};
 use zeroize::Zeroizing;
-
-use crate::os::input;
 
 /// By how many milliseconds the start of a process may seem earlier than it was: it is counted in
 /// ticks of 10.

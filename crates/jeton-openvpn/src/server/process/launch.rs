@@ -4,12 +4,12 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::profile::server::option_list::StartOptions;
 use rustix::process::geteuid;
 
 use super::command_line::OpenVpnCommand;
 use super::entry::{ServerProcess, read};
 use super::view::{FileView, path_in_container};
-use crate::profile::server::option_list::StartOptions;
 
 const PROGRAM: &str = "openvpn";
 

@@ -9,9 +9,10 @@
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use jeton_core::os::file_access::LINKS_MAX;
+
 use super::entry::{OWN_ENTRY, ServerProcess, read};
 use super::mounts::MountTable;
-use crate::os::file_access::LINKS_MAX;
 
 /// The files of a process that has mounts of its own.
 pub(crate) struct FileView {

@@ -9,6 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use jeton_core::profile::server::syntax::parse_options;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
@@ -16,7 +17,6 @@ use rand::{RngExt as _, SeedableRng as _};
 use super::super::known::sift;
 use super::super::value::*;
 use super::{KEY, write};
-use crate::profile::server::syntax::parse_options;
 
 /// The number of configurations; `JETON_SEED` is the seed of the first.
 const CASES: u64 = 150;

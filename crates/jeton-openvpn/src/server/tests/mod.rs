@@ -3,11 +3,11 @@ mod differential;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::profile::Passwords;
 use tempfile::TempDir;
 
 use super::value::*;
 use super::{ServerError, key_digest};
-use crate::profile::Passwords;
 
 const KEY: &str =
     "-----BEGIN OpenVPN Static key V1-----\nab12\n-----END OpenVPN Static key V1-----\n";

@@ -7,10 +7,9 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::{durable, file_access};
 use rustix::fs::{Access, OFlags, access};
 use thiserror::Error;
-
-use crate::os::{durable, file_access};
 
 /// How much of the end of the file a starting node reads: more events than it keeps in memory.
 const READ_MAX: u64 = 4 << 20;

@@ -10,14 +10,14 @@ use std::sync::mpsc::{self, Receiver, SyncSender, TryRecvError};
 use std::thread;
 use std::time::Duration;
 
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::text::plain_text::visible_json;
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 
 use super::audit_file::{AuditError, AuditFile};
 use super::event::Event;
 use super::line::EventLine;
-use crate::os::disk_fault::DiskFault;
-use crate::text::plain_text::visible_json;
-use crate::token::UnixSeconds;
 
 /// How many lines may wait for the disk, at about 300 bytes each.
 const QUEUE_MAX: usize = 10_000;
@@ -220,11 +220,11 @@ impl AuditWriter {
 mod tests {
     use std::fs;
 
+    use jeton_core::token::{AdminRole, UserName};
     use serde_json::Value;
 
     use super::*;
-    use crate::activity::EventKind;
-    use crate::token::{AdminRole, UserName};
+    use crate::base::activity::EventKind;
 
     /// Longer than any disk takes here.
     const TIMEOUT: Duration = Duration::from_secs(20);

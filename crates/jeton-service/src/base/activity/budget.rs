@@ -10,11 +10,12 @@ use std::num::NonZeroU32;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use jeton_core::token::TokenId;
+
 use super::event::{Event, EventKind};
 use super::line::EventName;
 use super::reason::Reason;
-use crate::net::rate_limit::{RateLimiter, Subnet};
-use crate::token::TokenId;
+use crate::base::net::rate_limit::{RateLimiter, Subnet};
 
 /// How many events one client can cause for one topic at once: more than a class room behind one
 /// address needs to download from one link.
@@ -87,10 +88,11 @@ impl BudgetTopic {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::profile::UseNumber;
+    use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
+
     use super::*;
-    use crate::activity::TokenSeen;
-    use crate::profile::UseNumber;
-    use crate::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
+    use crate::base::activity::TokenSeen;
 
     fn refused(client: &str, reason: Reason) -> Event {
         let kind = EventKind::Refused { token: None, reason };

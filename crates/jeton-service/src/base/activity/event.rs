@@ -2,9 +2,10 @@
 
 use std::net::IpAddr;
 
+use jeton_core::profile::UseNumber;
+use jeton_core::token::{AdminRole, ProfileKind, TokenId, UnixSeconds, UserName};
+
 use super::reason::Reason;
-use crate::profile::UseNumber;
-use crate::token::{AdminRole, ProfileKind, TokenId, UnixSeconds, UserName};
 
 /// Something that happened.
 #[derive(Clone, Debug, Eq, PartialEq)]

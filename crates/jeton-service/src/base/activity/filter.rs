@@ -1,8 +1,9 @@
 //! Which events to list.
 
+use jeton_core::token::UserName;
+
 use super::event::Event;
 use super::line::EventName;
-use crate::token::UserName;
 
 /// A filter for events. The default accepts all.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

@@ -2,10 +2,9 @@
 
 use std::collections::HashMap;
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{DownloadIndex, DownloadRecord};
 use parking_lot::Mutex;
-
-use crate::ledger::{DownloadIndex, DownloadRecord};
-use crate::token::UnixSeconds;
 
 /// The most bytes of a common name that OpenVPN accepts (`TLS_USERNAME_LEN` in its `ssl_verify.h`).
 const COMMON_NAME_LEN_MAX: usize = 64;
@@ -132,9 +131,10 @@ fn common_name(line: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UserName};
+    use jeton_ledger::{DownloadId, NodeId, PublicKeyHash};
+
     use super::*;
-    use crate::ledger::{DownloadId, NodeId, PublicKeyHash};
-    use crate::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UserName};
 
     const AT: UnixSeconds = UnixSeconds::new(1_790_000_000);
 
@@ -166,9 +166,9 @@ mod tests {
     #[test]
     fn finds_downloads_in_each_version_of_the_file() {
         for status in [
-            include_str!("../../tests/data/openvpn-status-1.log"),
-            include_str!("../../tests/data/openvpn-status-2.log"),
-            include_str!("../../tests/data/openvpn-status-3.log"),
+            include_str!("../../../../../tests/data/openvpn-status-1.log"),
+            include_str!("../../../../../tests/data/openvpn-status-2.log"),
+            include_str!("../../../../../tests/data/openvpn-status-3.log"),
         ] {
             let mut names: Vec<_> = common_names(status).collect();
             names.sort_unstable();

@@ -4,14 +4,14 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use jeton_core::profile::DownloadName;
+use jeton_core::token::{AdminRole, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
 
 use super::event::{Event, EventKind, TokenSeen};
 use super::reason::Reason;
-use crate::profile::DownloadName;
-use crate::token::{AdminRole, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
 /// An event as JSON. Fields that do not apply to an event are absent.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
@@ -210,11 +210,11 @@ impl EventKind {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::profile::UseNumber;
+    use jeton_core::token::Batch;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::profile::UseNumber;
-    use crate::token::Batch;
 
     fn json_of(kind: EventKind, client: Option<&str>) -> Value {
         let at = UnixSeconds::new(1_790_000_000);

@@ -189,8 +189,9 @@ impl Activity {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::{AdminRole, UnixSeconds, UserName};
+
     use super::*;
-    use crate::token::{AdminRole, UnixSeconds, UserName};
 
     fn refused(at: u64) -> Event {
         let kind = EventKind::Refused { token: None, reason: Reason::Unverified };

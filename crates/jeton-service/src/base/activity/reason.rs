@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn every_reason_is_documented() {
-        let documentation = include_str!("../../docs/reference/metrics.md");
+        let documentation = include_str!("../../../../../docs/reference/metrics.md");
         for reason in Reason::ALL {
             assert!(documentation.contains(&format!("`{reason}`")), "{reason}");
         }

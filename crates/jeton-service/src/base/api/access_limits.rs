@@ -1,9 +1,8 @@
 //! The users whose links are refused, now or from a date on.
 
+use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use crate::token::{UnixSeconds, UserName};
 
 /// What a program should know before it mints links.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]

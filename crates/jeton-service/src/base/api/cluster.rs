@@ -1,13 +1,13 @@
 //! The nodes that share a ledger, and changes to them.
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{MemberRole, NodeId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zeroize::Zeroizing;
 
-use super::plain::plain;
 use super::servers::ServerInfo;
-use crate::ledger::{MemberRole, NodeId};
-use crate::token::UnixSeconds;
 
 /// The nodes that share the ledger.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -1,12 +1,11 @@
 //! Downloads that got a certificate of their own.
 
+use jeton_core::profile::{DownloadName, UseNumber};
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::{DownloadCursor, DownloadRecord, NodeId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use super::plain::plain;
-use crate::ledger::{DownloadCursor, DownloadRecord, NodeId};
-use crate::profile::{DownloadName, UseNumber};
-use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// One page of a list.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

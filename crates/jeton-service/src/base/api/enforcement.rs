@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::RevocationPosition;
 use serde::{Deserialize, Serialize};
 
-use super::plain::plain;
 use super::probe::{ProbeStatus, ServerIdentity};
-use crate::failure::Failure;
-use crate::ledger::RevocationPosition;
-use crate::token::{UnixSeconds, UserName};
 
 /// The start of the paths.
 pub(crate) const ENFORCE_PATH: &str = "/enforce/v1";

@@ -1,9 +1,8 @@
 //! The body of every response that is an error.
 
+use jeton_core::text::plain_fields::plain;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use super::plain::plain;
 
 /// Why a request failed.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -2,13 +2,13 @@
 
 use std::net::IpAddr;
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::plain::plain;
 use super::schemas;
-use crate::activity::Reason;
-use crate::token::{ProfileKind, UnixSeconds, UserName};
+use crate::base::activity::Reason;
 
 /// A download to judge.
 #[derive(Serialize, ToSchema)]

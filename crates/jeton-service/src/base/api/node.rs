@@ -1,11 +1,10 @@
 //! What a node says of itself.
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{AdminRole, KeyId, KeyPurpose, UnixSeconds, UserName};
+use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use super::plain::plain;
-use crate::ledger::NodeId;
-use crate::token::{AdminRole, KeyId, KeyPurpose, UnixSeconds, UserName};
 
 /// The admin token that a request is made with, and what the node can do.
 #[derive(Serialize, ToSchema)]

@@ -1,16 +1,16 @@
 //! Users with their settings and devices, and the overview of a node.
 
+use jeton_core::problem::{Level, Problem};
+use jeton_core::profile::DownloadName;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_fields::{plain, plain_note};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::plain::{plain, plain_note};
 use super::servers::ServerState;
 use super::sign_in::SignInOverview;
-use crate::ledger::Note;
-use crate::problem::{Level, Problem};
-use crate::profile::DownloadName;
-use crate::text::mail_address::MailAddress;
-use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// A list of devices.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -4,11 +4,10 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use jeton_core::text::plain_fields::plain;
+use jeton_ledger::{RevocationPosition, ServerName};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
-
-use super::plain::plain;
-use crate::ledger::{RevocationPosition, ServerName};
 
 /// Tells one run of a VPN server from the next. A handshake holds only while this stays the same.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

@@ -1,13 +1,13 @@
 //! The devices that need a new profile.
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_fields::{plain, plain_note};
+use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::plain::{plain, plain_note};
 use super::tokens::MailReport;
-use crate::ledger::Note;
-use crate::text::mail_address::MailAddress;
-use crate::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
 
 /// Why a device needs a new profile.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize, ToSchema)]

@@ -1,11 +1,10 @@
 //! Revocations.
 
+use jeton_core::profile::DownloadName;
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{Batch, KeyId, Nonce, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use super::plain::plain;
-use crate::profile::DownloadName;
-use crate::token::{Batch, KeyId, Nonce, UnixSeconds, UserName};
 
 /// Exactly one of these.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]

@@ -4,22 +4,22 @@
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
+use jeton_core::profile::DownloadName;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_text::{INVISIBLE, STEERING};
+use jeton_core::token::{
+    AdminRole, Batch, IpNetwork, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, ProfileKind,
+    UnixSeconds, UserName,
+};
+use jeton_ledger::{Cursor, DownloadCursor, MemberRole, NodeId, Note, StateFilter, TokenState};
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{
     KnownFormat, ObjectBuilder, OneOfBuilder, Schema, SchemaFormat, SchemaType, Type,
 };
 use utoipa::{PartialSchema, ToSchema};
 
-use crate::activity::EventName;
-use crate::ledger::{Cursor, DownloadCursor, MemberRole, NodeId, Note, StateFilter, TokenState};
-use crate::profile::DownloadName;
-use crate::share::Language;
-use crate::text::mail_address::MailAddress;
-use crate::text::plain_text::{INVISIBLE, STEERING};
-use crate::token::{
-    AdminRole, Batch, IpNetwork, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, ProfileKind,
-    UnixSeconds, UserName,
-};
+use crate::base::activity::EventName;
+use crate::base::share::Language;
 
 macro_rules! schemas {
     ($($described:ty, $name:literal: $schema:expr;)*) => {$(

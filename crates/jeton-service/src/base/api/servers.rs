@@ -3,14 +3,13 @@
 use std::fmt;
 use std::str::FromStr;
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use utoipa::ToSchema;
 use zeroize::Zeroizing;
-
-use super::plain::plain;
-use crate::ledger::NodeId;
-use crate::token::UnixSeconds;
 
 /// The longest that one request waits for servers, in seconds.
 pub(crate) const WAIT_MAX_S: u32 = 30;

@@ -1,10 +1,9 @@
 //! The state of the sign-in provider, and the test of a sign-in.
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{AdminRole, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use super::plain::plain;
-use crate::token::{AdminRole, UserName};
 
 /// The route of `jeton sign-in test`, which only the local socket has. `POST` begins a test and
 /// returns a [`SignInTest`]; `GET` returns the latest one, or `null`.

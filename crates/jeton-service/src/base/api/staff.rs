@@ -1,10 +1,9 @@
 //! A list of current staff, and the blocks that follow from it.
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use super::plain::plain;
-use crate::token::UserName;
 
 /// The most enabled accounts of a list, and the most disabled ones.
 pub(crate) const STAFF_MAX: usize = 200_000;

@@ -1,17 +1,17 @@
 //! Tokens: listed, recorded and minted.
 
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
-
-use super::plain::plain_note;
-use super::schemas;
-use crate::ledger::{Cursor, Note, TokenState};
-use crate::share::Language;
-use crate::text::mail_address::MailAddress;
-use crate::token::{
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_fields::plain_note;
+use jeton_core::token::{
     Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token, UnixSeconds,
     UseLimit, UserName,
 };
+use jeton_ledger::{Cursor, Note, TokenState};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::schemas;
+use crate::base::share::Language;
 
 /// One page of a list.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -1,14 +1,14 @@
 //! Users, and who may have `autologin` profiles.
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::access::WayIn;
 use super::people::DeviceInfo;
-use super::plain::plain;
 use super::tokens::TokenInfo;
-use crate::text::mail_address::MailAddress;
-use crate::token::{ProfileKind, UnixSeconds, UserName};
+use crate::base::api::ways_in::WayIn;
 
 /// All users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

@@ -1,12 +1,12 @@
 //! The ways in that a user still has, and the requests that close them.
 
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UserName;
+use jeton_ledger::{PkiDevice, PkiSerial, RevocationPosition};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::plain::plain;
 use super::servers::{ServerInfo, ServerState};
-use crate::ledger::{PkiDevice, PkiSerial, RevocationPosition};
-use crate::token::UserName;
 
 /// The most users in one request. Their names then fit into its body, even with escapes.
 pub(crate) const USERS_MAX: usize = 60;

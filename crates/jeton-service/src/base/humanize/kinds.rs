@@ -1,7 +1,7 @@
 //! What each kind of profile is, for operators.
 
-use crate::profile::Passwords;
-use crate::token::ProfileKind;
+use jeton_core::profile::Passwords;
+use jeton_core::token::ProfileKind;
 
 /// A profile kind in words.
 #[derive(Clone, Copy, Debug)]

@@ -1,9 +1,8 @@
 //! Formats times in UTC and in the local time zone.
 
+use jeton_core::token::UnixSeconds;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-
-use crate::token::UnixSeconds;
 
 const TO_THE_SECOND: &str = "%F %T %Z";
 

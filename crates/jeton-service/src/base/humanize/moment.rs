@@ -1,10 +1,10 @@
 //! Times in UTC, and how long it is until them.
 
+use jeton_core::text::counted;
+use jeton_core::token::UnixSeconds;
 use jiff::tz::TimeZone;
 
-use super::counted;
 use super::local_time::{format_in, on_paper_in};
-use crate::token::UnixSeconds;
 
 const MINUTE_S: u64 = 60;
 

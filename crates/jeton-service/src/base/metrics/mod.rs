@@ -11,6 +11,9 @@ mod timed_ledger;
 use std::fmt;
 use std::time::Duration;
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::disk_fault::DiskFault;
+use jeton_core::token::{KeyPurpose, ProfileKind, UnixSeconds};
 use prometheus_client::encoding::text::{encode_eof, encode_registry};
 use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
@@ -19,11 +22,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::activity::Reason;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::disk_fault::DiskFault;
-use crate::token::{KeyPurpose, ProfileKind, UnixSeconds};
-
+use crate::base::activity::Reason;
 use cluster::gauges;
 pub use cluster::{ClusterReadings, MemberReading};
 pub use timed_ledger::TimedLedger;

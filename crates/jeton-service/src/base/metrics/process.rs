@@ -2,15 +2,14 @@
 
 use std::fs;
 
+use jeton_core::os::input;
+use jeton_core::token::UnixSeconds;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::{Registry, Unit};
 use rustix::param::page_size;
 use rustix::process::{Resource, getrlimit};
 use rustix::time::{ClockId, clock_gettime};
-
-use crate::os::input;
-use crate::token::UnixSeconds;
 
 /// Returns what the system says about this process, which began at `started_at`. What it does not
 /// say is left out.

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::Metrics;
-use crate::ledger::{
+use jeton_core::token::{UnixSeconds, UserName, VerifiedToken};
+use jeton_ledger::{
     AccessChange, DeviceSpend, DownloadId, DownloadPage, DownloadQuery, DownloadRecord,
     DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus,
     Note, RegistryChange, Revocation, Spend, SpendRefusal, Standing, StateAt, TimeRange, TokenPage,
     TokenQuery, TokenRecord,
 };
-use crate::token::{UnixSeconds, UserName, VerifiedToken};
+
+use super::Metrics;
 
 /// Wraps a ledger and measures its changes.
 #[derive(Debug)]
@@ -129,15 +130,16 @@ impl Ledger for TimedLedger {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
-    use crate::keyring::Keyring;
-    use crate::ledger::volatile::VolatileLedger;
-    use crate::metrics::Readings;
-    use crate::os::clock::ManualClock;
-    use crate::token::{
+    use jeton_core::keyring::Keyring;
+    use jeton_core::os::clock::ManualClock;
+    use jeton_core::token::{
         AdminRole, Claims, KeyPurpose, Lifetime, Nonce, Purpose, SigningKey, TrustedKey, UseLimit,
         sign, verify,
     };
+    use jeton_ledger::volatile::VolatileLedger;
+
+    use super::*;
+    use crate::base::metrics::Readings;
 
     #[test]
     fn a_node_that_is_cut_off_does_not_know_a_standing() {

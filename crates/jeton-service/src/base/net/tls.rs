@@ -12,6 +12,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jeton_core::keyring;
+use jeton_core::os::clock::Clock;
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::os::input;
+use jeton_core::text::encoding;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::client::verify_server_name;
@@ -22,14 +29,6 @@ use rustls::server::{ClientHello, NoServerSessionStorage, ParsedCertificate, Res
 use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
 use thiserror::Error;
-
-use crate::keyring;
-use crate::os::clock::Clock;
-use crate::os::file_version::FileWatch;
-use crate::os::input;
-use crate::text::encoding;
-use crate::token::UnixSeconds;
-use crate::x509::Certificate;
 
 /// The only application protocol that an ACME server offers when it validates a host.
 pub(crate) const TLS_ALPN_PROTOCOL: &[u8] = b"acme-tls/1";

@@ -4,13 +4,12 @@ use std::env;
 use std::path::Path;
 use std::sync::Arc;
 
+use jeton_core::os::input;
 use rustls::CertificateError;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
-
-use crate::os::input;
 
 /// Where distributions keep the certificates of the authorities that they trust: Debian, Fedora,
 /// Alpine.

@@ -30,9 +30,9 @@ macro_rules! locale {
             tag: $tag,
             names: [$english, $own],
             files: [
-                include_str!(concat!("../../locales/", $tag, "/pages.ftl")),
-                include_str!(concat!("../../locales/", $tag, "/mail.ftl")),
-                include_str!(concat!("../../locales/", $tag, "/account.ftl")),
+                include_str!(concat!("../../../locales/", $tag, "/pages.ftl")),
+                include_str!(concat!("../../../locales/", $tag, "/mail.ftl")),
+                include_str!(concat!("../../../locales/", $tag, "/account.ftl")),
             ],
             bundle: OnceLock::new(),
         }

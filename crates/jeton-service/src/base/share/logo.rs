@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-
-use crate::failure::Failure;
-use crate::os::input;
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
 
 /// The most bytes of a logo. Each page and each mail contains it.
 const LEN_MAX: usize = 256 << 10;

@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::steers;
+
 use super::contact::Contact;
 use super::logo::Logo;
 use super::offer::Languages;
-use crate::failure::Failure;
-use crate::text::plain_text::steers;
 
 /// The settings of `[share]`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

@@ -5,11 +5,11 @@ use std::fs;
 use std::path::Path;
 
 use fluent_bundle::FluentResource;
+use jeton_core::token::UnixSeconds;
 use jiff::tz::{TimeZone, offset};
 use regex_lite::Regex;
 
 use super::*;
-use crate::token::UnixSeconds;
 
 const AT: UnixSeconds = UnixSeconds::new(1_796_126_459);
 

@@ -1,11 +1,11 @@
 //! Dates in a language, and how long it is until them.
 
+use jeton_core::token::UnixSeconds;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::language::Language;
 use super::message::Html;
-use crate::token::UnixSeconds;
 
 const MINUTE_S: u64 = 60;
 

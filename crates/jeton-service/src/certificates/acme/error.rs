@@ -3,10 +3,10 @@
 //! Sources: RFC 8555, sections 6.7 and 7.3.6; Boulder's `wfe2`.
 
 use instant_acme::Problem;
+use jeton_core::text::plain_text::one_line;
 use thiserror::Error;
 
 use super::{AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT};
-use crate::text::plain_text::one_line;
 
 /// The most characters that are shown of the ACME server's words, and the most bytes of its links.
 const WORDS_LEN_MAX: usize = 400;

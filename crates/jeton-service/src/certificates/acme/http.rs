@@ -11,6 +11,9 @@ use hyper::body::Bytes;
 use hyper::header::RETRY_AFTER;
 use hyper::{Request, Response, StatusCode};
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient, Problem};
+use jeton_core::os::clock::Clock;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::UnixSeconds;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use ureq::Agent;
@@ -18,10 +21,7 @@ use ureq::Agent;
 use super::AcmeSettings;
 use super::error::{AcmeError, OrderEffect};
 use super::schedule::WEEK;
-use crate::net::{https_client, tls, trusted_roots};
-use crate::os::clock::Clock;
-use crate::text::plain_text::error_chain;
-use crate::token::UnixSeconds;
+use crate::base::net::{https_client, tls, trusted_roots};
 
 /// The time limit for one request.
 const TIMEOUT: Duration = Duration::from_secs(30);

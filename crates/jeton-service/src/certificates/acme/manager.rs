@@ -11,6 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use jeton_core::os::clock::Clock;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::NodeId;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use tokio::sync::Notify;
@@ -26,11 +30,7 @@ use super::peers::{AcmePeers, ChallengeNews, News};
 use super::schedule::{self, AcmeStatus, DAY, HOUR, MINUTE, Schedule};
 use super::server::{self, AcmeServer};
 use super::store::{AcmeState, Renewable, StoredPair};
-use crate::ledger::NodeId;
-use crate::net::tls::ReloadingCertificate;
-use crate::os::clock::Clock;
-use crate::text::plain_text::error_chain;
-use crate::token::UnixSeconds;
+use crate::base::net::tls::ReloadingCertificate;
 
 /// The most seconds between two checks of the clock and of the other nodes.
 const TICK: u64 = MINUTE;

@@ -1,11 +1,11 @@
 //! An order that has begun: its key, when to return to it, and when to give it up. Pure.
 
+use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::error::{AcmeError, OrderEffect};
 use super::schedule::{AcmeStatus, DAY, HOUR, MINUTE, clock_step_back};
-use crate::token::UnixSeconds;
 
 /// The most seconds between two requests, unless the ACME server asks for more.
 const WAIT_MAX: u64 = 30 * MINUTE;

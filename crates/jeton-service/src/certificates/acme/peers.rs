@@ -7,12 +7,12 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::pin::Pin;
 
+use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::order::ChallengeResponse;
 use super::store::{AcmeState, StoredPair};
-use crate::ledger::NodeId;
 
 /// The answer of each node that has answered.
 pub type PeerAnswers<'a> =

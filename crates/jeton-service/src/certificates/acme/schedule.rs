@@ -7,9 +7,8 @@
 
 use std::ops::Range;
 
+use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
-
-use crate::token::UnixSeconds;
 
 pub(super) const MINUTE: u64 = 60;
 pub(super) const HOUR: u64 = 60 * MINUTE;

@@ -11,6 +11,8 @@ use instant_acme::{
     Account, AuthorizationState, AuthorizationStatus, CertificateIdentifier, ChallengeStatus,
     ChallengeType, Error, ExternalAccountKey, Identifier, NewAccount, NewOrder, Order, Problem,
 };
+use jeton_core::os::input;
+use jeton_core::token::UnixSeconds;
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use zeroize::Zeroizing;
 
@@ -18,8 +20,6 @@ use super::error::{AcmeError, AcmeStep, OrderEffect, shorten};
 use super::http::{RecordingClient, network_client};
 use super::order::ChallengeResponse;
 use super::{AcmeSettings, ChallengeMethod};
-use crate::os::input;
-use crate::token::UnixSeconds;
 
 /// Let's Encrypt certifies IP addresses only with this profile.
 const PROFILE_OF_ADDRESSES: &str = "shortlived";

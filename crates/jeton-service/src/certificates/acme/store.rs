@@ -15,6 +15,10 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use instant_acme::CertificateIdentifier;
+use jeton_core::os::{durable, input};
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
 use rustls::pki_types::Der;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -22,11 +26,7 @@ use zeroize::Zeroizing;
 use super::AcmeSettings;
 use super::order::OpenOrder;
 use super::schedule::{AcmeStatus, Schedule};
-use crate::net::tls::{self, CertificateFault};
-use crate::os::{durable, input};
-use crate::text::format_version::NewerFormat;
-use crate::token::UnixSeconds;
-use crate::x509::Certificate;
+use crate::base::net::tls::{self, CertificateFault};
 
 const CERTIFICATE_MAGIC: &str = "jeton acme certificate 1\n";
 const STATE_MAGIC: &str = "jeton acme state 1\n";
@@ -208,7 +208,7 @@ impl StoredPair {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::acme::tests::settings;
+    use crate::certificates::acme::tests::settings;
 
     const STATE_1: &str = r#"jeton acme state 1
 {"directory":"https://ca.test/dir","host":"vpn.test","revision":4,"account":"{}","schedule":{"attempted_at":"2027-01-15T08:00:00Z","failures":1,"paused_until":"2027-01-15T08:01:00Z","refused_until":"2027-01-15T08:00:00Z","failed":["2027-01-15T09:00:00Z"],"issued":[],"due_at":"1970-01-01T00:00:00Z","last_error":"refused"}}

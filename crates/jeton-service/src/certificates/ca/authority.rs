@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
+use jeton_core::profile::AuthorityId;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
+use jeton_ledger::{DownloadRecord, DownloadSerial, RevokedDates};
 use x509_cert::crl::{CertificateList, RevokedCert, TbsCertList};
 use x509_cert::der::asn1::Uint;
 use x509_cert::der::pem::LineEnding;
@@ -20,10 +24,6 @@ use super::chain::read_pem;
 use super::revocation_list::{self, RevocationList};
 use super::signer::Signer;
 use super::{CaError, ClientPublicKey};
-use crate::ledger::{DownloadRecord, DownloadSerial, RevokedDates};
-use crate::profile::AuthorityId;
-use crate::token::UnixSeconds;
-use crate::x509::Certificate;
 
 /// How long before its issue a certificate is valid, in seconds, so that a server whose clock is
 /// behind accepts it.
@@ -270,22 +270,21 @@ fn check_key_kind(certificate: &Certificate, path: &Path) -> Result<(), CaError>
 #[cfg(test)]
 mod tests {
     use std::fs;
-
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::PathBuf;
     use std::sync::Arc;
     use std::time::Duration;
 
+    use jeton_core::keyring::encode_any_private;
+    use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UserName};
+    use jeton_ledger::{DownloadId, NodeId};
     use rustls::RootCertStore;
     use rustls::pki_types::pem::PemObject as _;
     use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
     use rustls::server::WebPkiClientVerifier;
 
     use super::*;
-    use crate::ca::{ClientKey, NewAuthority};
-    use crate::keyring::encode_any_private;
-    use crate::ledger::{DownloadId, NodeId};
-    use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UserName};
+    use crate::certificates::ca::{ClientKey, NewAuthority};
 
     const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
     const DAY: u64 = 24 * 60 * 60;

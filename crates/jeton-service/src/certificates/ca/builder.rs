@@ -1,6 +1,8 @@
 //! The content of certificates, as easy-rsa has it, which the servers of the popular installers
 //! accept.
 
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::Certificate;
 use x509_cert::TbsCertificate;
 use x509_cert::builder::profile::BuilderProfile;
 use x509_cert::builder::{CertificateBuilder, Result as BuilderResult};
@@ -20,8 +22,6 @@ use x509_cert::spki::{SubjectPublicKeyInfoOwned, SubjectPublicKeyInfoRef};
 use x509_cert::time::{Time, Validity};
 
 use super::CaError;
-use crate::token::UnixSeconds;
-use crate::x509::Certificate;
 
 /// What a certificate is for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
+use jeton_core::os::input;
+use jeton_core::text::hex;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, SignatureCheck};
 use x509_cert::der::Encode as _;
 use zeroize::Zeroizing;
 
 use super::revocation_list::{self, RevocationList};
 use super::{CaError, ClientPublicKey};
-use crate::os::input;
-use crate::text::hex;
-use crate::token::UnixSeconds;
-use crate::x509::{Certificate, SignatureCheck};
 
 /// How long before its expiry to renew a CA, in seconds. A certificate of a device is valid
 /// for 825 days by default, but not for longer than the CA.
@@ -214,9 +214,12 @@ mod tests {
     use std::fs::{self, Permissions};
     use std::os::unix::fs::PermissionsExt as _;
 
+    use jeton_core::keyring::encode_any_private;
+
     use super::*;
-    use crate::ca::{CertificateAuthority, NewAuthority, renew, request_renewal, sign_request};
-    use crate::keyring::encode_any_private;
+    use crate::certificates::ca::{
+        CertificateAuthority, NewAuthority, renew, request_renewal, sign_request,
+    };
 
     const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
     const YEAR: u64 = 365 * 24 * 60 * 60;
@@ -256,8 +259,8 @@ mod tests {
 
     #[test]
     fn rejects_a_signature_that_it_cannot_check() {
-        let own = include_str!("../../tests/data/x509/sha-1.crt");
-        let root = include_str!("../../tests/data/x509/version-1.crt");
+        let own = include_str!("../../../../../tests/data/x509/sha-1.crt");
+        let root = include_str!("../../../../../tests/data/x509/version-1.crt");
         let error = parse(&[own, root].concat()).unwrap_err();
         assert!(matches!(error, CaError::UnknownSignature { how, .. } if how == "SHA-1 or MD5"));
     }

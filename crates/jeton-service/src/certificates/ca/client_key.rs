@@ -9,14 +9,13 @@ use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1_SIGNING, ECDSA_P384_SHA384_ASN1_SIGNING, ECDSA_P521_SHA512_ASN1_SIGNING,
     EcdsaKeyPair, Ed25519KeyPair, KeyPair as _,
 };
+use jeton_core::x509::{SignatureCheck, check_signature};
+use jeton_ledger::PublicKeyHash;
 use thiserror::Error;
 use x509_cert::der::pem::{self, LineEnding};
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _};
 use x509_cert::request::CertReq;
 use zeroize::Zeroizing;
-
-use crate::ledger::PublicKeyHash;
-use crate::x509::{SignatureCheck, check_signature};
 
 /// The most bytes of a certificate request: one for RSA with 8,192 bits has some 2,500 in DER.
 pub const REQUEST_LEN_MAX: usize = 8 * 1024;

@@ -4,6 +4,11 @@
 use std::fmt;
 use std::path::Path;
 
+use jeton_core::keyring;
+use jeton_core::os::random;
+use jeton_core::text::hex;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::CLIENT_AUTH;
 use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode as _, DecodePem as _, Encode as _, EncodePem as _};
 use x509_cert::name::Name;
@@ -14,11 +19,6 @@ use super::builder::{self, CertificateUsage, Content};
 use super::client_key::ClientPublicKey;
 use super::signer::Signer;
 use super::{CaError, CertificateAuthority, CertificateChain, RequestError};
-use crate::keyring;
-use crate::os::random;
-use crate::text::hex;
-use crate::token::UnixSeconds;
-use crate::x509::CLIENT_AUTH;
 
 /// How long before its creation a CA is valid, in seconds.
 const BACKDATED: u64 = 60 * 60;

@@ -10,8 +10,9 @@
 
 use std::cmp::Reverse;
 
+use jeton_core::token::UnixSeconds;
+
 use super::revocation_list::RevocationList;
-use crate::token::UnixSeconds;
 
 /// A CRL that is dated this much later than the one before may come from a clock that has leapt, in
 /// seconds. Issuers renew their CRL every minute.
@@ -188,11 +189,11 @@ pub(crate) fn includes(crl: &RevocationList, other: &RevocationList, at: UnixSec
 
 #[cfg(test)]
 mod tests {
+    use jeton_ledger::DownloadSerial;
     use proptest::prelude::*;
 
     use super::CrlSource::{Held, Offered};
     use super::*;
-    use crate::ledger::DownloadSerial;
 
     const NOW: UnixSeconds = UnixSeconds::new(100);
 

@@ -3,11 +3,10 @@
 use std::io;
 use std::path::PathBuf;
 
+use jeton_core::keyring::KeyringError;
+use jeton_core::token::UnixSeconds;
 use thiserror::Error;
 use x509_cert::{builder, der};
-
-use crate::keyring::KeyringError;
-use crate::token::UnixSeconds;
 
 /// Why a CA cannot be used, or cannot issue a certificate.
 #[derive(Debug, Error)]

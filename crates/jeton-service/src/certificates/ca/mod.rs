@@ -15,7 +15,7 @@
 //! ```
 //!
 //! This module spends no use and knows no HTTP. What it may issue is a
-//! [`DownloadRecord`](crate::ledger::DownloadRecord), which only the ledger has.
+//! [`DownloadRecord`](jeton_ledger::DownloadRecord), which only the ledger has.
 
 mod authority;
 mod builder;

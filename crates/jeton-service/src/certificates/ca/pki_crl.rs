@@ -1,5 +1,7 @@
 //! The CRL of an installer's PKI, with the content that `openssl ca -gencrl` gives it.
 
+use jeton_core::profile::IndexRevocation;
+use jeton_core::token::UnixSeconds;
 use x509_cert::crl::RevokedCert;
 use x509_cert::der::asn1::Uint;
 use x509_cert::ext::ToExtension as _;
@@ -7,8 +9,6 @@ use x509_cert::ext::pkix::{CrlNumber, CrlReason};
 use x509_cert::serial_number::SerialNumber;
 
 use super::{CaError, CertificateAuthority, builder};
-use crate::profile::IndexRevocation;
-use crate::token::UnixSeconds;
 
 /// How long the CRL is valid, in seconds: ten years, as the installers have it. OpenVPN refuses
 /// every client once the CRL has expired.

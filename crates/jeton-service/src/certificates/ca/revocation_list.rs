@@ -9,13 +9,12 @@
 
 use std::collections::BTreeMap;
 
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, Crl, SignatureCheck};
+use jeton_ledger::DownloadSerial;
 use x509_cert::der::asn1::{ObjectIdentifier, OctetString};
 use x509_cert::der::{self, Decode as _, Encode as _};
 use x509_cert::ext::Extension;
-
-use crate::ledger::DownloadSerial;
-use crate::token::UnixSeconds;
-use crate::x509::{Certificate, Crl, SignatureCheck};
 
 /// The extension. It is a random UUID in the arc that Microsoft keeps for such identifiers. The arc
 /// 2.25 would need a number of 128 bits, which many parsers reject.

@@ -2,11 +2,10 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::params::certificate_params;
 use rcgen::{ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
 use zeroize::Zeroizing;
-
-use super::params::certificate_params;
-use crate::token::UnixSeconds;
 
 /// The validity in seconds: one year.
 const LIFETIME: u64 = 365 * 24 * 60 * 60;

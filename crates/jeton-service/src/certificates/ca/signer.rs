@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::Path;
 
 use ed25519_dalek::ed25519::signature::Keypair;
+use jeton_core::keyring;
 use rcgen::{
     KeyPair, PKCS_ECDSA_P256_SHA256, PKCS_ECDSA_P384_SHA384, PKCS_ECDSA_P521_SHA512, PKCS_ED25519,
     PublicKeyData as _, SigningKey as _,
@@ -19,7 +20,6 @@ use x509_cert::spki::{
 use zeroize::{Zeroize as _, Zeroizing};
 
 use super::CaError;
-use crate::keyring;
 
 /// The private key of a CA. It is wiped when dropped.
 pub(super) struct Signer {

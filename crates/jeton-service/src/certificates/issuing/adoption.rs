@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use super::IssuingError;
-use crate::ca::RevocationList;
-use crate::ledger::{
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{
     AccessChange, DownloadId, DownloadRule, DownloadRules, DownloadSerial, Ledger, State,
 };
-use crate::token::UnixSeconds;
+
+use super::IssuingError;
+use crate::certificates::ca::RevocationList;
 
 /// How many rules or serial numbers one command adopts, so that entries of the log stay short.
 const ADOPTED_AT_ONCE: usize = 100;

@@ -6,6 +6,10 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{
+    AccessChange, CLOCK_OFFSET_MAX, CrlDate, DownloadRules, Ledger, State, StateVersion,
+};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
@@ -14,11 +18,7 @@ use super::adoption::adoption_of_list;
 use super::dating::IssuerTime;
 use super::issuer::Issuer;
 use super::{IssuingError, IssuingPeers, IssuingQuestion};
-use crate::ca::RevocationList;
-use crate::ledger::{
-    AccessChange, CLOCK_OFFSET_MAX, CrlDate, DownloadRules, Ledger, State, StateVersion,
-};
-use crate::token::UnixSeconds;
+use crate::certificates::ca::RevocationList;
 
 /// After what time a CRL is made anew although no device was revoked. Expired certificates then
 /// leave it, and its date passes that of any CRL from the future that a server still has in memory.

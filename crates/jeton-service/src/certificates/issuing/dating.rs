@@ -4,8 +4,8 @@
 //! OpenSSL prefers the new one only if it is later (`get_crl_sk`). A CRL from the future locks out
 //! all clients. So each CRL is dated after the last one, unless that one is in the future.
 
-use crate::ledger::{ClockFault, CrlDate, TimeRange};
-use crate::token::UnixSeconds;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{ClockFault, CrlDate, TimeRange};
 
 /// How long before its signature a CRL is dated, in seconds, for servers whose clock is behind.
 pub(super) const BACKDATED: u64 = 60;

@@ -1,11 +1,11 @@
 //! Why a download gets no certificate.
 
+use jeton_core::token::KeyId;
+use jeton_ledger::{LedgerError, NodeId};
 use thiserror::Error;
 use tokio::task::JoinError;
 
-use crate::ca::CaError;
-use crate::ledger::{LedgerError, NodeId};
-use crate::token::KeyId;
+use crate::certificates::ca::CaError;
 
 /// Why there is no certificate.
 #[derive(Debug, Error)]

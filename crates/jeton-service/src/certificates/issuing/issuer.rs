@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use crate::ca::CertificateAuthority;
+use crate::certificates::ca::CertificateAuthority;
 
 /// A CA, and how it names its certificates.
 #[derive(Debug)]

@@ -3,12 +3,12 @@
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
+use jeton_core::profile::IssuedCertificate;
+use jeton_ledger::PublicKeyHash;
 use zeroize::Zeroizing;
 
 use super::IssuingAnswer;
-use crate::ca::{ClientKey, ClientPublicKey};
-use crate::ledger::PublicKeyHash;
-use crate::profile::IssuedCertificate;
+use crate::certificates::ca::{ClientKey, ClientPublicKey};
 
 /// The key of a download and, once it is issued, its certificate.
 pub struct IssuedKey {

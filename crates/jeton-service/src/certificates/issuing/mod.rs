@@ -27,19 +27,20 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use jeton_core::keyring::Keyring;
+use jeton_core::profile::AuthorityId;
+use jeton_core::token::{
+    self, KeyId, Purpose, TokenId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
+};
+use jeton_core::x509::KeyCurve;
+use jeton_ledger::{
+    AccessChange, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, NodeId, RequestId,
+};
 use tokio::time::sleep;
 
 use self::crl::CrlCache;
-use crate::ca::{CaError, ClientKey, ClientPublicKey, KeyCurve};
-use crate::cache::digest::{DigestCache, KeyDigest};
-use crate::keyring::Keyring;
-use crate::ledger::{
-    AccessChange, CLOCK_OFFSET_MAX, DownloadId, DownloadRecord, Ledger, NodeId, RequestId,
-};
-use crate::profile::AuthorityId;
-use crate::token::{
-    self, KeyId, Purpose, TokenId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
-};
+use crate::certificates::ca::{CaError, ClientKey, ClientPublicKey};
+use crate::redeem::cache::digest::{DigestCache, KeyDigest};
 
 pub use adoption::adopt_rules;
 pub(crate) use adoption::{adoption_of_list, adoption_of_rules};

@@ -4,14 +4,14 @@ use std::fmt::Debug;
 use std::future::{Future, ready};
 use std::pin::Pin;
 
+use jeton_core::profile::AuthorityId;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::{KeyId, UnixSeconds, UntrustedToken};
+use jeton_ledger::{NodeId, RequestId};
 use serde::{Deserialize, Deserializer, Serialize};
 use zeroize::Zeroizing;
 
 use super::IssuingError;
-use crate::ledger::{NodeId, RequestId};
-use crate::profile::AuthorityId;
-use crate::text::plain_text::error_chain;
-use crate::token::{KeyId, UnixSeconds, UntrustedToken};
 
 /// What one node asks another.
 #[derive(Clone, Deserialize, Serialize)]

@@ -1,14 +1,15 @@
 //! The certificates of probes. They belong to no link and no user, and last for minutes.
 
+use jeton_core::os::random;
+use jeton_core::profile::IssuedCertificate;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::x509::KeyCurve;
+use jeton_ledger::{DownloadSerial, TimeRange};
 use zeroize::Zeroizing;
 
 use super::error::IssuingError;
 use super::issuer::Issuer;
-use crate::ca::{ClientKey, KeyCurve};
-use crate::ledger::{DownloadSerial, TimeRange};
-use crate::os::random;
-use crate::profile::IssuedCertificate;
-use crate::token::{UnixSeconds, UserName};
+use crate::certificates::ca::ClientKey;
 
 /// The certificate of a probe, with its private key.
 pub(crate) struct ProbeCertificate {

@@ -12,6 +12,15 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use futures_util::future::join_all;
+use jeton_core::keyring::{Keyring, encode_any_private};
+use jeton_core::os::clock::ManualClock;
+use jeton_core::profile::{IssuedProfiles, Passwords, ProfileError, SharedFiles};
+use jeton_core::token::{
+    Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TrustedKey, UnixSeconds,
+    UseLimit, UserName, sign,
+};
+use jeton_ledger::volatile::VolatileLedger;
+use jeton_ledger::{DownloadQuery, DownloadRule, Issuance, Platform, Revocation, TokenRecord};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use tokio::sync::Mutex;
@@ -21,18 +30,11 @@ use x509_cert::der::{Decode as _, DecodePem as _};
 use zeroize::Zeroizing;
 
 use super::*;
-use crate::ca::{CertificateAuthority, CertificateChain, NewAuthority, certificate_request};
-use crate::cache::CacheSizes;
-use crate::keyring::{Keyring, encode_any_private};
-use crate::ledger::volatile::VolatileLedger;
-use crate::ledger::{DownloadQuery, DownloadRule, Issuance, Platform, Revocation, TokenRecord};
-use crate::os::clock::ManualClock;
-use crate::profile::{IssuedProfiles, Passwords, ProfileError, SharedFiles};
-use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal};
-use crate::token::{
-    Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TrustedKey, UnixSeconds,
-    UseLimit, UserName, sign,
+use crate::certificates::ca::{
+    CertificateAuthority, CertificateChain, NewAuthority, certificate_request,
 };
+use crate::redeem::cache::CacheSizes;
+use crate::redeem::{Attempt, Delivery, Intent, Redeemer, Refusal};
 
 const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 const DAY: u64 = 24 * 60 * 60;
@@ -326,7 +328,7 @@ async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     let refusal = redeem(issuer, &token(1, 2), request(1)).await.unwrap_err();
     assert!(matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed)), "{refusal}");
     assert_eq!(
-        crate::ca::RevocationList::from_pem(&second.issuing().crl().await.unwrap())
+        crate::certificates::ca::RevocationList::from_pem(&second.issuing().crl().await.unwrap())
             .unwrap()
             .serials
             .len(),

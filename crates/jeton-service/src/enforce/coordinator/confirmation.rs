@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{RevocationPosition, ServerName, ServerReport, State, StateVersion};
+use jeton_openvpn::server::ServerFaultKind;
 use tokio::time::{Instant, sleep};
 
 use super::machines::{machine_and_file, servers_on_machine};
 use super::state::{Coordinator, GateFile};
 use super::verdict::{ServerVerdict, verdict};
-use crate::api::enforcement::{ServerFacts, ServerFaultKind};
-use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
-use crate::ledger::{RevocationPosition, ServerName, ServerReport, State, StateVersion};
-use crate::token::UnixSeconds;
+use crate::base::api::enforcement::ServerFacts;
+use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
 
 /// A server that has not reported for longer than this is silent, in seconds: three reports are
 /// missing.
@@ -257,8 +258,10 @@ fn judge_file(path: String, file: &GateFile, last: RevocationPosition) -> Option
 
 #[cfg(test)]
 mod tests {
+    use jeton_openvpn::server::ServerFault;
+
     use super::*;
-    use crate::api::enforcement::{Disconnection, ServerFault};
+    use crate::base::api::enforcement::Disconnection;
 
     #[test]
     fn only_a_recent_report_of_the_position_without_a_fault_confirms() {

@@ -3,16 +3,16 @@
 use std::fmt::Display;
 use std::sync::Arc;
 
+use jeton_core::text::hex;
+use jeton_core::text::plain_text::error_chain;
+use jeton_ledger::RevocationPosition;
 use sha2::{Digest as _, Sha256};
 
 use super::error::EnforcementError;
 use super::state::{Coordinator, LastDigest};
-use crate::api::enforcement::{AdoptionRequest, DesiredState, DesiredStateQuery, RevokedBy};
-use crate::api::servers::MachineName;
-use crate::issuing::{self, IssuingError};
-use crate::ledger::RevocationPosition;
-use crate::text::hex;
-use crate::text::plain_text::error_chain;
+use crate::base::api::enforcement::{AdoptionRequest, DesiredState, DesiredStateQuery, RevokedBy};
+use crate::base::api::servers::MachineName;
+use crate::certificates::issuing::{self, IssuingError};
 
 /// What a desired state is needed for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -1,11 +1,11 @@
 //! Why a request about a VPN server failed.
 
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::error_chain;
+use jeton_ledger::{LedgerError, SERVERS_MAX, ServerNameError};
 use thiserror::Error;
 
-use crate::failure::Failure;
-use crate::issuing::IssuingError;
-use crate::ledger::{LedgerError, SERVERS_MAX, ServerNameError};
-use crate::text::plain_text::error_chain;
+use crate::certificates::issuing::IssuingError;
 
 /// How many servers one machine may report for.
 pub(super) const INSTANCES_MAX: usize = 16;

@@ -6,14 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::text::hex;
+use jeton_ledger::{MachineCredential, SERVERS_MAX, ServerName, State};
 use zeroize::Zeroizing;
 
 use super::error::EnforcementError;
 use super::state::Coordinator;
-use crate::api::enforcement::CREDENTIAL_PREFIX;
-use crate::api::servers::MachineName;
-use crate::ledger::{MachineCredential, SERVERS_MAX, ServerName, State};
-use crate::text::hex;
+use crate::base::api::enforcement::CREDENTIAL_PREFIX;
+use crate::base::api::servers::MachineName;
 
 /// Returns the machine and the file in the name of a server. The name of a credential has no file.
 pub(super) fn machine_and_file(name: &ServerName) -> (&str, Option<&str>) {

@@ -3,15 +3,15 @@
 //! The revocation is an entry of the ledger, so a server that refuses the probe has files that are
 //! at least as new as all earlier revocations.
 
+use jeton_core::profile::{Download, DownloadName, Profile, UseNumber};
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::{AccessChange, StateVersion};
+use jeton_openvpn::probe::ProbeProfiles;
 use zeroize::Zeroizing;
 
 use super::state::Coordinator;
-use crate::api::probe::ProbeProfiles;
-use crate::issuing::{IssuingError, ProbeCertificate};
-use crate::ledger::{AccessChange, StateVersion};
-use crate::profile::{Download, DownloadName, Profile, UseNumber};
-use crate::text::plain_text::error_chain;
-use crate::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
+use crate::certificates::issuing::{IssuingError, ProbeCertificate};
 
 /// By how many seconds the TLS key of the revoked profile is backdated. The rule that revokes it
 /// then spares the devices of a running `jeton doctor`, which have the same user.

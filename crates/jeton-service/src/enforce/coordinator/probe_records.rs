@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use jeton_ledger::{RevocationPosition, ServerName, State};
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ProbeProfiles};
+
 use super::probe_schedule::{ProbeSchedule, ProbeSubject};
-use crate::api::enforcement::ServerFacts;
-use crate::api::probe::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ProbeStatus};
-use crate::ledger::{RevocationPosition, ServerName, State};
+use crate::base::api::enforcement::ServerFacts;
+use crate::base::api::probe::ProbeStatus;
 
 /// After how long without a query the prober of `jeton enforce` counts as stopped.
 const PROBER_GONE_AFTER: Duration = Duration::from_secs(3);

@@ -2,8 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use crate::api::probe::{ProbeOutcome, ProbeStatus, ServerIdentity};
-use crate::ledger::RevocationPosition;
+use jeton_ledger::RevocationPosition;
+use jeton_openvpn::probe::ProbeOutcome;
+
+use crate::base::api::probe::{ProbeStatus, ServerIdentity};
 
 /// How often a server is probed although nothing has changed.
 const REPEAT_EVERY: Duration = Duration::from_secs(24 * 60 * 60);

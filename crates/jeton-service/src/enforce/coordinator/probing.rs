@@ -6,17 +6,18 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use jeton_core::os::random;
+use jeton_ledger::{RevocationPosition, ServerName, State};
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ServerLocation};
+use jeton_openvpn::server::ServerFault;
+
 use super::confirmation::{SILENT_AFTER_S, parse_facts};
 use super::error::EnforcementError;
 use super::probe_records::{PreparedProbe, ProbeRecords, ProbedServer};
 use super::probe_schedule::DueProbe;
 use super::state::Coordinator;
-use crate::api::enforcement::{ServerFacts, ServerFault};
-use crate::api::probe::{
-    ProbeJob, ProbeObstacle, ProbeOutcome, ProbeQuery, ProbeResult, ServerLocation,
-};
-use crate::ledger::{RevocationPosition, ServerName, State};
-use crate::os::random;
+use crate::base::api::enforcement::ServerFacts;
+use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 const LOG_TARGET: &str = "jeton::vpn::enforce::coordinator::probing";
 

@@ -3,16 +3,17 @@
 use std::net::IpAddr;
 use std::time::Instant;
 
-use super::error::{EnforcementError, INSTANCES_MAX};
-use super::machines::{machine_and_file, servers_on_machine};
-use super::state::Coordinator;
-use crate::api::enforcement::{EnforcementReport, ServerFacts};
-use crate::api::servers::MachineName;
-use crate::ledger::{
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{
     AccessChange, NodeId, REPORT_LEN_MAX, RevocationPosition, SERVERS_MAX, ServerName,
     ServerReport, State,
 };
-use crate::token::UnixSeconds;
+
+use super::error::{EnforcementError, INSTANCES_MAX};
+use super::machines::{machine_and_file, servers_on_machine};
+use super::state::Coordinator;
+use crate::base::api::enforcement::{EnforcementReport, ServerFacts};
+use crate::base::api::servers::MachineName;
 
 impl Coordinator {
     /// Stores the report of a server on another `machine`, which has sent it from that address, or

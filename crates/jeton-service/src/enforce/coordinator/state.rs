@@ -5,12 +5,12 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use jeton_ledger::{DownloadRules, Ledger, Membership, RevocationPosition};
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 
 use super::probe_records::ProbeRecords;
-use crate::api::enforcement::{EnforcementReport, ServerFacts};
-use crate::ledger::{DownloadRules, Ledger, Membership, RevocationPosition};
+use crate::base::api::enforcement::{EnforcementReport, ServerFacts};
 use crate::redeem::Redeemer;
 
 /// How long a node leaves a server to `jeton enforce` after the last report of that process.

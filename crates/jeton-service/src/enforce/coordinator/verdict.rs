@@ -2,9 +2,11 @@
 //!
 //! A handshake outweighs what the times of files suggest. Without one, these times still count.
 
-use crate::api::enforcement::{ServerFacts, ServerFault, ServerFaultKind};
-use crate::api::probe::ProbeOutcome;
-use crate::ledger::RevocationPosition;
+use jeton_ledger::RevocationPosition;
+use jeton_openvpn::probe::ProbeOutcome;
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+
+use crate::base::api::enforcement::ServerFacts;
 
 const NOT_TRIED: &str = "jeton tests this server at the next revocation";
 
@@ -78,9 +80,11 @@ fn acceptance_fault(facts: &ServerFacts, address: &str) -> ServerFault {
 
 #[cfg(test)]
 mod tests {
+    use jeton_openvpn::probe::ProbeObstacle;
+    use jeton_openvpn::server::ServerFaultKind::{Finding, Passing, Restart};
+
     use super::*;
-    use crate::api::enforcement::ServerFaultKind::{Finding, Passing, Restart};
-    use crate::api::probe::{ProbeObstacle, ProbeStatus, ServerIdentity};
+    use crate::base::api::probe::{ProbeStatus, ServerIdentity};
 
     #[test]
     fn a_handshake_outweighs_only_the_times_of_files() {

@@ -6,17 +6,17 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::process::{Command, Stdio};
 use std::time::UNIX_EPOCH;
 
+use jeton_core::keyring::encode_any_private;
+use jeton_ledger::{DownloadSerial, RevokedDates};
 use tempfile::TempDir;
 
 use super::*;
-use crate::ca::{CertificateAuthority, NewAuthority};
-use crate::keyring::encode_any_private;
-use crate::ledger::{DownloadSerial, RevokedDates};
+use crate::certificates::ca::{CertificateAuthority, NewAuthority};
 
 const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
 
 /// The CRL of a PKI whose CA is unknown.
-const OTHER: &str = include_str!("../../../../tests/data/crl-version-1.pem");
+const OTHER: &str = include_str!("../../../../../tests/data/crl-version-1.pem");
 
 /// A CA, and the directory of a server.
 struct Site {
@@ -77,7 +77,7 @@ impl Site {
             "server 10.8.0.0 255.255.255.0\ndev tun\ncrl-verify crl.pem\n<ca>\n{cas}</ca>\n"
         );
         fs::write(self.path("server.conf"), lines).unwrap();
-        crate::vpn::server::VpnServer::read(&self.path("server.conf")).unwrap();
+        jeton_openvpn::server::VpnServer::read(&self.path("server.conf")).unwrap();
     }
 
     /// Returns a writer that has just started.

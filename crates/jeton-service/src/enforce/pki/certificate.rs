@@ -3,12 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::ledger::PkiSerial;
-use crate::os::durable;
-use crate::token::UserName;
-use crate::vpn::pki::{certificates_at, issued_files, read_certificates};
-use crate::vpn::server::VpnServer;
-use crate::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
+use jeton_core::os::durable;
+use jeton_core::token::UserName;
+use jeton_core::x509::{CLIENT_AUTH, Certificate, SERVER_AUTH};
+use jeton_ledger::PkiSerial;
+use jeton_openvpn::pki::{certificates_at, issued_files, read_certificates};
+use jeton_openvpn::server::VpnServer;
 
 /// Where easy-rsa keeps certificates under the names of their users.
 const BY_NAME: [&str; 3] = ["issued", "renewed/issued", "expired"];

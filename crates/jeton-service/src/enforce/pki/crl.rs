@@ -3,18 +3,20 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use crate::ca::{CertificateAuthority, is_jeton_crl};
-use crate::failure::Failure;
-use crate::ledger::PkiSerial;
-use crate::os::{durable, input};
-use crate::profile::IndexRevocation;
-use crate::token::UnixSeconds;
-use crate::vpn::enforce::crl_readers::CrlReaders;
-use crate::vpn::enforce::disk;
-use crate::vpn::enforce::shared_file::{ReplaceError, SharedFile};
-use crate::vpn::findings::decimal_serial;
-use crate::vpn::server::{CrlVerify, VpnServer};
-use crate::x509::{Certificate, Crl, SignatureCheck, pem};
+use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
+use jeton_core::profile::IndexRevocation;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::is_jeton_crl;
+use jeton_core::x509::{Certificate, Crl, SignatureCheck, pem};
+use jeton_ledger::PkiSerial;
+use jeton_openvpn::findings::decimal_serial;
+use jeton_openvpn::server::{CrlVerify, VpnServer};
+
+use crate::certificates::ca::CertificateAuthority;
+use crate::enforce::crl_readers::CrlReaders;
+use crate::enforce::disk;
+use crate::enforce::shared_file::{ReplaceError, SharedFile};
 
 /// The places that must know each revocation of one PKI.
 pub(super) struct CrlPlaces<'a> {

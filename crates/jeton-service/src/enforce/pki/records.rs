@@ -5,12 +5,11 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::{durable, input};
+use jeton_core::text::format_version::NewerFormat;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::PkiSerial;
 use rustix::fs::{FlockOperation, flock};
-
-use crate::ledger::PkiSerial;
-use crate::os::{durable, input};
-use crate::text::format_version::NewerFormat;
-use crate::token::UnixSeconds;
 
 const DIRECTORY: &str = "jeton-revocations";
 

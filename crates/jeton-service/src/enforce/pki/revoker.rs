@@ -7,22 +7,22 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_access::check_writers;
+use jeton_core::os::{durable, input};
+use jeton_core::profile::IndexEditor;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, read_certificates};
+use jeton_openvpn::server::VpnServer;
 use rustix::process::geteuid;
 use zeroize::Zeroizing;
 
 use super::certificate::CertificateFile;
 use super::crl::CrlPlaces;
 use super::records::PkiRecords;
-use crate::api::access::PkiObstacle;
-use crate::ca::{CaError, CertificateAuthority};
-use crate::failure::Failure;
-use crate::ledger::{PkiDevice, PkiSerial};
-use crate::os::file_access::check_writers;
-use crate::os::{durable, input};
-use crate::profile::IndexEditor;
-use crate::token::{UnixSeconds, UserName};
-use crate::vpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, read_certificates};
-use crate::vpn::server::VpnServer;
+use crate::base::api::ways_in::PkiObstacle;
+use crate::certificates::ca::{CaError, CertificateAuthority};
 
 /// The most certificates that root revokes within 24 hours on the word of the service.
 const DAILY_MAX: usize = 10;

@@ -5,15 +5,15 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_openvpn::management::ManagementError;
+use jeton_openvpn::server::ManagementSettings;
 use tokio_util::sync::CancellationToken;
 
 use super::revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget};
 use super::tunnels::disconnect_users;
-use crate::api::access::{PkiObstacle, PkiQuery, PkiRequests};
-use crate::failure::Failure;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::vpn::management::ManagementError;
-use crate::vpn::server::ManagementSettings;
+use crate::base::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 
 const ASK_EVERY: Duration = Duration::from_millis(400);
 

@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::token::UserName;
-use crate::vpn::management::{Management, ManagementError};
-use crate::vpn::server::{ManagementSettings, TunnelNames, VpnServer};
+use jeton_core::token::UserName;
+use jeton_openvpn::management::{Management, ManagementError};
+use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer};
 
 /// How long to wait for a busy management socket, and for clients that are in their handshake.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -3,23 +3,23 @@
 use actix_web::HttpRequest;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
+use jeton_core::os::input;
+use jeton_ledger::RevocationPosition;
 use serde::de::DeserializeOwned;
 
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, client_address};
-use crate::admin::request_fault::RequestFault;
-use crate::api::access::PkiRequests;
-use crate::api::enforcement::{
+use crate::base::api::enforcement::{
     ConnectionReport, DesiredState, ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
 };
-use crate::api::probe::ProbeJob;
-use crate::api::servers::MachineName;
-use crate::issuing::IssuingError;
-use crate::ledger::RevocationPosition;
-use crate::net::http_server::{self, body};
-use crate::net::web_security::values;
-use crate::os::input;
-use crate::vpn::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
+use crate::base::api::probe::ProbeJob;
+use crate::base::api::servers::MachineName;
+use crate::base::api::ways_in::PkiRequests;
+use crate::base::net::http_server::{self, body};
+use crate::base::net::web_security::values;
+use crate::certificates::issuing::IssuingError;
+use crate::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, client_address};
+use crate::listeners::admin::request_fault::RequestFault;
 
 /// The most bytes of a question or a report.
 const REQUEST_LEN_MAX: usize = 16 * 1024;

@@ -3,20 +3,20 @@
 use actix_web::error::BlockingError;
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, ResponseError};
+use jeton_core::os::random::NoRandomness;
+use jeton_core::profile::ProfileError;
+use jeton_core::token::{AdminRole, TimeError, UserNameError};
+use jeton_ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
 use thiserror::Error;
 
 use super::request_fault::RequestFault;
-use crate::api::error::{ErrorBody, ErrorInfo};
-use crate::ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
+use crate::base::api::error::{ErrorBody, ErrorInfo};
+use crate::enforce::coordinator::EnforcementError;
 use crate::mint::MintError;
-use crate::os::random::NoRandomness;
 use crate::people::PeopleError;
 use crate::people::binding::AdoptionError;
-use crate::profile::ProfileError;
 use crate::redeem::Refusal;
 use crate::sign_in::SignInRefusal;
-use crate::token::{AdminRole, TimeError, UserNameError};
-use crate::vpn::enforce::coordinator::EnforcementError;
 
 /// Why a request failed.
 #[derive(Debug, Error)]

@@ -5,10 +5,10 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use jeton_core::token::UserNameError;
 use thiserror::Error;
 
-use crate::text::qr;
-use crate::token::UserNameError;
+use crate::base::qr;
 
 /// What is wrong with a request.
 #[derive(Debug, Error)]

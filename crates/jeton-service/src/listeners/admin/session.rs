@@ -13,13 +13,13 @@ use actix_web::HttpRequest;
 use actix_web::cookie::{Cookie, SameSite};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jeton_core::os::random::NoRandomness;
+use jeton_core::token::{TrustedKey, UnixSeconds, VerifiedToken};
 use parking_lot::Mutex;
 use thiserror::Error;
 
-use crate::cache::digest::{DigestCache, KeyDigest};
-use crate::os::random::NoRandomness;
+use crate::redeem::cache::digest::{DigestCache, KeyDigest};
 use crate::sign_in::OperatorAccount;
-use crate::token::{TrustedKey, UnixSeconds, VerifiedToken};
 
 /// The prefix makes browsers reject the cookie unless it is secure and limited to this host, with
 /// the path `/`.

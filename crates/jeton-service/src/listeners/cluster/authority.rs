@@ -14,6 +14,13 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::{fmt, io};
 
+use jeton_core::os::{durable, file_access, input};
+use jeton_core::text::hex;
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509;
+use jeton_core::x509::params::certificate_params;
+use jeton_ledger::NodeId;
+use jeton_ledger::log::FileDisk;
 use rcgen::{
     BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     PublicKeyData as _, SanType,
@@ -27,13 +34,6 @@ use x509_cert::der::Encode as _;
 use zeroize::Zeroizing;
 
 use super::name;
-use crate::ca::params::certificate_params;
-use crate::ledger::NodeId;
-use crate::ledger::log::FileDisk;
-use crate::os::{durable, file_access, input};
-use crate::text::hex;
-use crate::token::UnixSeconds;
-use crate::x509;
 
 /// The directory within the ledger's.
 const DIRECTORY: &str = "cluster";

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jeton_core::os::clock::Clock;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::NodeId;
 use rustls::client::{ResolvesClientCert, Resumption};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::server::{
@@ -16,10 +19,7 @@ use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
 use super::authority::{Authority, AuthorityError, Issued};
-use crate::ledger::NodeId;
-use crate::net::tls::TlsError;
-use crate::os::clock::Clock;
-use crate::token::UnixSeconds;
+use crate::base::net::tls::TlsError;
 
 const LOG_TARGET: &str = "jeton::cluster::certificate";
 

@@ -10,12 +10,11 @@ use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::HOST;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
+use jeton_core::text::plain_text::error_chain;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, ClientConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-
-use crate::text::plain_text::error_chain;
 
 /// A connection to an authenticated node.
 pub(super) struct PeerConnection {

@@ -7,6 +7,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+use jeton_core::text::format_version::NewerFormat;
+use jeton_ledger::NodeId;
 use parking_lot::{Mutex, MutexGuard};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
@@ -15,8 +17,6 @@ use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
-use crate::ledger::NodeId;
-use crate::text::format_version::NewerFormat;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;

@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use jeton_ledger::raft::PeerAddress;
+use jeton_ledger::{Membership, NodeId};
 use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::listener::ISSUING_PATH;
 use super::peers::PeerNetwork;
-use crate::issuing::{
+use crate::certificates::issuing::{
     IssuerNeeds, IssuingAnswer, IssuingError, IssuingPeers, IssuingQuestion, IssuingReply,
 };
-use crate::ledger::raft::PeerAddress;
-use crate::ledger::{Membership, NodeId};
 
 /// How long to wait for an answer.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::MESSAGE_FORMAT;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::{CryptoProvider, aws_lc_rs, verify_tls13_signature};
@@ -22,8 +24,6 @@ use super::authority::AuthorityFingerprint;
 use super::connection::{CallFailure, ConnectError, PeerConnection};
 use super::invite::JoinLine;
 use super::welcome::{self, JoinRefusal, JoinRequest, WELCOME_LEN_MAX, Welcome};
-use crate::ledger::NodeId;
-use crate::ledger::raft::MESSAGE_FORMAT;
 
 /// How long to wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
@@ -195,9 +195,10 @@ impl ServerCertVerifier for UnderAuthority {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::UnixSeconds;
+
     use super::*;
-    use crate::cluster::Authority;
-    use crate::token::UnixSeconds;
+    use crate::listeners::cluster::Authority;
 
     /// Every node shows the certificate of the authority, so others can show it, too.
     #[test]

@@ -15,6 +15,7 @@ use std::time::Duration;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use jeton_ledger::NodeId;
 use rustls::ServerConfig;
 use rustls::server::Acceptor;
 use tokio::net::TcpStream;
@@ -27,8 +28,7 @@ use tokio_rustls::server::TlsStream;
 use super::callers::Callers;
 use super::listener::ClusterListener;
 use super::name;
-use crate::ledger::NodeId;
-use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
+use crate::base::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
 const LOG_TARGET: &str = "jeton::cluster::listen";
 

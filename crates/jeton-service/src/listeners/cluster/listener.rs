@@ -16,6 +16,8 @@ use http_body_util::{BodyExt as _, Empty, Full, LengthLimitError, Limited, Strea
 use hyper::body::{Bytes, Frame, Incoming};
 use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
+use jeton_ledger::raft::{Identity, MESSAGE_FORMATS, MESSAGE_LEN_MAX, RaftLedger};
+use jeton_ledger::{Membership, MembershipError, NodeId};
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -23,11 +25,9 @@ use super::address::NodeAddress;
 use super::authority::Authority;
 use super::invite::{Invites, Secret};
 use super::welcome::{self, JoinRefusal, JoinRequest, TrustedKeyFile, Welcome};
-use crate::acme::Acme;
-use crate::issuing::IssuingPeers;
-use crate::ledger::raft::{Identity, MESSAGE_FORMATS, MESSAGE_LEN_MAX, RaftLedger};
-use crate::ledger::{Membership, MembershipError, NodeId};
-use crate::net::connection_limit::Slot;
+use crate::base::net::connection_limit::Slot;
+use crate::certificates::acme::Acme;
+use crate::certificates::issuing::IssuingPeers;
 use crate::sign_in::SignIn;
 
 /// Filters of logs depend on this name.

@@ -1,9 +1,8 @@
 //! The name in a node's certificate.
 
+use jeton_core::x509::Certificate;
+use jeton_ledger::NodeId;
 use rustls::pki_types::CertificateDer;
-
-use crate::ledger::NodeId;
-use crate::x509::Certificate;
 
 /// Returns the name of a node, which contains its id and its ledger's, so that no certificate is
 /// valid for another node or ledger.

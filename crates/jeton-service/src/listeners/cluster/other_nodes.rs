@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use jeton_ledger::raft::PeerAddress;
+use jeton_ledger::{Membership, NodeId};
 use zeroize::Zeroizing;
 
 use super::listener::{ACCOUNT_PATH, ACME_PATH};
 use super::peers::PeerNetwork;
-use crate::acme::{AcmePeers, PeerAnswers};
-use crate::ledger::raft::PeerAddress;
-use crate::ledger::{Membership, NodeId};
+use crate::certificates::acme::{AcmePeers, PeerAnswers};
 use crate::sign_in::{AccountPeers, RelayedAnswer};
 
 /// How long to wait for the answer to news.

@@ -16,6 +16,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use hyper::StatusCode;
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::sync::oneshot;
@@ -24,9 +26,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::certificate::NodeCertificate;
 use super::connection::{CallFailure, ConnectError, PeerConnection, PeerResponse};
 use super::{listener, name};
-use crate::ledger::NodeId;
-use crate::ledger::raft::{MESSAGE_LEN_MAX, PeerAddress, Reply, Transport, TransportError};
-use crate::net::tls::TlsError;
+use crate::base::net::tls::TlsError;
 
 const LOG_TARGET: &str = "jeton::cluster::peers";
 

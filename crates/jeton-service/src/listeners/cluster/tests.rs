@@ -8,6 +8,11 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::{Identity, MESSAGE_LEN_MAX, PeerAddress, Transport, TransportError};
+use jeton_ledger::{
+    MemberList, MemberRole, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
+};
 use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, SignatureScheme};
@@ -20,12 +25,7 @@ use super::connection::{CallFailure, PeerConnection};
 use super::listener::{ISSUING_PATH, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
-use crate::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
-use crate::ledger::raft::{Identity, MESSAGE_LEN_MAX, PeerAddress, Transport, TransportError};
-use crate::ledger::{
-    MemberList, MemberRole, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
-};
-use crate::token::UnixSeconds;
+use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 
 const LEDGER: [u8; 16] = [7; 16];
 /// The name in the certificate of node 1.
@@ -36,7 +36,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(10);
 
 fn now() -> UnixSeconds {
-    use crate::os::clock::{Clock as _, SystemClock};
+    use jeton_core::os::clock::{Clock as _, SystemClock};
     SystemClock.now()
 }
 

@@ -2,10 +2,9 @@
 
 use std::fmt;
 
+use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
-
-use crate::ledger::NodeId;
 
 /// The one path for callers without a certificate.
 pub(super) const JOIN_PATH: &str = "/join";
@@ -28,7 +27,7 @@ pub struct JoinRequest {
     pub address: String,
     /// Its version of jeton.
     pub version: String,
-    /// Its message format, see [`MESSAGE_FORMAT`](crate::ledger::raft::MESSAGE_FORMAT).
+    /// Its message format, see [`MESSAGE_FORMAT`](jeton_ledger::raft::MESSAGE_FORMAT).
     pub format: u16,
 }
 

@@ -8,14 +8,14 @@ use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use futures_util::stream;
+use jeton_core::profile::Profile;
+use jeton_core::token::UserName;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::response;
-use crate::profile::Profile;
 use crate::redeem::Delivery;
-use crate::token::UserName;
 
 /// OpenVPN GUI compares the whole value with this, so it has no parameters.
 const PROFILE_TYPE: HeaderValue = HeaderValue::from_static("application/x-openvpn-profile");

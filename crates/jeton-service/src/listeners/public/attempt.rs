@@ -4,15 +4,15 @@
 use std::net::IpAddr;
 
 use actix_web::HttpRequest;
+use jeton_ledger::RequestId;
 
 use super::intent;
 use super::listener::{PublicListener, WorkerListener};
 use super::platform::client_platform;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
-use crate::ca::ClientPublicKey;
-use crate::ledger::RequestId;
-use crate::net::http_server::UnknownClient;
+use crate::base::net::http_server::UnknownClient;
+use crate::certificates::ca::ClientPublicKey;
 use crate::redeem::{Delivery, Intent};
 
 /// Redeems the token that a route found in its request. A missing token is refused here as well.

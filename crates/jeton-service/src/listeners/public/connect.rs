@@ -9,15 +9,15 @@ use actix_web::dev::Payload;
 use actix_web::http::header::HeaderName;
 use actix_web::web::Query;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_core::token::pasted;
+use jeton_core::token::url::SHARE_PATH;
 use serde::Deserialize;
 
 use super::listener::PublicListener;
 use super::page::{ConnectPage, Site};
 use super::response;
 use super::route::Route;
-use crate::net::http_server::body::read_form;
-use crate::token::pasted;
-use crate::token::url::SHARE_PATH;
+use crate::base::net::http_server::body::read_form;
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.
 const WEB_AUTH: HeaderName = HeaderName::from_static("ovpn-webauth");

@@ -8,10 +8,10 @@ use std::sync::atomic::Ordering;
 use actix_web::body::{MessageBody, SizedStream};
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::stream;
+use jeton_core::text::plain_text::error_chain;
 
 use super::listener::PublicListener;
 use super::response;
-use crate::text::plain_text::error_chain;
 
 const LOG_TARGET: &str = "jeton::public::crl";
 

@@ -9,12 +9,12 @@ use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::http::{Method, header};
 use actix_web::web::{self, ServiceConfig};
 use actix_web::{Error, HttpRequest, HttpResponse};
+use jeton_core::token::url::SHARE_PATH;
+use jeton_ledger::RequestId;
 
 use super::listener::WorkerListener;
 use super::route::Route;
 use super::{account, connect, crl, health, profile, request_log, response, share};
-use crate::ledger::RequestId;
-use crate::token::url::SHARE_PATH;
 
 /// Adds all routes, below the path of the public URL and without it. The first one that matches gets
 /// a request.

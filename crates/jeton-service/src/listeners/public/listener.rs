@@ -8,6 +8,11 @@ use std::time::{Duration, Instant};
 
 use actix_web::HttpRequest;
 use futures_util::FutureExt as _;
+use jeton_core::profile::Passwords;
+use jeton_core::text::percent;
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{KeyPurpose, UnixSeconds};
+use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform};
 use zeroize::Zeroizing;
 
 use super::limits::PublicLimits;
@@ -15,19 +20,14 @@ use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
 use super::route::Route;
-use crate::ca::ClientPublicKey;
-use crate::cache::QrCodes;
-use crate::issuing::IssuingError;
-use crate::ledger::{Ledger, LedgerError, OutcomeUnknown, Platform};
-use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
-use crate::net::rate_limit::{Subnet, SubnetRates};
-use crate::profile::Passwords;
+use crate::base::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
+use crate::base::net::rate_limit::{Subnet, SubnetRates};
+use crate::base::share::Sender;
+use crate::certificates::ca::ClientPublicKey;
+use crate::certificates::issuing::IssuingError;
+use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
-use crate::share::Sender;
 use crate::sign_in::SignIn;
-use crate::text::percent;
-use crate::token::url::PublicUrl;
-use crate::token::{KeyPurpose, UnixSeconds};
 
 /// The state of the public listener.
 #[derive(Debug)]

@@ -3,11 +3,12 @@
 //! The table of refusals has one line for programs. No arm is a `_` here either. The texts are in
 //! `locales/`.
 
+use jeton_core::token::UnixSeconds;
+
 use super::refusal::Denial;
-use crate::net::http_server::UnknownClient;
+use crate::base::net::http_server::UnknownClient;
+use crate::base::share::{Html, Language, LocalizedTime};
 use crate::redeem::Refusal;
-use crate::share::{Html, Language, LocalizedTime};
-use crate::token::UnixSeconds;
 
 /// A page without a profile.
 #[derive(Clone, Debug, Eq, PartialEq)]

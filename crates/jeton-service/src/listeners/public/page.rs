@@ -11,19 +11,21 @@ use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use askama::Template;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use jeton_core::profile::Passwords;
+use jeton_core::token::ProfileKind;
+use jeton_ledger::Platform;
 use sha2::{Digest as _, Sha256};
 
 use super::listener::PublicListener;
 use super::notice::Notice;
-use crate::cache::QrCode;
-use crate::ledger::Platform;
-use crate::profile::Passwords;
-use crate::share::{Html, Language, LocalizedTime, Sender};
-use crate::token::ProfileKind;
+use crate::base::share::{Html, Language, LocalizedTime, Sender};
+use crate::redeem::cache::QrCode;
 
 /// The style of all pages.
-pub(super) const STYLE: &str =
-    concat!(include_str!("../../templates/palette.css"), include_str!("../../templates/jeton.css"));
+pub(super) const STYLE: &str = concat!(
+    include_str!("../../../templates/palette.css"),
+    include_str!("../../../templates/jeton.css")
+);
 
 const X_ROBOTS_TAG: HeaderName = HeaderName::from_static("x-robots-tag");
 

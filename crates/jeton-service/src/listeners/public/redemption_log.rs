@@ -5,15 +5,15 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use jeton_core::token::{ProfileKind, Purpose, UnixSeconds, VerifiedToken};
+use jeton_ledger::RequestId;
 use tracing::field;
 
 use super::refusal::{Denial, RefusalRow, Severity};
 use super::request_id;
-use crate::activity::{Activity, Event, EventKind, TokenSeen};
-use crate::ledger::RequestId;
-use crate::metrics::Metrics;
+use crate::base::activity::{Activity, Event, EventKind, TokenSeen};
+use crate::base::metrics::Metrics;
 use crate::redeem::{Delivery, Intent};
-use crate::token::{ProfileKind, Purpose, UnixSeconds, VerifiedToken};
 
 const LOG_TARGET: &str = "jeton::public::redemption_log";
 

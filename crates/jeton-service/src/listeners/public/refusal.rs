@@ -8,14 +8,14 @@ use std::error::Error;
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::VerifiedToken;
+use jeton_core::token::url::UrlError;
 
-use crate::activity::Reason;
-use crate::ca::RequestError;
-use crate::net::http_server::UnknownClient;
+use crate::base::activity::Reason;
+use crate::base::net::http_server::UnknownClient;
+use crate::certificates::ca::RequestError;
 use crate::redeem::{Refusal, RefusedAttempt};
-use crate::text::plain_text::error_chain;
-use crate::token::VerifiedToken;
-use crate::token::url::UrlError;
 
 /// Why a request gets no profile.
 #[derive(Debug)]
@@ -284,11 +284,12 @@ impl RefusalRow {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::profile::ProfileError;
+    use jeton_core::token::{ProfileKind, UnixSeconds, UserName, VerifyError};
+    use jeton_ledger::{LedgerError, OutcomeUnknown, Unavailable};
+
     use super::*;
-    use crate::issuing::IssuingError;
-    use crate::ledger::{LedgerError, OutcomeUnknown, Unavailable};
-    use crate::profile::ProfileError;
-    use crate::token::{ProfileKind, UnixSeconds, UserName, VerifyError};
+    use crate::certificates::issuing::IssuingError;
 
     fn every_refusal() -> Vec<(Refusal, u16, &'static str)> {
         let at = UnixSeconds::new(1_000_000_000);

@@ -3,8 +3,8 @@
 use std::fmt::Debug;
 use std::io;
 
-use crate::ledger::RequestId;
-use crate::os::random;
+use jeton_core::os::random;
+use jeton_ledger::RequestId;
 
 /// A source of request ids. Each id must be new: the ledger takes two requests with the same id for
 /// one.

@@ -7,10 +7,10 @@
 use std::time::Instant;
 
 use actix_web::http::{Method, StatusCode};
+use jeton_ledger::RequestId;
 
 use super::request_id;
 use super::route::Route;
-use crate::ledger::RequestId;
 
 /// Returns the start of a request, unless no lines are written.
 pub(super) fn begin() -> Option<Instant> {

@@ -11,9 +11,9 @@ use super::listener::PublicListener;
 use super::notice::Notice;
 use super::page::Site;
 use super::refusal::Denial;
-use crate::activity::Reason;
-use crate::net::http_server::Unserved;
-use crate::share::Language;
+use crate::base::activity::Reason;
+use crate::base::net::http_server::Unserved;
+use crate::base::share::Language;
 use crate::sign_in::ACCOUNT_PATH;
 
 /// Returns the response to a request that is refused.

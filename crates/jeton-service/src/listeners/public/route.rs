@@ -1,9 +1,9 @@
 //! The routes of the public listener, and the methods that each allows.
 
 use actix_web::http::Method;
+use jeton_core::token::url::{REST_PATH, SHARE_PATH};
 
 use crate::sign_in::{ACCOUNT_PATH, USER_CALLBACK_PATH};
-use crate::token::url::{REST_PATH, SHARE_PATH};
 
 /// What a path asks for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -18,23 +18,23 @@ use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Bytes;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse};
+use jeton_core::profile::Clients;
+use jeton_core::text::percent::{self, Plus};
+use jeton_core::token::UnixSeconds;
+use jeton_core::token::url::{REST_PATH, SHARE_PATH, token_in_path};
+use jeton_ledger::{Platform, RequestId};
 
 use super::agent::UserAgent;
 use super::listener::{PublicListener, WorkerListener};
 use super::page::{KindTexts, SharePage, Site};
 use super::platform::client_platform;
 use super::refusal::Denial;
-use super::{admission, attachment, intent, request_id, response};
-use crate::ca::{ClientPublicKey, REQUEST_LEN_MAX};
-use crate::ledger::{Platform, RequestId};
-use crate::net::http_server::body;
-use crate::net::web_security::{SEC_FETCH_SITE, values};
-use crate::profile::Clients;
+use crate::base::net::http_server::body;
+use crate::base::net::web_security::{SEC_FETCH_SITE, values};
+use crate::base::share::Language;
+use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
+use crate::listeners::public::{attachment, attempt, intent, request_id, response};
 use crate::redeem::{Delivery, Intent};
-use crate::share::Language;
-use crate::text::percent::{self, Plus};
-use crate::token::UnixSeconds;
-use crate::token::url::{REST_PATH, SHARE_PATH, token_in_path};
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;

@@ -7,19 +7,19 @@ mod retries;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::clock::ManualClock;
+use jeton_core::os::durable;
+use jeton_core::token::{Batch, SigningKey, UnixSeconds, UseLimit};
 use tempfile::TempDir;
 
 use super::journal::Journal;
 use super::recipients::{Posting, postings};
 use super::run::{MailRun, RunEvent};
 use super::{Destination, Mailer};
-use crate::config::{Config, Environment};
-use crate::failure::Failure;
-use crate::mint::tests::{mint, minter, order};
+use crate::mint::samples::{mint, minter, order};
 use crate::mint::{Minted, Minter, Order};
-use crate::os::clock::ManualClock;
-use crate::os::durable;
-use crate::token::{Batch, SigningKey, UnixSeconds, UseLimit};
+use crate::node::config::{Config, Environment};
 
 const THEN: u64 = 1_795_435_200;
 

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::replies::{DATA, RCPT, explain};
-use crate::config::{Config, Environment};
 use crate::mail::error::MailError;
 use crate::mail::queue::{AfterFailure, MailQueue};
+use crate::node::config::{Config, Environment};
 
 const MAILS: usize = 25;
 

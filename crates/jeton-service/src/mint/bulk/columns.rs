@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use jeton_core::token::{IpNetwork, Lifetime, ProfileKind, UnixSeconds, UseLimit};
+use jeton_ledger::Note;
 use strsim::damerau_levenshtein;
 
 use super::appearance::{CellAddress, CellOrigin};
@@ -14,11 +16,9 @@ use super::heading::{Heading, TableOptions};
 use super::people_table::PeopleTable;
 use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt, listed};
-use crate::ledger::Note;
+use crate::base::cell::without_apostrophe;
 use crate::mint::Order;
 use crate::mint::expiry::{Expiry, ExpiryError};
-use crate::text::cell::without_apostrophe;
-use crate::token::{IpNetwork, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 
 /// The mark in the login of a guest in Entra ID. That login has the form of an address, but
 /// receives no mail.

@@ -1,11 +1,12 @@
 //! What must hold for any table of orders: for the fuzzer and its seeds.
 
+use jeton_core::text::plain_text::steers;
+use jeton_core::token::{Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
+
 use super::{OrderRow, TableOptions, orders_csv};
 use crate::mint::Order;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
-use crate::text::plain_text::steers;
-use crate::token::{Lifetime, NewUserName, ProfileKind, UnixSeconds, UseLimit};
 
 /// A table gives at most one order for each line, none for autologin without the
 /// permission, and none for a name that can steer a terminal.

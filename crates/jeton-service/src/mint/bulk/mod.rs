@@ -27,10 +27,10 @@ use std::iter;
 
 pub(crate) use self::columns::{OrderRow, Recipient};
 pub(crate) use self::heading::TableOptions;
-use crate::failure::Failure;
 use crate::mint::{Minted, Minter};
-use crate::os::random;
-use crate::token::{Batch, UnixSeconds};
+use jeton_core::failure::Failure;
+use jeton_core::os::random;
+use jeton_core::token::{Batch, UnixSeconds};
 
 /// How many links are minted together.
 const PART_LEN: usize = 1_000;

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use jeton_core::token::{UserName, skeleton};
+
 use super::table_error::FirstFew;
 use crate::mint::order_check::OrderCheck;
-use crate::token::{UserName, skeleton};
 
 /// The most users whose links are counted. Their names take some megabytes.
 const COUNTED_MAX: usize = 100_000;
@@ -77,8 +78,8 @@ impl NameRemarks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::fake_node::{FakeNode, USERS};
     use crate::mint::permission::Permissions;
+    use jeton::client::fake_node::{FakeNode, USERS};
 
     fn remarks(names: impl IntoIterator<Item: ToString>) -> Vec<String> {
         let node = FakeNode::answering([(200, USERS)]);

@@ -10,6 +10,10 @@ use std::io::Read;
 use std::mem;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::one_line;
+use jeton_core::token::{NewUserName, UnixSeconds, UserName};
+
 use super::account::AccountState;
 use super::columns::{Columns, OrderRow};
 use super::heading::TableOptions;
@@ -17,12 +21,9 @@ use super::name_remarks::NameRemarks;
 use super::people_table::{self, PeopleTable, Person};
 use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt};
-use crate::failure::Failure;
 use crate::mint::Order;
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
-use crate::text::plain_text::one_line;
-use crate::token::{NewUserName, UnixSeconds, UserName};
 
 /// Orders that have all passed their checks.
 pub(crate) struct Orders<'a> {

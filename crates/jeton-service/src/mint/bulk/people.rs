@@ -8,7 +8,7 @@ use super::appearance::{Appearance, CellAddress, CellOrigin};
 use super::column_names::{is_in, is_known, key};
 use super::records::{TableLine, TableLines};
 use super::table_error::{TableError, excerpt};
-use crate::text::cell::without_apostrophe;
+use crate::base::cell::without_apostrophe;
 
 /// The labels of a row of totals in Excel and LibreOffice, as [`key`] returns them.
 const TOTALS: &str = "total totals grandtotal subtotal sum count summe gesamt gesamtsumme \

@@ -4,6 +4,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::NewUserName;
+
 use super::account::{AccountColumns, AccountState};
 use super::appearance::{CellAddress, CellOrigin};
 use super::column_names::{key, may_be_user};
@@ -15,10 +20,6 @@ use super::table_error::{
     CellProblem, FirstFew, LEN_MAX, LineError, TableError, excerpt, listed, warning,
 };
 use super::{user_column, workbook};
-use crate::failure::Failure;
-use crate::os::input;
-use crate::text::plain_text::error_chain;
-use crate::token::NewUserName;
 
 /// A table whose layout is known. Only its text is held in memory.
 pub(super) struct PeopleTable {

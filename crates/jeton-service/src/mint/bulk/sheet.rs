@@ -9,20 +9,20 @@ use std::path::Path;
 
 use askama::Template;
 use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::durable;
+use jeton_core::problem::Problem;
+use jeton_core::profile::Passwords;
+use jeton_core::token::ProfileKind;
+use jeton_core::token::url::PublicUrl;
 use jiff::tz::TimeZone;
 use thiserror::Error;
 
 use super::columns::Recipient;
-use crate::failure::Failure;
-use crate::humanize::local_time;
+use crate::base::humanize::local_time;
+use crate::base::qr::{QrDrawing, TooLong};
+use crate::base::share::{Language, Sender};
 use crate::mint::{Links, Minted};
-use crate::os::durable;
-use crate::problem::Problem;
-use crate::profile::Passwords;
-use crate::share::{Language, Sender};
-use crate::text::qr::{QrDrawing, TooLong};
-use crate::token::ProfileKind;
-use crate::token::url::PublicUrl;
 
 /// The number of cards that browsers print without problems.
 pub(crate) const CARDS_EASY_MAX: usize = 5_000;
@@ -84,7 +84,7 @@ pub(crate) fn write(
 ) -> Result<(), Failure> {
     create(path, minted, recipients, design, progress).map_err(|error| {
         let what = format!("cannot write the sheet {}", path.display());
-        let what = format!("{what}: {}", crate::text::plain_text::error_chain(&error));
+        let what = format!("{what}: {}", jeton_core::text::plain_text::error_chain(&error));
         Failure::say(what, "name a new file in a directory you may write to; no link was shown")
     })
 }
@@ -198,7 +198,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
-    use crate::mint::tests::{mint, order};
+    use crate::mint::samples::{mint, order};
 
     fn write(
         path: &Path,

@@ -2,9 +2,10 @@
 
 use std::mem;
 
+use jeton_core::text::encoding::{self, EncodingError};
+
 use super::appearance::Appearance;
 use super::table_error::{LEN_MAX, LINE_LEN_MAX, LINES_MAX, TableError};
-use crate::text::encoding::{self, EncodingError};
 
 /// The first bytes of files that people take for tables, and what they are.
 const OTHER_FORMATS: [(&[u8], &str); 5] = [

@@ -5,13 +5,14 @@
 use std::io::Read;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::one_line;
+use jeton_core::token::UserName;
+
 use super::account::AccountState;
 use super::heading::TableOptions;
 use super::people_table::{self, PeopleTable, Person};
 use super::table_error::{FirstFew, LineError, TableError};
-use crate::failure::Failure;
-use crate::text::plain_text::one_line;
-use crate::token::UserName;
 
 /// The accounts that a table lists.
 #[derive(Debug, Default)]

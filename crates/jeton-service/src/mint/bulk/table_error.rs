@@ -2,10 +2,10 @@
 
 use std::{fmt, io};
 
+use jeton_core::problem::Problem;
 use thiserror::Error;
 
 use super::appearance::CellAddress;
-use crate::problem::Problem;
 
 /// The most bytes of a table, which is held in memory, and of an unpacked workbook: a million lines
 /// with a name and an address, or 100,000 of a directory's export with all its columns.

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::keyring::{self, KeyFileError, Keyring, KeyringError};
-use crate::token::{KeyId, KeyPurpose, VerifyingKey};
+use jeton_core::keyring::{self, KeyFileError, Keyring, KeyringError};
+use jeton_core::token::{KeyId, KeyPurpose, VerifyingKey};
 
 /// A key file.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -66,7 +66,7 @@ pub(crate) fn signing(directory: &Path) -> Result<Vec<KeyFile>, KeyringError> {
 
 fn public(directory: &Path) -> Result<Vec<KeyFile>, KeyringError> {
     let ring = Keyring::load(directory)?;
-    let file = |(path, trusted): (&Path, &crate::token::TrustedKey)| KeyFile {
+    let file = |(path, trusted): (&Path, &jeton_core::token::TrustedKey)| KeyFile {
         id: Some(trusted.key.id()),
         sha256: Some(trusted.key.sha256()),
         purpose: trusted.purpose,
@@ -101,9 +101,10 @@ fn private(directory: &Path, place: Place) -> Result<Vec<KeyFile>, KeyringError>
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::keyring::{Encryption, retire, write_new};
+    use jeton_core::token::SigningKey;
+
     use super::*;
-    use crate::keyring::{Encryption, retire, write_new};
-    use crate::token::SigningKey;
 
     #[test]
     fn lists_keys_with_their_place_and_encryption() {

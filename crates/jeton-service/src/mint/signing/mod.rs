@@ -1,6 +1,6 @@
 //! Private keys for signing tokens: lists their files, chooses one and decrypts it.
 //!
-//! [`key_files`] lists the files of [`crate::keyring`], [`signing_key`] chooses the key that signs,
+//! [`key_files`] lists the files of [`jeton_core::keyring`], [`signing_key`] chooses the key that signs,
 //! and [`passphrase`] reads its passphrase.
 
 pub(crate) mod key_files;

@@ -7,13 +7,12 @@ use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::ValueHint;
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{self, Encryption, KeyFileError, KeyringError};
+use jeton_core::os::{input, random};
+use jeton_core::text::encoding::{self, EncodingError};
+use jeton_core::text::shell;
 use zeroize::Zeroizing;
-
-use crate::failure::Failure;
-use crate::keyring::{self, Encryption, KeyFileError, KeyringError};
-use crate::os::{input, random};
-use crate::text::encoding::{self, EncodingError};
-use crate::text::shell;
 
 /// The variable with the passphrase, if there is no passphrase file.
 const VARIABLE: &str = "JETON_PASSPHRASE";

@@ -3,11 +3,12 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{self, KeyFileError, KeyringError, SigningKeys};
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+
 use super::key_files::{self, KeyFile};
 use super::passphrase::Passphrase;
-use crate::failure::Failure;
-use crate::keyring::{self, KeyFileError, KeyringError, SigningKeys};
-use crate::token::{KeyId, KeyPurpose, SigningKey};
 
 /// Reads the signing key for `purpose` with `id` in `directory`, or without an id the newest one.
 pub(crate) fn load(
@@ -122,8 +123,9 @@ fn hint(error: &KeyringError) -> String {
 mod tests {
     use std::path::PathBuf;
 
+    use jeton_core::keyring::write_new;
+
     use super::*;
-    use crate::keyring::write_new;
 
     fn directories() -> (tempfile::TempDir, PathBuf, PathBuf) {
         let root = tempfile::tempdir().unwrap();

@@ -3,10 +3,13 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
+use jeton_core::token::url::PublicUrl;
+
 use super::document::Settings;
 use super::setting::{FromSetting, Raw};
-use crate::acme::{AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT, LETS_ENCRYPT};
-use crate::token::url::PublicUrl;
+use crate::certificates::acme::{
+    AcmeSettings, ChallengeMethod, HTTP_PORT, HTTPS_PORT, LETS_ENCRYPT,
+};
 
 /// Returns the settings; `None` if the section has none, or they are incomplete. `listen` is the
 /// public listener, and `is_plain` says that it has no TLS.

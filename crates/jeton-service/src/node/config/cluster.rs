@@ -4,11 +4,12 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use jeton_ledger::raft::ElectionTimeout;
+
 use super::document::Settings;
 use super::error::Origin;
 use super::setting::Switchable;
-use crate::cluster::NodeAddress;
-use crate::ledger::raft::ElectionTimeout;
+use crate::listeners::cluster::NodeAddress;
 
 /// The default of `max_staleness_s`.
 const MAX_STALENESS: Duration = Duration::from_secs(10);

@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 use std::{fmt, io};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::file_access::OpenToOthers;
 use thiserror::Error;
-
-use crate::failure::Failure;
-use crate::os::file_access::OpenToOthers;
 
 /// Why the configuration cannot be loaded.
 #[derive(Debug, Error)]

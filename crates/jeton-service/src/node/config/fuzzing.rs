@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{Config, Environment, Origin};
-pub use crate::vpn::server::fuzzing::server_config;
+pub use jeton_openvpn::server::fuzzing::server_config;
 
 /// Any text can be read, and each fault names a line that it has, or its end.
 pub fn config(data: &[u8]) {

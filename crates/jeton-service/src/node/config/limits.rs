@@ -5,8 +5,8 @@ use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
 use super::document::Settings;
-use crate::cache::CacheSizes;
-use crate::public;
+use crate::listeners::public;
+use crate::redeem::cache::CacheSizes;
 
 /// `[limits]`. The rooms that enforce the limits define their defaults.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]

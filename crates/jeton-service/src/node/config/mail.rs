@@ -5,18 +5,18 @@ use std::num::{NonZeroU16, NonZeroU32};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_text::steers;
 use lettre::transport::smtp::authentication::Mechanism;
 
 use super::document::Settings;
 use super::error::Origin;
 use super::setting::{FromSetting, Raw};
-use crate::cluster::NodeAddress;
+use crate::listeners::cluster::NodeAddress;
 use crate::mail::MailConfig;
 use crate::mail::settings::{
     Carrier, OauthClient, Program, SecretSource, Security, SmtpLogin, SmtpServer,
 };
-use crate::text::mail_address::MailAddress;
-use crate::text::plain_text::steers;
 
 /// What Microsoft 365 allows one mailbox.
 const PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).expect("it is not zero");

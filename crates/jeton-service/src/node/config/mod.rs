@@ -29,18 +29,18 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
+use jeton_core::os::{copies, file_access, input};
+use jeton_core::token::IpNetwork;
+use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::pki;
+use jeton_openvpn::pki::reader::PkiPlaces;
 use rustix::process::geteuid;
 
-use crate::acme::AcmeSettings;
-use crate::failure::Failure;
+use crate::base::share::ShareConfig;
+use crate::certificates::acme::AcmeSettings;
 use crate::mail::{MailConfig, Mailer};
-use crate::os::{copies, file_access, input};
-use crate::share::ShareConfig;
 use crate::sign_in::SignInSettings;
-use crate::token::IpNetwork;
-use crate::token::url::PublicUrl;
-use crate::vpn::pki;
-use crate::vpn::pki::reader::PkiPlaces;
 use document::Settings;
 use setting::{HostNames, Switchable};
 
@@ -59,7 +59,7 @@ pub const EXAMPLE: &str = include_str!("example.toml");
 pub const PLACES: [&str; 2] = ["jeton.toml", "/etc/jeton/jeton.toml"];
 
 /// Where `jeton gate` looks for its rules.
-pub const GATE_RULES: &str = crate::vpn::findings::GATE_RULES;
+pub const GATE_RULES: &str = jeton_openvpn::findings::GATE_RULES;
 
 /// The default of `public.listen`: HTTPS on all IPv4 addresses.
 pub const PUBLIC_LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 443);

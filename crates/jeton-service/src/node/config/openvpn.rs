@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
+use jeton_openvpn::findings::FindingName;
+use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
+
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
-use crate::vpn::findings::FindingName;
-use crate::vpn::server::{ManagementChoice, ManagementSettings};
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;

@@ -3,9 +3,10 @@
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
+use jeton_core::profile::Passwords;
+
 use super::document::Settings;
 use super::error::Origin;
-use crate::profile::Passwords;
 
 /// The default of `profiles.certificate_days`, as easy-rsa has it.
 const CERTIFICATE_DAYS: NonZeroU32 = NonZeroU32::new(825).unwrap();

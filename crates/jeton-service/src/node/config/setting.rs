@@ -5,12 +5,12 @@ use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use jeton_core::token::IpNetwork;
+use jeton_core::token::url::PublicUrl;
+use jeton_ledger::raft::ElectionTimeout;
 use toml::de::DeValue;
 
-use crate::cluster::NodeAddress;
-use crate::ledger::raft::ElectionTimeout;
-use crate::token::IpNetwork;
-use crate::token::url::PublicUrl;
+use crate::listeners::cluster::NodeAddress;
 
 /// A setting as the file or a variable has it.
 #[derive(Clone, Debug)]

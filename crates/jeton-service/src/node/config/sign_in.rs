@@ -2,15 +2,15 @@
 
 use std::num::NonZeroU32;
 
+use jeton_core::token::AdminRole;
+use jeton_ledger::SignInLimits;
 use url::Url;
 
 use super::document::Settings;
 use super::error::Origin;
 use super::profiles::ProfilesConfig;
 use super::setting::{FromSetting, Raw, list};
-use crate::ledger::SignInLimits;
 use crate::sign_in::{AccountRule, SignInSettings, is_confidential};
-use crate::token::AdminRole;
 
 const DEVICES: u32 = 3;
 const CERTIFICATE_DAYS: NonZeroU32 = NonZeroU32::new(90).unwrap();

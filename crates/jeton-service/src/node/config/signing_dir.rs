@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use jeton_core::failure::Failure;
+use jeton_core::token::KeyPurpose;
+
 use super::Keys;
-use crate::failure::Failure;
-use crate::token::KeyPurpose;
 
 impl Keys {
     /// Returns the directory where private keys are created and retired.

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use crate::config::{ControlKey, ProfilesConfig};
-use crate::profile::{
+use jeton_core::profile::{
     self, Directory, EasyRsa, EasyRsaFiles, IssuedProfiles, ProfileError, ProfileSource,
     SharedFiles, TlsKeyFile, TlsKeyKind,
 };
-use crate::token::UnixSeconds;
+use jeton_core::token::UnixSeconds;
+
+use crate::node::config::{ControlKey, ProfilesConfig};
 
 /// The number of seconds in a day.
 const DAY: u64 = 24 * 60 * 60;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
+use jeton_core::os::{durable, input};
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::Ledger;
 use tokio::time::{Instant, sleep};
 
-use crate::activity::Activity;
-use crate::ledger::Ledger;
-use crate::os::{durable, input};
-use crate::token::UnixSeconds;
+use crate::base::activity::Activity;
 
 /// How often to read the file. By default, OpenVPN writes it every 60 seconds.
 const CHECK: Duration = Duration::from_secs(10);
@@ -117,11 +117,11 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
     use std::time::UNIX_EPOCH;
 
+    use jeton_core::os::clock::ManualClock;
+    use jeton_ledger::volatile::VolatileLedger;
     use tokio::time::timeout;
 
     use super::*;
-    use crate::ledger::volatile::VolatileLedger;
-    use crate::os::clock::ManualClock;
 
     #[tokio::test(start_paused = true)]
     async fn reads_what_was_saved_and_saves_what_the_ledger_knows() {

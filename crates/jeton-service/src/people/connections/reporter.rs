@@ -8,16 +8,16 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::file_version::{FileStamp, FileWatch};
+use jeton_core::os::input;
+use jeton_openvpn::management::{Management, ManagementError};
+use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer};
 use tokio_util::sync::CancellationToken;
 
 use super::table::CURRENT_FOR;
-use crate::activity::client_names;
-use crate::api::enforcement::ConnectionReport;
-use crate::os::clock::{Clock as _, SystemClock};
-use crate::os::file_version::{FileStamp, FileWatch};
-use crate::os::input;
-use crate::vpn::management::{Management, ManagementError};
-use crate::vpn::server::{ManagementSettings, TunnelNames, VpnServer};
+use crate::base::activity::client_names;
+use crate::base::api::enforcement::ConnectionReport;
 
 /// How often to ask the node whether it wants a fresh list.
 const POLL_EVERY: Duration = Duration::from_millis(250);

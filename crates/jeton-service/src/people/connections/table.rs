@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, Instant};
 
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::SERVERS_MAX;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::api::enforcement::ConnectionReport;
-use crate::ledger::SERVERS_MAX;
+use crate::base::api::enforcement::ConnectionReport;
 use crate::people::ClientNames;
-use crate::token::{UnixSeconds, UserName};
 
 /// The name under which the file in the setting of this name is reported.
 pub(crate) const GATE_STATUS: &str = "gate.status";

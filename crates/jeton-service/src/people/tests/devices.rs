@@ -1,10 +1,13 @@
 //! Who is a user, the states of devices, and their names.
 
+use jeton_core::token::UserName;
+use jeton_ledger::{DeviceId, DeviceRef, PkiDevice, ProfileChange, RegistryChange};
+
 use super::office::{Office, day, user};
-use crate::api::people::DeviceState::{Expired, Expiring, Outdated, Replaced, Revoked, Valid};
-use crate::ledger::{DeviceId, DeviceRef, PkiDevice, ProfileChange, RegistryChange};
+use crate::base::api::people::DeviceState::{
+    Expired, Expiring, Outdated, Replaced, Revoked, Valid,
+};
 use crate::people::{Device, PeopleError};
-use crate::token::UserName;
 
 #[test]
 fn lists_everyone_with_a_device_a_link_or_a_setting() {

@@ -1,12 +1,14 @@
 //! A ledger, a PKI and a server's clients, for tests of the view.
 
-use crate::ledger::{
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_ledger::{
     AccountHash, Command, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, Entry, Issuance,
     NodeId, Note, PkiDevice, PkiSerial, Platform, ProfileChange, PublicKeyHash, RegistryChange,
     RequestId, SignInLimits, State, StateVersion, TokenRecord,
 };
-use crate::people::{ClientNames, Evidence, People, PkiClient, PkiIndex, ViewScope};
-use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_openvpn::pki::{PkiClient, PkiIndex};
+
+use crate::people::{ClientNames, Evidence, People, ViewScope};
 
 /// Returns the time `number` days after the office has opened.
 pub(crate) const fn day(number: u64) -> UnixSeconds {

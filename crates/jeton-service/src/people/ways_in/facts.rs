@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::PkiSerial;
 use serde::{Deserialize, Serialize};
 
-use crate::api::access::PkiObstacle;
-use crate::ledger::PkiSerial;
-use crate::token::{UnixSeconds, UserName};
+use crate::base::api::ways_in::PkiObstacle;
 
 /// All that decides about the ways in, and is the same for every user.
 #[derive(Clone, Debug, Default)]

@@ -4,13 +4,14 @@
 //! for something that the user holds, the way is open. Where jeton cannot tell what the user holds,
 //! that is a doubt.
 
+use jeton_core::text::counted;
+use jeton_core::text::shell;
+use jeton_ledger::PkiSerial;
+
 use super::facts::{
     AccessFacts, FormerCa, HeldCertificate, HeldDevice, HeldProfile, Holdings, ServerAdmission,
 };
-use crate::api::access::{UserAccess, WayIn, WayInKind};
-use crate::humanize::counted;
-use crate::ledger::PkiSerial;
-use crate::text::shell;
+use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
 
 impl AccessFacts {
     /// Returns how the user with `holdings` can connect although the user is blocked.

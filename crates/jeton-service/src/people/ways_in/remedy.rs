@@ -1,8 +1,9 @@
 //! The commands that revoke a certificate of the PKI. They work on this machine as printed. Pure.
 
+use jeton_core::text::shell;
+
 use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking, ServerAdmission};
-use crate::api::access::{WayIn, WayInKind};
-use crate::text::shell;
+use crate::base::api::ways_in::{WayIn, WayInKind};
 
 /// Sets `openvpn.revoke_in_pki` for one command.
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::PkiSerial;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::facts::EasyRsaRecipe;
 use super::*;
-use crate::api::access::{PkiObstacle, WayInKind};
-use crate::ledger::PkiSerial;
-use crate::token::{UnixSeconds, UserName};
+use crate::base::api::ways_in::{PkiObstacle, WayInKind};
 
 const CA_REPLACED_AT: UnixSeconds = UnixSeconds::new(1_000_000);
 

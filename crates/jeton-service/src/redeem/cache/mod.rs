@@ -12,17 +12,17 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
-use zeroize::Zeroizing;
-
-use self::digest::{DigestCache, KeyDigest};
-use crate::keyring::Keyring;
-use crate::ledger::{PkiSerial, ProfileBasis};
-use crate::profile::{Fingerprint, Profile, ProfileError, ProfileSource};
-use crate::text::qr::QrDrawing;
-use crate::token::{
+use jeton_core::keyring::Keyring;
+use jeton_core::profile::{Fingerprint, Profile, ProfileError, ProfileSource};
+use jeton_core::token::{
     self, Claims, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
     VerifyError,
 };
+use jeton_ledger::{PkiSerial, ProfileBasis};
+use zeroize::Zeroizing;
+
+use self::digest::{DigestCache, KeyDigest};
+use crate::base::qr::QrDrawing;
 
 /// How many entries each cache may hold.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -241,7 +241,7 @@ mod tests {
     use std::path::PathBuf;
 
     use super::*;
-    use crate::profile::fake::FakeProfiles;
+    use crate::redeem::fake_profiles::FakeProfiles;
 
     #[test]
     fn looks_at_the_files_again_unless_it_just_did() {

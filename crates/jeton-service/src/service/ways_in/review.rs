@@ -4,18 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::web;
+use jeton_core::problem::Problem;
+use jeton_core::text::shell;
+use jeton_core::token::UserName;
+use jeton_ledger::{LastDay, LastDayState, RevocationPosition};
 use tokio::time::{Instant, sleep};
 
 use super::view::{AccessView, read_profile};
-use crate::admin::error::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::api::access::{UserAccess, WayIn};
-use crate::api::servers::ServerInfo;
-use crate::ledger::{LastDay, LastDayState, RevocationPosition};
+use crate::base::api::servers::ServerInfo;
+use crate::base::api::ways_in::{UserAccess, WayIn};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 use crate::people::{Device, People, Person};
-use crate::problem::Problem;
-use crate::text::shell;
-use crate::token::UserName;
 
 /// How often to look again while root is about to close a way in.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
@@ -50,7 +50,7 @@ impl AdminListener {
     }
 
     /// Returns what `judge` says of each user, once no way in is about to close, or at `deadline`.
-    pub(in crate::admin) async fn settled_access(
+    pub(crate) async fn settled_access(
         &self,
         users: &[UserName],
         deadline: Instant,
@@ -70,7 +70,7 @@ impl AdminListener {
     }
 
     /// Returns a way in for each server that has not confirmed `position` by `deadline`.
-    pub(in crate::admin) async fn unconfirmed_ways(
+    pub(crate) async fn unconfirmed_ways(
         &self,
         position: Option<u64>,
         deadline: Instant,
@@ -83,10 +83,7 @@ impl AdminListener {
 
     /// Returns the open ways in of users who must be out and of revoked devices, and the last days
     /// that wait for a confirmation. These faults affect neither `healthcheck` nor downloads.
-    pub(in crate::admin) async fn access_faults(
-        &self,
-        people: &People,
-    ) -> Vec<(UserName, Problem)> {
+    pub(crate) async fn access_faults(&self, people: &People) -> Vec<(UserName, Problem)> {
         let is_concerned = |person: &&Person| {
             !person.has_access(people.now) || revoked_devices(person).next().is_some()
         };

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::State;
+use jeton_openvpn::findings::{published_path, read_admission};
 use parking_lot::Mutex;
 
-use crate::api::access::{PkiObstacle, PkiQuery, PkiRequests};
-use crate::ledger::State;
-use crate::token::UnixSeconds;
-use crate::vpn::access::{AccessFacts, PkiRevoking};
-use crate::vpn::findings::{published_path, read_admission};
+use crate::base::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
+use crate::people::ways_in::{AccessFacts, PkiRevoking};
 
 /// `jeton enforce` counts as stopped once it has not asked for this long.
 const SILENT_AFTER: Duration = Duration::from_secs(10);
@@ -60,7 +60,7 @@ impl AccessSources {
     }
 
     /// Takes the report in `query`. Returns the recorded revocations, unless the sender has them.
-    pub(in crate::admin) fn answer(
+    pub(crate) fn answer(
         &self,
         query: PkiQuery,
         state: &State,

@@ -2,28 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::access::{UserAccess, WayIn};
-use crate::ledger::{DeviceId, PkiDevice, PkiSerial};
+use jeton_core::token::{ProfileKind, UserName, look_alike};
+use jeton_core::x509::Certificate;
+use jeton_ledger::{DeviceId, PkiDevice, PkiSerial};
+
+use crate::base::api::ways_in::{UserAccess, WayIn};
+use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People, Person};
 use crate::redeem::Redeemer;
-use crate::token::{ProfileKind, UserName, look_alike};
-use crate::vpn::access::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
-use crate::x509::Certificate;
 
-pub(in crate::admin) struct AccessView<'a> {
+pub(crate) struct AccessView<'a> {
     pub(super) people: &'a People,
-    pub(in crate::admin) facts: AccessFacts,
+    pub(crate) facts: AccessFacts,
     /// The profiles of the users who were asked for.
     pub(super) profiles: BTreeMap<UserName, HeldProfile>,
 }
 
 impl AccessView<'_> {
-    pub(in crate::admin) fn judge(&self, user: &UserName) -> UserAccess {
+    pub(crate) fn judge(&self, user: &UserName) -> UserAccess {
         self.facts.judge(&self.holdings(user))
     }
 
     /// Returns how the revoked device `id` of `user` can still connect.
-    pub(in crate::admin) fn judge_device(&self, user: &UserName, id: DeviceId) -> Vec<WayIn> {
+    pub(crate) fn judge_device(&self, user: &UserName, id: DeviceId) -> Vec<WayIn> {
         self.facts.certificate_ways(&self.holdings(user), |held| Some(held) == serial(id))
     }
 
@@ -68,12 +69,12 @@ fn unexpired_devices<'a>(people: &'a People, user: &UserName) -> Vec<&'a Device>
 
 /// Returns the certificates of `user` for which a revocation in the PKI is recorded. Revoked
 /// certificates are among them, because their revocation may not have reached the CRL.
-pub(in crate::admin) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevice> {
+pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevice> {
     unexpired_devices(people, user).into_iter().filter_map(Device::pki_certificate).collect()
 }
 
 /// Returns the user with access whose name is like that of `user`, unless `user` ever had access.
-pub(in crate::admin) fn meant_instead(
+pub(crate) fn meant_instead(
     people: &People,
     user: &UserName,
     serves_any_user: bool,

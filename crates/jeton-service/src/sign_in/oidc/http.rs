@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
 use ureq::Agent;
 use zeroize::Zeroizing;
 
 use super::error::OidcError;
 use super::messages::{ANSWER_LEN_MAX, ProviderResponse};
-use crate::failure::Failure;
-use crate::net::{https_client, tls, trusted_roots};
-use crate::os::input;
+use crate::base::net::{https_client, tls, trusted_roots};
 use crate::sign_in::settings::SignInSettings;
 
 /// The time limit for one request.

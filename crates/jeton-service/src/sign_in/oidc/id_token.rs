@@ -4,6 +4,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jeton_core::token::UnixSeconds;
 use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
@@ -14,7 +15,6 @@ use sha2::{Digest as _, Sha256, Sha384, Sha512};
 use super::error::{IdTokenFault, OidcError};
 use super::messages::{AccountClaims, ProviderResponse};
 use crate::sign_in::settings::SignInSettings;
-use crate::token::UnixSeconds;
 
 /// How far the provider's clock may differ, in seconds.
 const CLOCK_ALLOWANCE_S: f64 = 60.0;

@@ -8,6 +8,10 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use jeton_core::failure::Failure;
+use jeton_core::os::input;
+use jeton_core::text::percent;
+use jeton_core::token::UnixSeconds;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, timeout};
@@ -20,15 +24,11 @@ use super::id_token::{ProviderKeys, TokenContext};
 use super::messages::{
     AccountClaims, Callback, Discovery, ProviderResponse, ProviderTokens, add_user_info,
 };
-use crate::cache::digest::{DigestCache, KeyDigest};
-use crate::failure::Failure;
-use crate::net::https_client::on_own_thread;
-use crate::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
-use crate::os::input;
+use crate::base::net::https_client::on_own_thread;
+use crate::base::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
+use crate::redeem::cache::digest::{DigestCache, KeyDigest};
 use crate::sign_in::attempt::AttemptProofs;
 use crate::sign_in::settings::SignInSettings;
-use crate::text::percent;
-use crate::token::UnixSeconds;
 
 const LOG_TARGET: &str = "jeton::sign_in::oidc::provider";
 

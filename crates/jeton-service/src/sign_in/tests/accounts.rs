@@ -1,12 +1,12 @@
 //! Bindings, sessions and devices. Each request of a user goes through the node that relays.
 
 use futures_util::future::join_all;
+use jeton_core::os::random;
+use jeton_core::token::AdminRole;
+use jeton_ledger::{Note, Platform, RequestId, Revocation};
 
 use super::*;
-use crate::ledger::{Note, Platform, RequestId, Revocation};
-use crate::os::random;
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
-use crate::token::AdminRole;
 
 impl World {
     async fn change(

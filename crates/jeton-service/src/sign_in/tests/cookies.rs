@@ -1,9 +1,9 @@
 //! The cookies of attempts and sessions.
 
 use actix_web::http::header::{COOKIE, HeaderMap, HeaderValue};
+use jeton_core::token;
 
 use super::*;
-use crate::token;
 
 fn headers(attempts: &[SignInAttempt]) -> HeaderMap {
     let mut line = b"broken; other=\xff".to_vec();

@@ -1,10 +1,11 @@
 //! Which name a new account gets.
 
+use jeton_ledger::IndexGap;
+use jeton_openvpn::findings::ServerNames;
+
 use super::*;
-use crate::ledger::IndexGap;
 use crate::sign_in::identity::ProviderAccount;
 use crate::sign_in::names::choose_name;
-use crate::vpn::findings::ServerNames;
 
 fn server() -> ServerNames {
     let users = ["Mira", "paul", "Twin", "twin"].map(user).into();

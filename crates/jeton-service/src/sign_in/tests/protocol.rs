@@ -1,11 +1,12 @@
 //! The checks of the provider's answers, and the rules that admit an account.
 
+use jeton_core::token::AdminRole;
+
 use super::*;
 use crate::sign_in::identity::ProviderAccount;
 use crate::sign_in::oidc::IdTokenFault as Fault;
 use crate::sign_in::oidc::id_token::{ProviderKeys, TokenContext};
 use crate::sign_in::oidc::messages::{ANSWER_LEN_MAX, Discovery, ProviderTokens, add_user_info};
-use crate::token::AdminRole;
 
 const GOOGLE: &str = "https://accounts.google.com";
 

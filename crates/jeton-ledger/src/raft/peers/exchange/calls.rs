@@ -6,13 +6,13 @@ use std::time::Duration;
 use thiserror::Error;
 
 use super::Peers;
-use crate::ledger::NodeId;
-use crate::ledger::raft::peers::message::{
+use crate::NodeId;
+use crate::raft::peers::message::{
     Envelope, PeerRefusal, Request, Response, decode_body, decode_head, encode,
 };
-use crate::ledger::raft::peers::transport::{PeerAddress, TransportError};
-use crate::ledger::raft::runtime::{Instant, timeout};
-use crate::ledger::raft::store::Verdict;
+use crate::raft::peers::transport::{PeerAddress, TransportError};
+use crate::raft::runtime::{Instant, timeout};
+use crate::raft::store::Verdict;
 
 const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::calls";
 
@@ -202,16 +202,17 @@ impl Peers {
 mod tests {
     use std::sync::Arc;
 
+    use jeton_core::os::clock::ManualClock;
+    use jeton_core::token::UnixSeconds;
+
     use super::*;
-    use crate::ledger::log::{FileDisk, LedgerId, Log, LogState, SegmentLen, Writer};
-    use crate::ledger::raft::peers::{ElectionTimeout, MESSAGE_FORMATS, Reply, Transport};
-    use crate::ledger::raft::store::{
+    use crate::log::{FileDisk, LedgerId, Log, LogState, SegmentLen, Writer};
+    use crate::raft::peers::{ElectionTimeout, MESSAGE_FORMATS, Reply, Transport};
+    use crate::raft::store::{
         Acknowledged, Applied, ClockWatch, Identity, Incarnations, LogStore, PeerRecord,
     };
-    use crate::ledger::raft::types::SnapshotMeta;
-    use crate::ledger::{State, StateVersion};
-    use crate::os::clock::ManualClock;
-    use crate::token::UnixSeconds;
+    use crate::raft::types::SnapshotMeta;
+    use crate::{State, StateVersion};
 
     /// Of both nodes.
     const INCARNATION: u64 = 5;

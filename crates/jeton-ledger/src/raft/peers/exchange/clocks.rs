@@ -1,9 +1,9 @@
 //! Clocks: this node's, and how it compares with those of the others.
 
 use super::Peers;
-use crate::ledger::raft::peers::reports::is_off;
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::raft::store::ClockReading;
+use crate::raft::peers::reports::is_off;
+use crate::raft::runtime::Instant;
+use crate::raft::store::ClockReading;
 
 impl Peers {
     /// Reads the clocks.

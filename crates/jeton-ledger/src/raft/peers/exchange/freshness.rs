@@ -4,10 +4,10 @@ use std::io;
 use std::time::Duration;
 
 use super::Peers;
-use crate::ledger::NodeId;
-use crate::ledger::raft::peers::echoes::{LastReceived, MessageId};
-use crate::ledger::raft::peers::message::Envelope;
-use crate::ledger::raft::store::ClockReading;
+use crate::NodeId;
+use crate::raft::peers::echoes::{LastReceived, MessageId};
+use crate::raft::peers::message::Envelope;
+use crate::raft::store::ClockReading;
 
 const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::freshness";
 

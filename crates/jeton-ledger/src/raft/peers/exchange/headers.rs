@@ -6,9 +6,9 @@ use std::sync::atomic::Ordering;
 
 use super::Peers;
 use super::calls::NotDone;
-use crate::ledger::NodeId;
-use crate::ledger::raft::peers::message::{Envelope, PeerRefusal, Response};
-use crate::ledger::raft::store::{History, Verdict};
+use crate::NodeId;
+use crate::raft::peers::message::{Envelope, PeerRefusal, Response};
+use crate::raft::store::{History, Verdict};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::peers::exchange::headers";
 

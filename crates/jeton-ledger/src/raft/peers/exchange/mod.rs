@@ -22,12 +22,10 @@ use super::pauses::Pauses;
 use super::peer_errors::PeerErrors;
 use super::reports::PeerReports;
 use super::transport::{PeerAddress, Transport};
-use crate::ledger::NodeId;
-use crate::ledger::raft::runtime::Instant;
-use crate::ledger::raft::store::{
-    Acknowledged, Applied, ClockWatch, Identity, Incarnations, LogStore,
-};
-use crate::ledger::raft::types::MetricsWatch;
+use crate::NodeId;
+use crate::raft::runtime::Instant;
+use crate::raft::store::{Acknowledged, Applied, ClockWatch, Identity, Incarnations, LogStore};
+use crate::raft::types::MetricsWatch;
 
 pub(crate) use calls::CallError;
 

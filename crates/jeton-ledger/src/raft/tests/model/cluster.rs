@@ -17,10 +17,10 @@ use openraft::vote::RaftLeaderId as _;
 use super::log::{Command, Entry, Log};
 use super::verdicts::{MOMENTS, time_of};
 use super::{Action, Fault, NODES, Scope};
-use crate::ledger::NodeId;
-use crate::ledger::raft::spend::{entry_time, may_be_forgotten};
-use crate::ledger::raft::store::{Acknowledged, History, PeerRecord};
-use crate::ledger::raft::types::{LogId, Vote};
+use crate::NodeId;
+use crate::raft::spend::{entry_time, may_be_forgotten};
+use crate::raft::store::{Acknowledged, History, PeerRecord};
+use crate::raft::types::{LogId, Vote};
 
 /// The highest number of terms: one more than any scope has, for [`Cluster::recovers`].
 const TERMS_MAX: usize = 4;

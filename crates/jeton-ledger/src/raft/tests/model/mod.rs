@@ -6,7 +6,7 @@
 //! | `cluster` | a small Raft: the state, and each step that it can make |
 //! | `log` | the logs of that Raft |
 //! | `refinement` | the check that this Raft is that of the [`protocol`](super::protocol) |
-//! | `verdicts` | what a log means, by jeton's own [`State`](crate::ledger::State) |
+//! | `verdicts` | what a log means, by jeton's own [`State`](crate::State) |
 //!
 //! The model uses the real state machine, the real timestamps and the real check for old disks. Its
 //! Raft is written from the paper (Ongaro and Ousterhout, "In Search of an Understandable Consensus

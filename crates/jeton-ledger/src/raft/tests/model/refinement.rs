@@ -1,7 +1,7 @@
 //! Checks that the model and the [`Protocol`] describe the same Raft: each step of the model is
 //! replayed as steps of the protocol, which must allow them and arrive at the same logs.
 //!
-//! Real nodes are replayed in the same way ([`trace`](crate::ledger::raft::tests::trace)). A disk
+//! Real nodes are replayed in the same way ([`trace`](crate::raft::tests::trace)). A disk
 //! that is put back is left out, because the model also takes back a vote that no node has heard of.
 
 use std::collections::BTreeSet;
@@ -12,9 +12,9 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 use super::cluster::{Cluster, Node, candidate, members, term};
 use super::log::{Command, Log};
 use super::{Action, FAULTS, Fault, NEW_VOTERS, ONE_REQUEST, REPEATS, SNAPSHOTS, Scope};
-use crate::ledger::NodeId;
-use crate::ledger::raft::store::Voters;
-use crate::ledger::raft::tests::protocol::{self, Action as Step, Ballot, Protocol, Rule};
+use crate::NodeId;
+use crate::raft::store::Voters;
+use crate::raft::tests::protocol::{self, Action as Step, Ballot, Protocol, Rule};
 
 /// The ballot of the first entry, which names the voters. The logs of the model leave it out.
 const FOUNDING: Ballot = (0, NodeId(1));

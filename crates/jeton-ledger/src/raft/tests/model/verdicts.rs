@@ -4,13 +4,12 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::mem;
 
+use jeton_core::token::UnixSeconds;
+
 use super::log::{Command, Log};
 use super::{Fault, Scope};
-use crate::ledger::raft::tests::{NOW, spend};
-use crate::ledger::{
-    Command as LedgerCommand, Entry, Outcome, Revocation, State, StateVersion, snapshot,
-};
-use crate::token::UnixSeconds;
+use crate::raft::tests::{NOW, spend};
+use crate::{Command as LedgerCommand, Entry, Outcome, Revocation, State, StateVersion, snapshot};
 
 const DAY: u64 = 24 * 60 * 60;
 

@@ -7,8 +7,8 @@ use std::time::Instant;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
 use super::{Action, Log, Protocol, Rule};
-use crate::ledger::NodeId;
-use crate::ledger::raft::store::Voters;
+use crate::NodeId;
+use crate::raft::store::Voters;
 
 const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 

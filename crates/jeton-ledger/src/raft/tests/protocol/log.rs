@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::ledger::NodeId;
-use crate::ledger::raft::store::Voters;
+use crate::NodeId;
+use crate::raft::store::Voters;
 
 /// A term and a candidate. openraft orders votes by both, so a term may have several leaders.
 pub(crate) type Ballot = (u64, NodeId);

@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) use log::{Ballot, Log};
 
-use crate::ledger::NodeId;
-use crate::ledger::raft::store::Voters;
+use crate::NodeId;
+use crate::raft::store::Voters;
 
 /// All nodes, and all that they have sent.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]

@@ -8,9 +8,8 @@ use std::path::{Path, PathBuf};
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{HeaderMap, HeaderName};
+use jeton_core::token::IpNetwork;
 use thiserror::Error;
-
-use crate::token::IpNetwork;
 
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 

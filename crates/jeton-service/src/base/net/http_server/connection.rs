@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use super::unread_body::UnreadBody;
 use super::unserved::Unserved;
-use crate::net::connection_limit::Slot;
+use crate::base::net::connection_limit::Slot;
 
 /// How much input is read at a time, in bytes. What follows a request is held back.
 const PIECE: usize = 4 * 1024;

@@ -15,7 +15,7 @@ use tokio::task::LocalSet;
 use tokio_util::codec::Decoder as _;
 
 use super::connection::{Connection, HEAD_LEN_MAX, Progress};
-use crate::net::connection_limit::ConnectionLimit;
+use crate::base::net::connection_limit::ConnectionLimit;
 
 /// A request as actix finds it in the whole input.
 struct Found {

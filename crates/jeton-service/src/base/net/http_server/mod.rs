@@ -40,9 +40,9 @@ pub use self::client_address::TrustedProxies;
 pub(crate) use self::client_address::UnknownClient;
 use self::connection::{Connection, HEAD_LEN_MAX, Progress};
 pub(crate) use self::unserved::{Unserved, UnservedLog};
-use crate::net::connection_limit::ConnectionLimit;
-use crate::net::tls::TLS_ALPN_PROTOCOL;
-use crate::net::web_security::security_headers;
+use crate::base::net::connection_limit::ConnectionLimit;
+use crate::base::net::tls::TLS_ALPN_PROTOCOL;
+use crate::base::net::web_security::security_headers;
 
 /// How long a client may take to send a body.
 pub(crate) const BODY_TIME: Duration = Duration::from_secs(5);

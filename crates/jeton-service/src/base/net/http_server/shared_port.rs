@@ -7,7 +7,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use crate::os::input;
+use jeton_core::os::input;
 
 /// The most bytes of a file with an address. An address has fewer than 70.
 const FILE_LEN_MAX: usize = 256;

@@ -8,6 +8,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
 use hyper::{Request, Response};
 use instant_acme::{BodyWrapper, HttpClient};
+use jeton_core::os::clock::{Clock as _, ManualClock};
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, Issuer, KeyPair, PublicKeyData, SignatureAlgorithm, date_time_ymd};
 use serde_json::{Value, json};
@@ -15,8 +16,7 @@ use x509_cert::der::Decode as _;
 use x509_cert::request::CertReq;
 
 use super::START;
-use crate::acme::http::ResponseFuture;
-use crate::os::clock::{Clock as _, ManualClock};
+use crate::certificates::acme::http::ResponseFuture;
 
 /// How the server behaves, and what it has seen. Times are seconds since `START`.
 #[derive(Default)]

@@ -5,10 +5,10 @@ mod mock_server;
 mod orders;
 mod replies;
 
+use jeton_core::token::UnixSeconds;
 use tempfile::TempDir;
 
 use super::AcmeSettings;
-use crate::token::UnixSeconds;
 
 /// 2027-01-15T08:00:00Z.
 const START: UnixSeconds = UnixSeconds::new(1_800_000_000);

@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::os::clock::{Clock as _, ManualClock};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -12,9 +13,8 @@ use tokio::time::sleep;
 
 use super::mock_server::{Fault, MockClient, MockServer, problem};
 use super::{START, settings};
-use crate::acme::schedule::{DAY, HOUR, MINUTE, WEEK};
-use crate::acme::{Acme, AcmeSettings, AcmeStatus, ChallengeMethod};
-use crate::os::clock::{Clock as _, ManualClock};
+use crate::certificates::acme::schedule::{DAY, HOUR, MINUTE, WEEK};
+use crate::certificates::acme::{Acme, AcmeSettings, AcmeStatus, ChallengeMethod};
 
 const ALWAYS: u32 = u32::MAX;
 

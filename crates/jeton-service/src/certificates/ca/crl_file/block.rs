@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
-use crate::ca::{CertificateChain, RevocationList};
-use crate::x509::{Crl, pem};
+use jeton_core::x509::{Crl, pem};
+
+use crate::certificates::ca::{CertificateChain, RevocationList};
 
 /// A CRL in a text.
 pub(super) struct CrlBlock<'a> {

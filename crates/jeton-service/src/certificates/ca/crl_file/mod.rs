@@ -8,14 +8,15 @@ mod block;
 mod other_cas;
 mod repair;
 
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, pem};
+
 use self::block::CrlBlock;
 use self::other_cas::{KnownCas, OtherCrls};
 use self::repair::RepairedText;
 use super::crl_choice::{CrlSource, Shortfall, choose, includes};
 use super::revocation_list::RevocationList;
 use super::{CaError, CertificateChain};
-use crate::token::UnixSeconds;
-use crate::x509::{Certificate, pem};
 
 /// The first line of jeton's copy. CRLs and CA certificates in PEM follow it.
 pub(crate) const KEPT_HEADER: &str = "jeton kept lists 1\n";

@@ -4,10 +4,11 @@
 //! it admits all certificates of a CA whose CRL is missing (`verify_callback`). So jeton must not
 //! write its own CRL without the others.
 
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{Certificate, Crl, SignatureCheck, name};
+
 use super::block::CrlBlock;
-use crate::ca::CertificateChain;
-use crate::token::UnixSeconds;
-use crate::x509::{Certificate, Crl, SignatureCheck, name};
+use crate::certificates::ca::CertificateChain;
 
 /// The certificates by which the signer of a CRL is recognized.
 pub(super) struct KnownCas<'a> {

@@ -3,13 +3,13 @@
 //! OpenVPN reads only PEM, and stops at the first damaged block (`backend_tls_ctx_reload_crl`). It
 //! would never reach a CRL that jeton appends behind such a block.
 
+use jeton_core::text::encoding;
+use jeton_core::x509::{Crl, pem};
 use memchr::memmem;
 use x509_cert::der::Decode as _;
 use x509_cert::der::asn1::AnyRef;
 
 use super::block::finish_line;
-use crate::text::encoding;
-use crate::x509::{Crl, pem};
 
 const BEGIN: &[u8] = b"-----BEGIN X509 CRL-----";
 const END: &[u8] = b"-----END X509 CRL-----";
@@ -124,7 +124,7 @@ fn is_binary(bytes: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    const CRL: &str = include_str!("../../../tests/data/crl-version-1.pem");
+    const CRL: &str = include_str!("../../../../../../tests/data/crl-version-1.pem");
 
     fn der() -> Vec<u8> {
         pem::sections(CRL.as_bytes(), pem::CRL).next().unwrap().unwrap().der

@@ -1,7 +1,8 @@
 //! Certificates for a user who has a last day of access.
 
+use jeton_ledger::RegistryChange;
+
 use super::*;
-use crate::ledger::RegistryChange;
 
 #[actix_web::test]
 async fn the_signed_certificate_expires_with_the_access_and_later_requests_spend_nothing() {
@@ -13,7 +14,7 @@ async fn the_signed_certificate_expires_with_the_access_and_later_requests_spend
     let delivery = redeem(&world.nodes[1], &token(1, 2), request(1)).await.unwrap();
     let (_, block) = delivery.profile.text().split_once("<cert>\n").unwrap();
     let certificate =
-        crate::x509::Certificate::parse_pem(block.as_bytes()).next().unwrap().unwrap();
+        jeton_core::x509::Certificate::parse_pem(block.as_bytes()).next().unwrap().unwrap();
     assert!((until.minus(1)..=until).contains(&certificate.not_after()));
     assert_eq!(delivery.valid_until, Some(until));
 

@@ -1,8 +1,9 @@
 //! Renewing lists, and taking them back.
 
+use jeton_ledger::{DownloadRules, DownloadSerial, LedgerError, RevokedDates};
+
 use super::*;
-use crate::ca::RevocationList;
-use crate::ledger::{DownloadRules, DownloadSerial, LedgerError, RevokedDates};
+use crate::certificates::ca::RevocationList;
 
 async fn list_of(node: &Redeemer) -> RevocationList {
     RevocationList::from_pem(&node.issuing().crl().await.unwrap()).unwrap()

@@ -6,18 +6,18 @@ use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio::time::Instant;
-
-use super::NOW;
-use crate::ledger::{
+use jeton_core::token::{UnixSeconds, UserName, VerifiedToken};
+use jeton_ledger::{
     AccessChange, CLOCK_OFFSET_MAX, ClockFault, Command, DeviceSpend, DownloadId, DownloadPage,
     DownloadQuery, DownloadRecord, DownloadRule, DownloadRules, Entry, Grant, Issuance, Ledger,
     LedgerError, LedgerFuture, LedgerStatus, NodeId, Note, RegistryChange, RequestId, Revocation,
     Spend, SpendRefusal, Staleness, Standing, State, StateAt, StateVersion, TimeRange, TokenPage,
     TokenQuery, TokenRecord,
 };
-use crate::token::{UnixSeconds, UserName, VerifiedToken};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::NOW;
 
 /// The committed state, the two issuers' copies of it, and their clocks.
 #[derive(Debug)]

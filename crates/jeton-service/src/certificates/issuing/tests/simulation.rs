@@ -7,6 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds};
+use jeton_ledger::{
+    AccessChange, Command, DownloadId, DownloadRule, DownloadSerial, Issuance, NodeId,
+    PublicKeyHash, State, TokenRecord,
+};
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -14,14 +19,9 @@ use tokio::time::sleep;
 
 use super::replica::{Replica, Replicas};
 use super::{NOW, claims, new_issuer};
-use crate::ca::RevocationList;
-use crate::ca::crl_choice::{CrlChoice, CrlSource, choose};
-use crate::issuing::{Issuer, Issuing, IssuingError, NoPeers};
-use crate::ledger::{
-    AccessChange, Command, DownloadId, DownloadRule, DownloadSerial, Issuance, NodeId,
-    PublicKeyHash, State, TokenRecord,
-};
-use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds};
+use crate::certificates::ca::RevocationList;
+use crate::certificates::ca::crl_choice::{CrlChoice, CrlSource, choose};
+use crate::certificates::issuing::{Issuer, Issuing, IssuingError, NoPeers};
 
 const SEEDS: u64 = 100;
 const STEPS: usize = 50;

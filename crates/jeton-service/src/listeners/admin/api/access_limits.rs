@@ -3,13 +3,13 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::api::access_limits::{AccessEnd, AccessLimits};
-use crate::token::AdminRole;
+use crate::base::api::access_limits::{AccessEnd, AccessLimits};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 
 /// List the blocked users and the last days of access
 ///

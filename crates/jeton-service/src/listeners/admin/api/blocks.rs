@@ -3,6 +3,10 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, UnixSeconds, UserName};
+use jeton_ledger::{
+    AccessChange, Ledger, LedgerError, RegistryChange, RevocationCause, StateVersion,
+};
 use tokio::time::Instant;
 
 use super::body::RequestBody;
@@ -10,17 +14,13 @@ use super::error_responses::BodyErrors;
 use super::fields::Fields;
 use super::users::user_in_path;
 use super::ways_in::{DEFAULT_WAIT, read_selection};
-use crate::admin::access::view::{meant_instead, pki_certificates};
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable, Operator};
-use crate::api::access::{REVOKE_UNLISTED, UserSelection, WayIn, WayInKind};
-use crate::api::revocations::NewRevocation;
-use crate::api::users::{BlockInfo, BlockList, NewBlock};
-use crate::ledger::{
-    AccessChange, Ledger, LedgerError, RegistryChange, RevocationCause, StateVersion,
-};
+use crate::base::api::revocations::NewRevocation;
+use crate::base::api::users::{BlockInfo, BlockList, NewBlock};
+use crate::base::api::ways_in::{REVOKE_UNLISTED, UserSelection, WayIn, WayInKind};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::People;
-use crate::token::{AdminRole, UnixSeconds, UserName};
+use crate::service::ways_in::view::{meant_instead, pki_certificates};
 
 /// Block or unblock a user
 ///

@@ -2,14 +2,14 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::api::node::{NewClockTrust, TrustedClock};
-use crate::token::AdminRole;
+use crate::base::api::node::{NewClockTrust, TrustedClock};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
 
 /// Trust the clock of this machine
 ///

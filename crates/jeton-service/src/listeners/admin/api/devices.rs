@@ -2,16 +2,16 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, UserName};
+use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
 use super::error_responses::{DeviceErrors, DeviceListErrors};
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::api::people::{DeviceInfo, DeviceList, NewLabel};
-use crate::ledger::RegistryChange;
+use crate::base::api::people::{DeviceInfo, DeviceList, NewLabel};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::{Device, ViewScope};
-use crate::token::{AdminRole, UserName};
 
 /// List devices
 ///

@@ -2,13 +2,13 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, Batch, Nonce, UnixSeconds, UserName};
+use jeton_ledger::{DownloadCursor, DownloadQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::{AdminError, AdminListener};
-use crate::api::downloads::DownloadList;
-use crate::ledger::{DownloadCursor, DownloadQuery};
-use crate::token::{AdminRole, Batch, Nonce, UnixSeconds, UserName};
+use crate::base::api::downloads::DownloadList;
+use crate::listeners::admin::{AdminError, AdminListener};
 
 /// List the devices with certificates from jeton
 ///

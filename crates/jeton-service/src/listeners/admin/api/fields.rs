@@ -10,15 +10,15 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use actix_web::{HttpMessage as _, HttpRequest};
+use jeton_core::text::encoding;
+use jeton_core::text::percent::{self, Plus};
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::Value;
 
 use super::body::RequestBody;
-use crate::admin::error::AdminError;
-use crate::admin::request_fault::{Part, RequestFault};
-use crate::text::encoding;
-use crate::text::percent::{self, Plus};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::request_fault::{Part, RequestFault};
 
 /// The most items of one page of a list.
 const LIMIT_MAX: u32 = 1_000;

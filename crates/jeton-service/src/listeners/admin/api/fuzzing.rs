@@ -1,11 +1,12 @@
 //! What must hold for any body of a request: for the fuzzer and its seeds.
 
+use jeton_core::text::plain_text::steers;
+
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::api::cluster::NewMemberChange;
-use crate::api::revocations::NewRevocation;
-use crate::api::tokens::{NewToken, NewTokenUrl};
-use crate::text::plain_text::steers;
+use crate::base::api::cluster::NewMemberChange;
+use crate::base::api::revocations::NewRevocation;
+use crate::base::api::tokens::{NewToken, NewTokenUrl};
+use crate::listeners::admin::error::AdminError;
 
 /// No error can steer a terminal, and a revocation is read as the command line writes it.
 pub fn body(data: &[u8]) {

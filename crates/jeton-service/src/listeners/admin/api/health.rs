@@ -7,8 +7,8 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 
-use crate::admin::AdminError;
-use crate::admin::listener::AdminListener;
+use crate::listeners::admin::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 
 /// Whether jeton is running
 #[utoipa::path(

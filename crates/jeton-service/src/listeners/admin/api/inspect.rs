@@ -2,16 +2,16 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, Purpose, VerifiedToken};
+use jeton_ledger::Platform;
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::admin::listener::client_address;
-use crate::admin::{AdminError, AdminListener};
-use crate::api::inspection::{Forecast, Question, Would};
-use crate::ledger::Platform;
+use crate::base::api::inspection::{Forecast, Question, Would};
+use crate::listeners::admin::listener::client_address;
+use crate::listeners::admin::{AdminError, AdminListener};
 use crate::redeem::{Attempt, Intent};
-use crate::token::{AdminRole, Purpose, VerifiedToken};
 
 /// Report what a download would do, and spend nothing
 ///

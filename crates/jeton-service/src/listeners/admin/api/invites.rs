@@ -2,14 +2,14 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
 
 use super::body::RequestBody;
 use super::error_responses::ChangeErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::api::cluster::{Invite, NewInvite};
-use crate::token::AdminRole;
+use crate::base::api::cluster::{Invite, NewInvite};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
 
 /// Invite one more node
 ///

@@ -2,15 +2,15 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
+use jeton_ledger::AccessChange;
 
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
-use crate::ledger::AccessChange;
-use crate::token::AdminRole;
+use crate::base::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
 
 /// Acknowledge what the ledger has lost
 ///

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use actix_web::web;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::UnixSeconds;
 
-use crate::admin::error::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::api::renewals::RenewalReason;
-use crate::api::tokens::MailReport;
+use crate::base::api::renewals::RenewalReason;
+use crate::base::api::tokens::MailReport;
+use crate::base::share::Language;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 use crate::mail::{Destination, Mailer, RenewalNotice};
 use crate::mint::Minted;
 use crate::people::Device;
-use crate::share::Language;
-use crate::text::mail_address::MailAddress;
-use crate::token::UnixSeconds;
 
 const LOG_TARGET: &str = "jeton::admin::api::mailing";
 

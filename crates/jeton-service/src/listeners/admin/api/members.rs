@@ -6,18 +6,18 @@ use std::fmt;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
+use jeton_ledger::{MemberList, MemberRole, Membership, MembershipError, NodeId};
 
 use super::body::RequestBody;
 use super::error_responses::{ChangeErrors, ReadErrors};
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::admin::request_fault::RequestFault;
-use crate::api::cluster::{
+use crate::base::api::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
-use crate::ledger::{MemberList, MemberRole, Membership, MembershipError, NodeId};
-use crate::token::AdminRole;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::listeners::admin::request_fault::RequestFault;
 
 /// The most nodes in one change.
 const NODES_MAX: usize = 100;

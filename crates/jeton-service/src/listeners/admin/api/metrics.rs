@@ -3,16 +3,16 @@
 
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_core::problem::Level;
+use jeton_core::token::KeyPurpose;
+use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
+use jeton_openvpn::findings::FindingName;
 
-use crate::admin::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::admin::membership::is_reachable;
-use crate::api::servers::{Proof, ServerConfirmation, ServerState};
-use crate::ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
-use crate::metrics::{CONTENT_TYPE, ClusterReadings, MemberReading, Readings};
-use crate::problem::Level;
-use crate::token::KeyPurpose;
-use crate::vpn::findings::FindingName;
+use crate::base::api::servers::{Proof, ServerConfirmation, ServerState};
+use crate::base::metrics::{CONTENT_TYPE, ClusterReadings, MemberReading, Readings};
+use crate::listeners::admin::AdminError;
+use crate::listeners::admin::listener::AdminListener;
+use crate::service::membership::is_reachable;
 
 /// Show the metrics of this node
 ///

@@ -7,6 +7,9 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_core::os::random;
+use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UnixSeconds, UseLimit};
+use jeton_ledger::{LedgerError, Note, Platform};
 use serde_json::Value;
 
 use super::body::RequestBody;
@@ -15,18 +18,15 @@ use super::fields::{Fields, integer};
 use super::mailing::MailRequest;
 use super::records::{store, store_mailing};
 use super::renewals::renewed_device;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
-use crate::admin::request_fault::RequestFault;
-use crate::api::tokens::{MintedToken, NewToken, NewTokenUrl, RecordedToken};
-use crate::ledger::{LedgerError, Note, Platform};
+use crate::base::api::tokens::{MintedToken, NewToken, NewTokenUrl, RecordedToken};
+use crate::base::qr::QrDrawing;
+use crate::base::share::Language;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
+use crate::listeners::admin::request_fault::RequestFault;
 use crate::mint::{Minted, Minter, Order};
-use crate::os::random;
 use crate::people::Device;
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
-use crate::share::Language;
-use crate::text::qr::QrDrawing;
-use crate::token::{AdminRole, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 
 const LOG_TARGET: &str = "jeton::admin::api::mint";
 

@@ -5,13 +5,13 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::header::ContentType;
+use jeton_ledger::StateFilter;
 use utoipa::openapi::OpenApi as Description;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::{Modify, OpenApi};
 
-use crate::activity::EventName;
-use crate::api::error::ErrorBody;
-use crate::ledger::StateFilter;
+use crate::base::activity::EventName;
+use crate::base::api::error::ErrorBody;
 
 /// Returns the description of the API with these operations.
 pub(super) fn describe(operations: Description) -> String {
@@ -49,7 +49,7 @@ struct Api;
 pub(super) async fn show() -> HttpResponse {
     HttpResponse::Ok()
         .content_type(ContentType::json())
-        .body(include_str!("../../../docs/openapi.json"))
+        .body(include_str!("../../../../../../docs/openapi.json"))
 }
 
 /// Adds the security scheme.

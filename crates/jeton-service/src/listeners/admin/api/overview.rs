@@ -2,14 +2,14 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::api::people::Overview;
+use crate::base::api::people::Overview;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 use crate::people::ViewScope;
-use crate::token::AdminRole;
 
 /// Show the service, its VPN servers, its users and all problems
 ///

@@ -6,26 +6,26 @@ use std::sync::Arc;
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{
+    AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, VerifiedToken, VerifyError,
+};
+use jeton_ledger::{
+    DeviceRef, Ledger, LedgerError, Note, RegistryChange, TokenRecord, Unavailable,
+};
 
 use super::body::RequestBody;
 use super::error_responses::RecordErrors;
 use super::fields::Fields;
 use super::renewals::renewed_device;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable, MAILED_TO};
-use crate::api::tokens::{
+use crate::base::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords, RECORDS_MAX,
     RecordRequest, Recorded, RecordedToken,
 };
-use crate::ledger::{
-    DeviceRef, Ledger, LedgerError, Note, RegistryChange, TokenRecord, Unavailable,
-};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO};
 use crate::people::Device;
 use crate::redeem::Refusal;
-use crate::text::mail_address::MailAddress;
-use crate::token::{
-    AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, VerifiedToken, VerifyError,
-};
 
 /// Record links that were minted elsewhere
 ///

@@ -4,20 +4,22 @@ use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
+use jeton_core::token::{AdminRole, UserName};
+use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
 use super::error_responses::{ReminderErrors, RenewalErrors};
 use super::fields::Fields;
 use super::mailing::MailRequest;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::api::renewals::{NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason};
-use crate::api::tokens::MailReport;
-use crate::ledger::RegistryChange;
+use crate::base::api::renewals::{
+    NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason,
+};
+use crate::base::api::tokens::MailReport;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::renewal::{self, NextProfile};
 use crate::people::{Device, People, PeopleError, Person, ViewScope};
 use crate::sign_in::ACCOUNT_PATH;
-use crate::token::{AdminRole, UserName};
 
 /// List the devices that need a new profile
 ///
@@ -118,7 +120,7 @@ async fn mail_reminder(
 impl AdminListener {
     /// Returns the address of the page where users sign in; `None` if no user can, or if this
     /// node does not mint.
-    pub(in crate::admin) fn account_page(&self) -> Option<String> {
+    pub(in crate::listeners::admin) fn account_page(&self) -> Option<String> {
         if !self.sign_in.admits_users() {
             return None;
         }

@@ -3,21 +3,21 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{
+    AdminRole, CLOCK_ALLOWANCE, Lifetime, TokenId, TrustedKey, UnixSeconds, UserName,
+};
+use jeton_ledger::{DownloadRule, Ledger, LedgerError, Revocation, StateFilter, TokenQuery};
 
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, RevokeErrors};
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable};
-use crate::admin::request_fault::RequestFault;
-use crate::api::revocations::{
+use crate::base::api::revocations::{
     EndedDownloads, NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey,
     RevokeToken, RevokeUser,
 };
-use crate::ledger::{DownloadRule, Ledger, LedgerError, Revocation, StateFilter, TokenQuery};
-use crate::token::{
-    AdminRole, CLOCK_ALLOWANCE, Lifetime, TokenId, TrustedKey, UnixSeconds, UserName,
-};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::listeners::admin::request_fault::RequestFault;
 
 /// Up to this many revocations, operators who are not admins can add further ones. Those of users
 /// and batches are kept forever, in memory on every node, at some 100 bytes each.
@@ -221,13 +221,14 @@ async fn revoke_user_with_downloads(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::sync::Arc;
 
-    use crate::ledger::volatile::VolatileLedger;
-    use crate::ledger::{Command, Entry, snapshot};
-    use crate::os::clock::ManualClock;
-    use crate::token::{Batch, KeyId, Nonce};
+    use jeton_core::os::clock::ManualClock;
+    use jeton_core::token::{Batch, KeyId, Nonce};
+    use jeton_ledger::volatile::VolatileLedger;
+    use jeton_ledger::{Command, Entry, snapshot};
+
+    use super::*;
 
     const NOW: UnixSeconds = UnixSeconds::new(1_790_000_000);
     const NONCE: Nonce = Nonce([1; 16]);

@@ -15,12 +15,12 @@ use super::{
     members, metrics, mint, openapi, overview, records, renewals, revocations, servers,
     session_info, staff, state, status, tokens, user_settings, users, ways_in,
 };
-use crate::admin::error::AdminError;
+use crate::listeners::admin::error::AdminError;
 
 /// One entry of the table.
-pub(in crate::admin) struct ApiRoute {
-    pub(in crate::admin) method: Method,
-    pub(in crate::admin) path: &'static str,
+pub(in crate::listeners::admin) struct ApiRoute {
+    pub(in crate::listeners::admin) method: Method,
+    pub(in crate::listeners::admin) path: &'static str,
     handler: fn() -> Route,
 }
 
@@ -28,7 +28,7 @@ pub(in crate::admin) struct ApiRoute {
 macro_rules! routes {
     ($($method:ident $path:literal => $($handler:ident)::+;)*) => {
         /// All routes except the web pages.
-        pub(in crate::admin) static ROUTES: &[ApiRoute] = &[$(ApiRoute {
+        pub(in crate::listeners::admin) static ROUTES: &[ApiRoute] = &[$(ApiRoute {
             method: Method::$method,
             path: $path,
             handler: || web::to($($handler)::+),
@@ -86,11 +86,11 @@ routes! {
 
 /// The API document, as the annotations have it.
 #[cfg_attr(not(test), expect(dead_code, reason = "the program serves the copy in docs/"))]
-pub(in crate::admin) static DOCUMENT: LazyLock<String> =
+pub(in crate::listeners::admin) static DOCUMENT: LazyLock<String> =
     LazyLock::new(|| openapi::describe(Operations::openapi()));
 
 /// Adds the routes to an application. Requests without a route are answered in JSON.
-pub(in crate::admin) fn configure(app: &mut ServiceConfig) {
+pub(in crate::listeners::admin) fn configure(app: &mut ServiceConfig) {
     app.app_data(Data::new(Totals::default()));
     let mut paths: Vec<_> = ROUTES.iter().map(|route| route.path).collect();
     paths.sort_unstable();
@@ -102,7 +102,7 @@ pub(in crate::admin) fn configure(app: &mut ServiceConfig) {
 }
 
 /// Adds only the routes for monitoring systems.
-pub(in crate::admin) fn configure_monitoring(app: &mut ServiceConfig) {
+pub(in crate::listeners::admin) fn configure_monitoring(app: &mut ServiceConfig) {
     for path in ["/metrics", "/healthz", "/readyz"] {
         app.service(resource(path));
     }

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::os::random;
+use jeton_core::token::AdminRole;
+use jeton_ledger::{AccessChange, RegistryChange, RevocationPosition, StateVersion};
 use zeroize::Zeroizing;
 
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, ServerErrors};
 use super::fields::Fields;
-use crate::admin::listener::Changeable;
-use crate::admin::{AdminError, AdminListener};
-use crate::api::servers::{
+use crate::base::api::servers::{
     NewServer, ServerConfirmation, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
 };
-use crate::ledger::{AccessChange, RegistryChange, RevocationPosition, StateVersion};
+use crate::listeners::admin::listener::Changeable;
+use crate::listeners::admin::{AdminError, AdminListener};
 use crate::mint::MintError;
-use crate::os::random;
-use crate::token::AdminRole;
 
 /// Show what is in effect at the VPN servers
 ///

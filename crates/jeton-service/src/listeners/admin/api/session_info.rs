@@ -2,13 +2,13 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Holder};
-use crate::api::node::SessionInfo;
-use crate::token::AdminRole;
+use crate::base::api::node::SessionInfo;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Holder};
 
 /// Show the admin token of this request
 #[utoipa::path(

@@ -2,15 +2,15 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Payload};
+use jeton_core::token::AdminRole;
 
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::AdminListener;
-use crate::api::staff::{KEEP_MAX, STAFF_MAX, StaffList, StaffPlan};
+use crate::base::api::staff::{KEEP_MAX, STAFF_MAX, StaffList, StaffPlan};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::AdminListener;
 use crate::people::staff;
-use crate::token::AdminRole;
 
 /// The most bytes of a list: 200,000 names of the length of a mail address.
 const BODY_MAX: usize = 8 << 20;

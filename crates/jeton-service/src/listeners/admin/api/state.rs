@@ -3,15 +3,15 @@
 
 use actix_web::web::{self, Data, Json};
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_core::text::hex;
+use jeton_core::token::AdminRole;
+use jeton_ledger::raft::encode_backup;
+use jeton_ledger::{StateAt, snapshot};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::{AdminError, AdminListener};
-use crate::api::node::StateHash;
-use crate::ledger::raft::encode_backup;
-use crate::ledger::{StateAt, snapshot};
-use crate::text::hex;
-use crate::token::AdminRole;
+use crate::base::api::node::StateHash;
+use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Show the hash of the state that this node has counted
 ///

@@ -5,8 +5,8 @@ use actix_web::web::{Data, Json};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::admin::{AdminError, AdminListener};
-use crate::api::node::StatusReport;
+use crate::base::api::node::StatusReport;
+use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Show the state of this node and its ledger
 ///

@@ -2,14 +2,14 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, Batch, ProfileKind, UserName};
+use jeton_ledger::{Cursor, ListedToken, StateFilter, TokenQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
 use super::totals::Totals;
-use crate::admin::{AdminError, AdminListener};
-use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
-use crate::ledger::{Cursor, ListedToken, StateFilter, TokenQuery};
-use crate::token::{AdminRole, Batch, ProfileKind, UserName};
+use crate::base::api::tokens::{CountedTokenList, TokenInfo, TokenList};
+use crate::listeners::admin::{AdminError, AdminListener};
 
 /// List links
 ///
@@ -65,7 +65,9 @@ fn read(fields: &mut Fields) -> Result<TokenQuery, AdminError> {
 }
 
 impl TokenInfo {
-    pub(in crate::admin) fn from_listed(ListedToken { token, state }: ListedToken) -> Self {
+    pub(in crate::listeners::admin) fn from_listed(
+        ListedToken { token, state }: ListedToken,
+    ) -> Self {
         let uses_left = token.uses_left();
         let record = token.record;
         Self {

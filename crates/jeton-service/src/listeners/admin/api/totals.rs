@@ -6,10 +6,10 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
+use jeton_ledger::{TokenPage, TokenQuery};
 use tokio::task::yield_now;
 
-use crate::admin::AdminListener;
-use crate::ledger::{TokenPage, TokenQuery};
+use crate::listeners::admin::AdminListener;
 
 /// The most lists whose lengths are kept. A list whose length was dropped is counted again.
 const KEPT_MAX: usize = 64;

@@ -2,19 +2,19 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, NewUserName, UserName};
+use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
 use super::error_responses::SettingErrors;
 use super::fields::Fields;
 use super::users::user_in_path;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable, Operator};
-use crate::api::people::{ChangedUserSettings, NewUserSettings};
-use crate::ledger::RegistryChange;
+use crate::base::api::people::{ChangedUserSettings, NewUserSettings};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::binding::{self, AdoptionError};
 use crate::people::{Device, PeopleError};
 use crate::sign_in::AccountCode;
-use crate::token::{AdminRole, NewUserName, UserName};
 
 /// Change the settings of a user
 ///

@@ -2,20 +2,20 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::text::percent::{self, Plus};
+use jeton_core::token::{AdminRole, NewUserName, UserName};
+use jeton_ledger::ListedToken;
 
 use super::body::RequestBody;
 use super::error_responses::{OneUserErrors, PermitErrors, UserErrors};
 use super::fields::Fields;
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable, Operator};
-use crate::admin::request_fault::RequestFault;
-use crate::api::tokens::TokenInfo;
-use crate::api::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
-use crate::ledger::ListedToken;
+use crate::base::api::tokens::TokenInfo;
+use crate::base::api::users::{Permission, Permitted, UserDetails, UserLinkInfo, UserList};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
+use crate::listeners::admin::request_fault::RequestFault;
 use crate::people::{Device, Person};
 use crate::sign_in::AccountCode;
-use crate::text::percent::{self, Plus};
-use crate::token::{AdminRole, NewUserName, UserName};
 
 /// List users
 ///

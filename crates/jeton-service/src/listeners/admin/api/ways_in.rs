@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
+use jeton_core::token::{AdminRole, UserName};
+use jeton_ledger::{
+    DeviceRef, DownloadRule, LastDay, LastDayState, RegistryChange, RevocationCause,
+};
 use tokio::time::Instant;
 
 use super::body::RequestBody;
 use super::error_responses::AccessErrors;
 use super::fields::Fields;
-use crate::admin::access::view::{AccessView, pki_certificates};
-use crate::admin::error::AdminError;
-use crate::admin::listener::{AdminListener, Changeable, Operator};
-use crate::api::access::{
+use crate::base::api::revocations::NewRevocation;
+use crate::base::api::servers::WAIT_MAX_S;
+use crate::base::api::ways_in::{
     DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccess,
     UserAccessList, UserSelection,
 };
-use crate::api::revocations::NewRevocation;
-use crate::api::servers::WAIT_MAX_S;
-use crate::ledger::{
-    DeviceRef, DownloadRule, LastDay, LastDayState, RegistryChange, RevocationCause,
-};
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::Device;
-use crate::token::{AdminRole, UserName};
+use crate::service::ways_in::view::{AccessView, pki_certificates};
 
 /// How long a request waits for the ways in that are about to close, unless it says otherwise.
 pub(super) const DEFAULT_WAIT: Duration = Duration::from_secs(5);

@@ -4,21 +4,22 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::sync::Arc;
 
+use jeton_core::token::AdminRole;
+use jeton_ledger::{Ledger, LedgerError, Membership, OutcomeUnknown};
+
 use super::{AdminListener, Inviter, Operator};
-use crate::activity::{Event, EventFilter, EventKind};
-use crate::admin::error::AdminError;
-use crate::ledger::{Ledger, LedgerError, Membership, OutcomeUnknown};
-use crate::token::AdminRole;
+use crate::base::activity::{Event, EventFilter, EventKind};
+use crate::listeners::admin::error::AdminError;
 
 /// Precedes the mail address at the end of a change's description.
-pub(in crate::admin) const MAILED_TO: &str = "mailed to ";
+pub(in crate::listeners::admin) const MAILED_TO: &str = "mailed to ";
 
 /// What an operator can change.
 #[derive(Debug)]
-pub(in crate::admin) struct Changeable {
-    pub(in crate::admin) ledger: Arc<dyn Ledger>,
-    pub(in crate::admin) cluster: Arc<dyn Membership>,
-    pub(in crate::admin) inviter: Option<Arc<dyn Inviter>>,
+pub(in crate::listeners::admin) struct Changeable {
+    pub(in crate::listeners::admin) ledger: Arc<dyn Ledger>,
+    pub(in crate::listeners::admin) cluster: Arc<dyn Membership>,
+    pub(in crate::listeners::admin) inviter: Option<Arc<dyn Inviter>>,
 }
 
 impl AdminListener {
@@ -30,7 +31,7 @@ impl AdminListener {
     /// # Errors
     ///
     /// Returns the error of `change`. If the change may have been made, that is recorded.
-    pub(in crate::admin) async fn change<T, Changed, Failed>(
+    pub(in crate::listeners::admin) async fn change<T, Changed, Failed>(
         &self,
         operator: Operator,
         what: String,
@@ -63,7 +64,7 @@ impl AdminListener {
 
     /// Returns at most `max` recent events that a `viewer` may see, newest first. Only admins see
     /// the ids of admin tokens, because an id is what a revocation needs. Viewers see no addresses.
-    pub(in crate::admin) fn recent_events(
+    pub(in crate::listeners::admin) fn recent_events(
         &self,
         viewer: AdminRole,
         max: usize,

@@ -6,21 +6,21 @@ use std::sync::Arc;
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{self, HeaderName};
-
-use super::AdminListener;
-use super::operator::{Holder, Operator, StaleViewer};
-use crate::admin::error::AdminError;
-use crate::admin::request_fault::RequestFault;
-use crate::admin::same_origin::{self, Sender};
-use crate::admin::session::Session;
-use crate::ledger::{LedgerError, TimeRange};
-use crate::net::http_server::{self, TrustedProxies};
-use crate::net::web_security::values;
-use crate::sign_in::OperatorAccount;
-use crate::token::{
+use jeton_core::token::{
     AdminRole, CLOCK_ALLOWANCE, Claims, IpNetwork, Purpose, TimeError, TrustedKeys as _,
     VerifiedToken,
 };
+use jeton_ledger::{LedgerError, TimeRange};
+
+use super::AdminListener;
+use super::operator::{Holder, Operator, StaleViewer};
+use crate::base::net::http_server::{self, TrustedProxies};
+use crate::base::net::web_security::values;
+use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::request_fault::RequestFault;
+use crate::listeners::admin::same_origin::{self, Sender};
+use crate::listeners::admin::session::Session;
+use crate::sign_in::OperatorAccount;
 
 /// The header for tokens of Access Server's API.
 const ACCESS_SERVER_TOKEN: HeaderName = HeaderName::from_static("x-openvpn-as-authtoken");
@@ -31,7 +31,7 @@ const SHORT_LIFETIME_S: u32 = 60;
 
 /// In the data of an application that other machines reach, where metrics need a token, too.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::admin) struct Exposed;
+pub(in crate::listeners::admin) struct Exposed;
 
 /// How current the known revocations have to be.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -44,7 +44,7 @@ enum Knowledge {
 
 /// Why an admin token is not accepted.
 #[derive(Debug)]
-pub(in crate::admin) enum TokenFault {
+pub(in crate::listeners::admin) enum TokenFault {
     /// It is not a token of a trusted key.
     Unverified,
     /// It is a profile token.
@@ -68,7 +68,7 @@ impl AdminListener {
     /// The token is a bearer token or, in a request without `Authorization`, that in the header of
     /// Access Server's API, or that of the session in the cookie. A browser adds the cookie to
     /// requests from any site, so a change with a cookie must come from a page of this listener.
-    pub(in crate::admin) fn enter(
+    pub(in crate::listeners::admin) fn enter(
         &self,
         request: &HttpRequest,
         needed: AdminRole,
@@ -83,7 +83,7 @@ impl AdminListener {
 
     /// Admits a request as [`enter`](Self::enter) does, but not that of a company account. It is for
     /// the changes with which a thief of the provider could keep access, or lock out the admins.
-    pub(in crate::admin) fn enter_with_token(
+    pub(in crate::listeners::admin) fn enter_with_token(
         &self,
         request: &HttpRequest,
         needed: AdminRole,
@@ -102,7 +102,7 @@ impl AdminListener {
     /// A token that was revoked after this node last heard from the others is admitted. After a
     /// restart, a node with others knows its last snapshot until it hears from a majority. Time,
     /// network and key are checked as in [`enter`](Self::enter).
-    pub(in crate::admin) fn enter_to_look(
+    pub(in crate::listeners::admin) fn enter_to_look(
         &self,
         request: &HttpRequest,
     ) -> Result<StaleViewer, AdminError> {
@@ -110,7 +110,7 @@ impl AdminListener {
     }
 
     /// Admits a monitoring system. It needs no token on this machine.
-    pub(in crate::admin) fn enter_to_monitor(
+    pub(in crate::listeners::admin) fn enter_to_monitor(
         &self,
         request: &HttpRequest,
     ) -> Result<(), AdminError> {
@@ -159,7 +159,7 @@ impl AdminListener {
     }
 
     /// Returns the operator for whom the provider has vouched, and a new session.
-    pub(in crate::admin) fn sign_in_account(
+    pub(in crate::listeners::admin) fn sign_in_account(
         &self,
         request: &HttpRequest,
         account: OperatorAccount,
@@ -188,7 +188,7 @@ impl AdminListener {
     /// Verifies and checks an admin token for this request, and returns its operator and a new
     /// session. A session opens nothing by itself, so the last known revocations are enough, as in
     /// [`enter_to_look`](Self::enter_to_look).
-    pub(in crate::admin) fn sign_in(
+    pub(in crate::listeners::admin) fn sign_in(
         &self,
         request: &HttpRequest,
         text: &str,
@@ -286,7 +286,7 @@ impl From<TokenFault> for AdminError {
 /// Returns the address that a request comes from, behind trusted proxies. One through the socket
 /// has none, and comes from this machine; so does one that names no client, as from a command
 /// there.
-pub(in crate::admin) fn client_address(request: &HttpRequest) -> IpAddr {
+pub(in crate::listeners::admin) fn client_address(request: &HttpRequest) -> IpAddr {
     let proxies = request.app_data::<TrustedProxies>();
     let client = proxies.and_then(|proxies| proxies.client(request).ok());
     let peer = || request.peer_addr().map(|peer| peer.ip());

@@ -9,23 +9,23 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use jeton_core::token::{KeyId, UnixSeconds};
+use jeton_ledger::{Ledger, Membership};
+use jeton_openvpn::findings::VpnFinding;
 use zeroize::Zeroizing;
 
-use crate::acme::AcmeStatus;
-use crate::activity::Activity;
-use crate::admin::access::sources::AccessSources;
-use crate::admin::error::NoInvitation;
-use crate::admin::session::Sessions;
-use crate::ledger::{Ledger, Membership};
+use crate::base::activity::Activity;
+use crate::base::metrics::Metrics;
+use crate::certificates::acme::AcmeStatus;
+use crate::enforce::coordinator::Coordinator;
+use crate::listeners::admin::error::NoInvitation;
+use crate::listeners::admin::session::Sessions;
 use crate::mail::Mailer;
-use crate::metrics::Metrics;
 use crate::mint::Minter;
+use crate::people::sources::PeopleSources;
 use crate::redeem::Redeemer;
+use crate::service::ways_in::sources::AccessSources;
 use crate::sign_in::{AccountSources, SignIn, SignInSettings};
-use crate::token::{KeyId, UnixSeconds};
-use crate::vpn::enforce::coordinator::Coordinator;
-use crate::vpn::findings::VpnFinding;
-use crate::vpn::people_sources::PeopleSources;
 
 pub(super) use admission::{Exposed, TokenFault, client_address};
 pub(super) use audit::{Changeable, MAILED_TO};

@@ -4,10 +4,11 @@ use std::fmt::Debug;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use crate::activity::{Activity, Event, EventKind};
-use crate::ledger::Ledger;
+use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
+use jeton_ledger::Ledger;
+
+use crate::base::activity::{Activity, Event, EventKind};
 use crate::redeem::Redeemer;
-use crate::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin
 /// token or the session.
@@ -26,25 +27,25 @@ pub struct Operator {
 
 /// The holder of an admin token, or of a company account.
 #[derive(Clone, Debug)]
-pub(in crate::admin) struct Holder {
-    pub(in crate::admin) name: UserName,
-    pub(in crate::admin) role: AdminRole,
+pub(in crate::listeners::admin) struct Holder {
+    pub(in crate::listeners::admin) name: UserName,
+    pub(in crate::listeners::admin) role: AdminRole,
     /// The first moment at which the token or the session is no longer valid.
-    pub(in crate::admin) expires_at: UnixSeconds,
+    pub(in crate::listeners::admin) expires_at: UnixSeconds,
 }
 
 /// An operator who may see the state of the nodes and nothing else, because this node may not know
 /// the latest revocations. Only `enter_to_look` and `sign_in` create one.
 #[derive(Debug)]
-pub(in crate::admin) struct StaleViewer(pub(super) Operator);
+pub(in crate::listeners::admin) struct StaleViewer(pub(super) Operator);
 
 impl StaleViewer {
-    pub(in crate::admin) const fn holder(&self) -> &Holder {
+    pub(in crate::listeners::admin) const fn holder(&self) -> &Holder {
         self.0.holder()
     }
 
     /// Records an action of the holder.
-    pub(in crate::admin) fn did(&self, what: &str) {
+    pub(in crate::listeners::admin) fn did(&self, what: &str) {
         self.0.did(what);
     }
 }
@@ -56,12 +57,12 @@ impl From<Operator> for StaleViewer {
 }
 
 impl Operator {
-    pub(in crate::admin) const fn holder(&self) -> &Holder {
+    pub(in crate::listeners::admin) const fn holder(&self) -> &Holder {
         &self.holder
     }
 
     /// Returns the key that has signed the admin token; `None` for a company account.
-    pub(in crate::admin) fn key_id(&self) -> Option<KeyId> {
+    pub(in crate::listeners::admin) fn key_id(&self) -> Option<KeyId> {
         Some(self.token.as_ref()?.id().key_id)
     }
 
@@ -74,7 +75,7 @@ impl Operator {
     }
 
     /// Returns the operator for an action on the reserved name of `jeton doctor`.
-    pub(in crate::admin) fn unlisted(self) -> Self {
+    pub(in crate::listeners::admin) fn unlisted(self) -> Self {
         Self { is_listed: false, ..self }
     }
 

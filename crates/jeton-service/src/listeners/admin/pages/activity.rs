@@ -4,6 +4,9 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::profile::DownloadName;
+use jeton_core::text::counted;
+use jeton_core::token::{ProfileKind, UnixSeconds};
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -11,11 +14,9 @@ use super::frame::Frame;
 use super::link::{ACTIVITY, link};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
-use crate::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
-use crate::admin::AdminListener;
-use crate::humanize::{Moment, counted};
-use crate::profile::DownloadName;
-use crate::token::{ProfileKind, UnixSeconds};
+use crate::base::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
+use crate::base::humanize::Moment;
+use crate::listeners::admin::AdminListener;
 
 /// The number of events shown at first.
 const ROWS: usize = 100;

@@ -12,7 +12,7 @@ macro_rules! script {
         (
             concat!("/assets/", $name),
             "text/javascript; charset=utf-8",
-            include_str!(concat!("../../../templates/admin/scripts/", $name)),
+            include_str!(concat!("../../../../templates/admin/scripts/", $name)),
         )
     };
 }
@@ -23,8 +23,8 @@ const ASSETS: &[(&str, &str, &str)] = &[
         "/assets/jeton.css",
         "text/css; charset=utf-8",
         concat!(
-            include_str!("../../../templates/palette.css"),
-            include_str!("../../../templates/admin/admin.css")
+            include_str!("../../../../templates/palette.css"),
+            include_str!("../../../../templates/admin/admin.css")
         ),
     ),
     script!("api.js"),
@@ -39,7 +39,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("settings.js"),
     script!("sign_in.js"),
     script!("times.js"),
-    ("/assets/mark.svg", "image/svg+xml", include_str!("../../../templates/admin/mark.svg")),
+    ("/assets/mark.svg", "image/svg+xml", include_str!("../../../../templates/admin/mark.svg")),
 ];
 
 pub(super) fn configure(app: &mut web::ServiceConfig) {

@@ -6,6 +6,9 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::text::counted;
+use jeton_core::token::{Nonce, UserName};
+use jeton_ledger::DeviceId;
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -15,13 +18,10 @@ use super::link_form::LinkForm;
 use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
 use super::rows::{DeviceRow, LastConnection, ProblemRow, ROWS, is_from_pki};
-use crate::admin::AdminListener;
-use crate::api::people::DeviceState;
-use crate::humanize::counted;
-use crate::ledger::DeviceId;
+use crate::base::api::people::DeviceState;
+use crate::base::share::Language;
+use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People};
-use crate::share::Language;
-use crate::token::{Nonce, UserName};
 
 /// The query. Forms send empty values, which mean the default.
 #[derive(Default, Deserialize)]

@@ -7,8 +7,8 @@ use thiserror::Error;
 
 use super::link::{FIRST, NODES, SIGN_IN, Section, link};
 use super::response::{html, see_other};
-use crate::admin::AdminError;
-use crate::admin::session::SessionError;
+use crate::listeners::admin::AdminError;
+use crate::listeners::admin::session::SessionError;
 
 /// Why a page cannot be shown.
 #[derive(Debug, Error)]

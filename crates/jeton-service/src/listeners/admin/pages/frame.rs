@@ -1,13 +1,13 @@
 //! The header of each page: the section, who is signed in, and until when.
 
 use actix_web::HttpRequest;
+use jeton_core::token::{AdminRole, UnixSeconds};
 
 use super::error::PageError;
 use super::link::{Section, own_address};
-use crate::admin::listener::{Holder, StaleViewer};
-use crate::admin::{AdminError, AdminListener, Sessions};
-use crate::humanize::Moment;
-use crate::token::{AdminRole, UnixSeconds};
+use crate::base::humanize::Moment;
+use crate::listeners::admin::listener::{Holder, StaleViewer};
+use crate::listeners::admin::{AdminError, AdminListener, Sessions};
 
 /// The header of a page, and the permissions of its reader.
 pub(super) struct Frame {

@@ -1,8 +1,8 @@
 //! The addresses of the pages, and links between them.
 
-use crate::text::percent::{self, Plus};
-use crate::token::UserName;
-use crate::token::url::SIGN_IN_PATH;
+use jeton_core::text::percent::{self, Plus};
+use jeton_core::token::UserName;
+use jeton_core::token::url::SIGN_IN_PATH;
 
 /// A page that the header of each page links to.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -1,9 +1,10 @@
 //! What the dialog for a new link offers.
 
-use crate::admin::AdminListener;
-use crate::humanize::KindWords;
-use crate::share::Language;
-use crate::token::{Lifetime, ProfileKind, TrustedKeys as _};
+use jeton_core::token::{Lifetime, ProfileKind, TrustedKeys as _};
+
+use crate::base::humanize::KindWords;
+use crate::base::share::Language;
+use crate::listeners::admin::AdminListener;
 
 /// The choices for a new link.
 pub(super) struct LinkForm {

@@ -5,19 +5,20 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::text::counted;
+use jeton_core::token::KeyId;
+use jeton_ledger::MemberRole;
 
 use super::error::{PageError, sentence};
 use super::frame::Frame;
 use super::link::NODES;
 use super::link_form::Minting;
 use super::response::html;
-use crate::admin::AdminListener;
-use crate::api::cluster::{MemberInfo, Members};
-use crate::api::node::StatusReport;
-use crate::api::servers::{Proof, ServerInfo, ServerState};
-use crate::humanize::{Moment, clock_offset, counted};
-use crate::ledger::MemberRole;
-use crate::token::KeyId;
+use crate::base::api::cluster::{MemberInfo, Members};
+use crate::base::api::node::StatusReport;
+use crate::base::api::servers::{Proof, ServerInfo, ServerState};
+use crate::base::humanize::{Moment, clock_offset};
+use crate::listeners::admin::AdminListener;
 
 #[derive(Template)]
 #[template(path = "admin/nodes.html")]

@@ -4,6 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::token::{UnixSeconds, UserName};
 
 use super::devices::ShownDevices;
 use super::error::PageError;
@@ -13,12 +14,11 @@ use super::link_form::LinkForm;
 use super::response::html;
 use super::rows::ProblemRow;
 use super::users::ShownUsers;
-use crate::admin::AdminListener;
-use crate::api::people::Overview;
-use crate::api::sign_in::SignInOverview;
+use crate::base::api::people::Overview;
+use crate::base::api::sign_in::SignInOverview;
+use crate::base::share::Language;
+use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People};
-use crate::share::Language;
-use crate::token::{UnixSeconds, UserName};
 
 /// The most entries that a card shows.
 const ENTRIES: usize = 5;

@@ -8,16 +8,16 @@ use actix_web::http::header::HOST;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::os::random;
 
 use super::error::{PageError, sentence};
 use super::link::own_address;
 use super::query::parse_query;
 use super::response::{html, see_other};
 use super::sign_in::{SignInProblem, SignInQuery, after_sign_in, form_page};
-use crate::admin::AdminListener;
-use crate::admin::listener::{Exposed, client_address};
-use crate::net::web_security::set_cookie;
-use crate::os::random;
+use crate::base::net::web_security::set_cookie;
+use crate::listeners::admin::AdminListener;
+use crate::listeners::admin::listener::{Exposed, client_address};
 use crate::sign_in::{
     AccountCode, Callback, SignInAttempt, SignInRefusal, SignInTarget, operator_callback,
 };

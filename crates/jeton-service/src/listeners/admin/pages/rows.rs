@@ -1,14 +1,15 @@
 //! Users, devices and problems, worded for the reader of a page.
 
+use jeton_core::problem::{Level, Problem};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_ledger::ProfileChange;
+
 use super::frame::Frame;
-use crate::admin::AdminListener;
-use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
-use crate::api::users::ProfileReadiness;
-use crate::humanize::Moment;
-use crate::ledger::ProfileChange;
+use crate::base::api::people::{DeviceSource, DeviceState, ProblemInfo};
+use crate::base::api::users::ProfileReadiness;
+use crate::base::humanize::Moment;
+use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People, Person, Sighting};
-use crate::problem::{Level, Problem};
-use crate::token::{ProfileKind, UnixSeconds, UserName};
 
 /// The most rows of a table on one page.
 pub(super) const ROWS: usize = 100;

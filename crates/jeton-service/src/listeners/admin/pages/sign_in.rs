@@ -10,21 +10,21 @@ use actix_web::http::header::{HeaderName, HeaderValue};
 use actix_web::web::{Data, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::os::random;
+use jeton_core::token::pasted;
+use jeton_core::token::{TimeError, UnixSeconds};
 use serde::Deserialize;
 
 use super::error::PageError;
 use super::link::{FIRST, PROVIDER, SIGN_IN, link, own_address};
 use super::query::parse_query;
 use super::response::{html, see_other};
-use crate::admin::listener::TokenFault;
-use crate::admin::same_origin::{self, Sender};
-use crate::admin::{AdminError, AdminListener};
-use crate::humanize::Moment;
-use crate::net::http_server::body::read_form;
-use crate::net::web_security::set_cookie;
-use crate::os::random;
-use crate::token::pasted;
-use crate::token::{TimeError, UnixSeconds};
+use crate::base::humanize::Moment;
+use crate::base::net::http_server::body::read_form;
+use crate::base::net::web_security::set_cookie;
+use crate::listeners::admin::listener::TokenFault;
+use crate::listeners::admin::same_origin::{self, Sender};
+use crate::listeners::admin::{AdminError, AdminListener};
 
 /// The fragment of redirects. Without one, a browser keeps the fragment of the address that was
 /// redirected, which may be a token.

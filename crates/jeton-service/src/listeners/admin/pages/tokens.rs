@@ -4,6 +4,9 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::text::counted;
+use jeton_core::token::{Batch, ProfileKind, UserName};
+use jeton_ledger::{StateFilter, TokenPage, TokenQuery, TokenState};
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -11,11 +14,8 @@ use super::frame::Frame;
 use super::link::{DEVICES, TOKENS, link};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
-use crate::admin::AdminListener;
-use crate::api::tokens::TokenInfo;
-use crate::humanize::counted;
-use crate::ledger::{StateFilter, TokenPage, TokenQuery, TokenState};
-use crate::token::{Batch, ProfileKind, UserName};
+use crate::base::api::tokens::TokenInfo;
+use crate::listeners::admin::AdminListener;
 
 /// The most links that are counted.
 const COUNTED_MAX: usize = 10_000;

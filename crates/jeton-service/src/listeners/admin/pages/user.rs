@@ -4,6 +4,8 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::token::UserName;
+use jeton_ledger::{LastDayState, StateFilter, TokenQuery};
 
 use super::error::PageError;
 use super::frame::Frame;
@@ -11,13 +13,11 @@ use super::link::{ACTIVITY, DEVICES, Section, TOKENS, USERS, link, user_at};
 use super::link_form::LinkForm;
 use super::response::html;
 use super::rows::{DeviceRow, LastConnection, ProblemRow, ROWS, UserRow};
-use crate::admin::AdminError;
-use crate::admin::AdminListener;
-use crate::api::tokens::TokenInfo;
-use crate::ledger::{LastDayState, StateFilter, TokenQuery};
-use crate::share::Language;
+use crate::base::api::tokens::TokenInfo;
+use crate::base::share::Language;
+use crate::listeners::admin::AdminError;
+use crate::listeners::admin::AdminListener;
 use crate::sign_in::AccountCode;
-use crate::token::UserName;
 
 #[derive(Template)]
 #[template(path = "admin/user.html")]

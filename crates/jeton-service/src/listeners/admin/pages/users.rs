@@ -6,6 +6,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::text::counted;
 use serde::Deserialize;
 
 use super::error::PageError;
@@ -15,10 +16,9 @@ use super::link_form::LinkForm;
 use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
 use super::rows::{LastConnection, ProblemRow, ROWS, UserRow};
-use crate::admin::AdminListener;
-use crate::humanize::counted;
+use crate::base::share::Language;
+use crate::listeners::admin::AdminListener;
 use crate::people::{People, Person};
-use crate::share::Language;
 
 /// How long a user must not have been seen to count as idle.
 const IDLE_S: u64 = 90 * 86_400;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use jeton_ledger::LedgerError;
+
 use super::*;
-use crate::admin::api::ROUTES;
-use crate::admin::listener::Changeable;
-use crate::ledger::LedgerError;
+use crate::listeners::admin::api::ROUTES;
+use crate::listeners::admin::listener::Changeable;
 
 #[actix_web::test]
 async fn admits_only_an_admin_token_that_is_valid_now() {

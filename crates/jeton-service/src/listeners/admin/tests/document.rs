@@ -5,15 +5,17 @@ use std::fs;
 use std::path::Path;
 
 use actix_web::http::StatusCode;
+use jeton_core::profile::UseNumber;
+use jeton_core::text::plain_text::STEERING;
+use jeton_core::token::{
+    AdminRole, Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName,
+};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use super::{admin, minting_world};
-use crate::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
-use crate::admin::api::{DOCUMENT, ROUTES};
-use crate::profile::UseNumber;
-use crate::text::plain_text::STEERING;
-use crate::token::{AdminRole, Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use crate::base::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
+use crate::listeners::admin::api::{DOCUMENT, ROUTES};
 
 fn document() -> Value {
     serde_json::from_str(&DOCUMENT).unwrap()

@@ -1,7 +1,8 @@
 //! The list of downloads with certificates.
 
+use jeton_ledger::{DownloadId, DownloadRule};
+
 use super::*;
-use crate::ledger::{DownloadId, DownloadRule};
 
 /// Returns a world with three downloads of alice and two of bob, of which one was ended.
 async fn world_with_five_downloads() -> World {

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use jeton_ledger::Note;
+
 use super::*;
-use crate::ledger::Note;
 
 /// Returns a world with five tokens of alice and a revoked one of bob.
 async fn world_with_six_tokens() -> World {

@@ -8,23 +8,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
+use jeton_core::token::AdminRole;
+use jeton_ledger::{
+    self, MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
+    OutcomeUnknown,
+};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use zeroize::Zeroizing;
 
 use super::{World, admin, world};
-use crate::activity::EventKind;
-use crate::admin::{Inviter, NoInvitation, Operator};
-use crate::ledger::{
-    self, MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
-    OutcomeUnknown,
-};
-use crate::token::AdminRole;
+use crate::base::activity::EventKind;
+use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 
 /// Two nodes that carry out every change, except that demoting fails, the outcome of a removal is
 /// unknown, and a replacement waits for `proceed`.
 #[derive(Debug, Default)]
-pub(in crate::admin) struct TwoNodes {
+pub(in crate::listeners::admin) struct TwoNodes {
     done: Mutex<Vec<String>>,
     proceed: Notify,
     /// Whether the second is listed as a voter until the members are confirmed.

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::admin::listener::Exposed;
-use crate::api::enforcement::ConnectionReport;
-use crate::vpn::people_sources::PeopleSummary;
+use crate::base::api::enforcement::ConnectionReport;
+use crate::listeners::admin::listener::Exposed;
+use crate::people::sources::PeopleSummary;
 
 /// Returns the names of all metrics in a text. The parts of a histogram have one name.
 fn metric_names(text: &str) -> BTreeSet<&str> {
@@ -52,9 +52,9 @@ async fn metrics_are_open_documented_and_free_of_personal_data() {
     // A line `# TYPE` names a counter without its `_total`.
     let samples: Vec<_> = text.lines().filter(|line| !line.starts_with('#')).collect();
     let samples = samples.join("\n");
-    let documented = metric_names(include_str!("../../../docs/reference/metrics.md"));
+    let documented = metric_names(include_str!("../../../../../../docs/reference/metrics.md"));
     assert_eq!(documented, metric_names(&samples));
-    let in_dashboard = metric_names(include_str!("../../../docs/grafana.json"));
+    let in_dashboard = metric_names(include_str!("../../../../../../docs/grafana.json"));
     assert_eq!(in_dashboard.difference(&documented).count(), 0, "{in_dashboard:?}");
     assert!(in_dashboard.len() > 8, "{in_dashboard:?}");
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use jeton_ledger::{LedgerError, Unavailable};
+
 use super::*;
-use crate::ledger::{LedgerError, Unavailable};
 
 async fn mint(world: &World, request: Value) -> (StatusCode, Value) {
     world.post("/api/v1/tokens", &admin(AdminRole::Operator), request).await

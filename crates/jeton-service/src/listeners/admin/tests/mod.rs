@@ -17,23 +17,24 @@ use std::sync::Arc;
 
 use actix_web::http::{Method, StatusCode};
 use actix_web::{App, test};
-use serde_json::{Value, json};
-
-use super::{AdminListener, ServedCertificate, configure};
-use crate::cache::CacheSizes;
-use crate::keyring::Keyring;
-use crate::ledger::volatile::VolatileLedger;
-use crate::ledger::{
-    Issuance, Ledger as _, NodeId, PublicKeyHash, RequestId, Revocation, TokenRecord,
-};
-use crate::mint::Minter;
-use crate::os::clock::ManualClock;
-use crate::profile::fake::FakeProfiles;
-use crate::redeem::Redeemer;
-use crate::token::{
+use jeton_core::keyring::Keyring;
+use jeton_core::os::clock::ManualClock;
+use jeton_core::token::{
     AdminRole, Batch, Claims, KeyId, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey,
     TokenId, TrustedKey, UnixSeconds, UseLimit, UserName, sign,
 };
+use jeton_ledger::volatile::VolatileLedger;
+use jeton_ledger::{
+    Issuance, Ledger as _, NodeId, PublicKeyHash, RequestId, Revocation, TokenRecord,
+};
+use serde_json::{Value, json};
+
+use crate::listeners::admin::{AdminListener, configure};
+use crate::mint::Minter;
+use crate::redeem::Redeemer;
+use crate::redeem::cache::CacheSizes;
+use crate::redeem::fake_profiles::FakeProfiles;
+use crate::service::ServedCertificate;
 
 pub(super) const NOW: u64 = 1_790_000_000;
 
@@ -54,9 +55,13 @@ impl ServedCertificate for ValidUntil2100 {
         false
     }
 
-    fn renewal(&self) -> Option<crate::acme::AcmeStatus> {
+    fn renewal(&self) -> Option<crate::certificates::acme::AcmeStatus> {
         let next_attempt = UnixSeconds::new(4_000_000_000);
-        Some(crate::acme::AcmeStatus { has_certificate: true, next_attempt, last_error: None })
+        Some(crate::certificates::acme::AcmeStatus {
+            has_certificate: true,
+            next_attempt,
+            last_error: None,
+        })
     }
 }
 
@@ -165,7 +170,7 @@ impl World {
             ..claims(Purpose::Profile(ProfileKind::UserLocked))
         };
         let mut request_id = [0; 16];
-        crate::os::random::fill(&mut request_id).unwrap();
+        jeton_core::os::random::fill(&mut request_id).unwrap();
         let issuance = Issuance {
             token: TokenRecord {
                 token: TokenId { key_id: KeyId([1; 4]), nonce: claims.nonce },

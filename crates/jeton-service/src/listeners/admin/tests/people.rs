@@ -1,7 +1,8 @@
 //! Users, their settings and their devices.
 
+use jeton_ledger::{DeviceRef, Ledger as _, Note, PkiDevice, RegistryChange};
+
 use super::*;
-use crate::ledger::{DeviceRef, Ledger as _, Note, PkiDevice, RegistryChange};
 
 /// Makes the ledger know a certificate of the PKI.
 pub(super) async fn add_pki_device(world: &World, user: &str, serial: &str) {

@@ -1,8 +1,9 @@
 //! Users, inspected tokens, the state hash and the activity.
 
+use jeton_core::token::{KeyId, TokenId};
+
 use super::*;
-use crate::activity::{Event, EventKind, Reason, TokenSeen};
-use crate::token::{KeyId, TokenId};
+use crate::base::activity::{Event, EventKind, Reason, TokenSeen};
 
 #[actix_web::test]
 async fn users_have_their_permission() {

@@ -1,7 +1,8 @@
 //! Revocations.
 
+use jeton_ledger::{LedgerError, Note, OutcomeUnknown, TokenQuery, TokenRecord};
+
 use super::*;
-use crate::ledger::{LedgerError, Note, OutcomeUnknown, TokenQuery, TokenRecord};
 
 /// A script that uses the wrong time zone must not bring a token back.
 #[actix_web::test]

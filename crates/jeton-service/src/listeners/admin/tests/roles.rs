@@ -2,7 +2,7 @@
 
 use super::people::add_pki_device;
 use super::*;
-use crate::admin::api::ROUTES;
+use crate::listeners::admin::api::ROUTES;
 
 /// Returns `true` if a URI matches a route.
 fn matches_route(uri: &str, route: &str) -> bool {

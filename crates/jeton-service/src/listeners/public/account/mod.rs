@@ -18,6 +18,7 @@ use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Query;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_ledger::Note;
 use serde::Deserialize;
 
 use self::pages::AccountPages;
@@ -25,9 +26,8 @@ use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::route::Route;
 use super::{intent, response};
-use crate::ledger::Note;
-use crate::net::http_server::body::read_form;
-use crate::net::web_security::set_cookie;
+use crate::base::net::http_server::body::read_form;
+use crate::base::net::web_security::set_cookie;
 use crate::sign_in::{
     AccountAnswer, AccountChange, AccountRequest, Callback, SessionText, SignIn, SignInAttempt,
     SignInRefusal, SignInTarget,

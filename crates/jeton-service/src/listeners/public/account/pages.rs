@@ -3,18 +3,18 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::Note;
 
-use crate::ledger::Note;
-use crate::net::web_security::set_cookie;
-use crate::public::listener::PublicListener;
-use crate::public::notice::Notice;
-use crate::public::page::Site;
-use crate::public::route::Route;
-use crate::share::{Html, Language};
+use crate::base::net::web_security::set_cookie;
+use crate::base::share::{Html, Language};
+use crate::listeners::public::listener::PublicListener;
+use crate::listeners::public::notice::Notice;
+use crate::listeners::public::page::Site;
+use crate::listeners::public::route::Route;
 use crate::sign_in::{
     AccountCode, AccountView, NameObstacle, OwnDevice, SessionText, SignInRefusal,
 };
-use crate::token::UnixSeconds;
 
 /// The pages for one request.
 pub(super) struct AccountPages<'a> {

@@ -5,12 +5,12 @@ use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use jeton_core::keyring::Keyring;
+use jeton_core::token::url::REST_PATH as R;
 use socket2::{Domain, Socket, Type};
 
 use super::fixture::{Fixture, limits, link, profile_of, request};
-use crate::keyring::Keyring;
-use crate::public::PublicLimits;
-use crate::token::url::REST_PATH as R;
+use crate::listeners::public::PublicLimits;
 
 #[test]
 fn rejects_a_get_with_a_body_and_closes_the_connection() {

@@ -9,27 +9,27 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use jeton_core::keyring::Keyring;
+use jeton_core::os::clock::ManualClock;
+use jeton_core::profile::{Profile, ProfileError, ProfileSource};
+use jeton_core::token::url::{PublicUrl, REST_PATH};
+use jeton_core::token::{
+    AdminRole, Batch, Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, Token,
+    TrustedKey, UnixSeconds, UseLimit, UserName, sign,
+};
+use jeton_ledger::RequestId;
+use jeton_ledger::volatile::VolatileLedger;
 use rustls::ServerConfig;
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
-use crate::activity::Activity;
-use crate::cache::CacheSizes;
-use crate::keyring::Keyring;
-use crate::ledger::RequestId;
-use crate::ledger::volatile::VolatileLedger;
-use crate::metrics::Metrics;
-use crate::os::clock::ManualClock;
-use crate::profile::{Profile, ProfileError, ProfileSource};
-use crate::public::{
+use crate::base::activity::Activity;
+use crate::base::metrics::Metrics;
+use crate::listeners::public::{
     PublicLimits, PublicListener, Rate, RedemptionLog, RequestIds, TrustedProxies, run,
 };
 use crate::redeem::Redeemer;
-use crate::token::url::{PublicUrl, REST_PATH};
-use crate::token::{
-    AdminRole, Batch, Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, Token,
-    TrustedKey, UnixSeconds, UseLimit, UserName, sign,
-};
+use crate::redeem::cache::CacheSizes;
 
 pub(super) const NOW: UnixSeconds = UnixSeconds::new(1_800_000_000);
 

@@ -6,14 +6,14 @@ use std::sync::{Arc, Mutex};
 use actix_web::http::Method;
 use actix_web::test::{TestRequest, call_service, init_service, read_body};
 use actix_web::{App, rt};
+use jeton_core::token::url::REST_PATH as R;
+use jeton_ledger::{LedgerError, RequestId};
 use tracing_subscriber::fmt::MakeWriter;
 
 use super::fixture::{Fixture, NOW, SECRET_LINE, limits, link};
-use crate::activity::EventLine;
-use crate::ledger::{LedgerError, RequestId};
-use crate::metrics::Readings;
-use crate::public::{TrustedProxies, configure, request_id};
-use crate::token::url::REST_PATH as R;
+use crate::base::activity::EventLine;
+use crate::base::metrics::Readings;
+use crate::listeners::public::{TrustedProxies, configure, request_id};
 
 /// Collects log lines.
 #[derive(Clone, Default)]

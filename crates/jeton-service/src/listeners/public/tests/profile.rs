@@ -4,9 +4,10 @@ use std::io::Write as _;
 use std::sync::Barrier;
 use std::thread;
 
+use jeton_core::token::url::REST_PATH as R;
+use jeton_core::token::{Claims, UserName};
+
 use super::fixture::{Fixture, link, profile_of, read_response, request};
-use crate::token::url::REST_PATH as R;
-use crate::token::{Claims, UserName};
 
 const SECURITY_HEADERS: [(&str, &str); 4] = [
     ("cache-control", "no-store"),

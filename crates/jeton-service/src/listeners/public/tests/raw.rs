@@ -4,8 +4,9 @@
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::Shutdown;
 
+use jeton_core::token::Token;
+
 use super::fixture::{Fixture, SECRET_LINE, Server};
-use crate::token::Token;
 
 /// The bytes of a request, with `{get}` for `GET` and the target of the profile, `{link}` for that
 /// target, `{share}` for the one of the share page, `{token}` for the token, and `{head}` for the

@@ -2,11 +2,12 @@
 
 use std::num::NonZeroU32;
 
+use jeton_core::token::url::REST_PATH as R;
+use jeton_core::token::{Claims, Lifetime, ProfileKind, Purpose, Token, UserName};
+use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Revocation, Unavailable};
+
 use super::fixture::{Fixture, NOW, Response, limits, link, wait_for};
-use crate::ledger::{Ledger, LedgerError, OutcomeUnknown, Revocation, Unavailable};
-use crate::public::{PublicLimits, Rate, TrustedProxies};
-use crate::token::url::REST_PATH as R;
-use crate::token::{Claims, Lifetime, ProfileKind, Purpose, Token, UserName};
+use crate::listeners::public::{PublicLimits, Rate, TrustedProxies};
 
 fn xml(kind: &str, message: &str) -> String {
     format!(
@@ -105,7 +106,7 @@ fn refuses_a_known_nonce_with_other_claims() {
     let claims = fixture.claims(2);
     let server = fixture.open();
     assert_eq!(server.get(&link(&fixture.sign(&claims))).status, 200);
-    let twin = Claims { uses: crate::token::UseLimit::Limited(NonZeroU32::MAX), ..claims };
+    let twin = Claims { uses: jeton_core::token::UseLimit::Limited(NonZeroU32::MAX), ..claims };
     let response = server.get(&link(&fixture.sign(&twin)));
     assert_eq!(response.status, 410);
     assert!(response.body.contains("no longer valid"), "{}", response.body);
@@ -183,8 +184,8 @@ fn responses_do_not_reveal_why_a_token_was_not_verified() {
     let nonsense = server.get(&format!("{R}?token=nonsense"));
     assert_refused(&nonsense, 404, "Not Found", "AUTH ERROR: token not found");
     let unknown_key = {
-        let key = crate::token::SigningKey::from_seed(&[9; 32]);
-        crate::token::sign(&fixture.claims(1), &key).unwrap()
+        let key = jeton_core::token::SigningKey::from_seed(&[9; 32]);
+        jeton_core::token::sign(&fixture.claims(1), &key).unwrap()
     };
     let mut broken = text.to_owned();
     // In the middle of the signature.

@@ -1,10 +1,11 @@
 //! The share page: viewing it spends nothing, its button delivers the profile.
 
+use jeton_core::token::url::REST_PATH;
+use jeton_core::token::{Claims, Lifetime, ProfileKind, Purpose, Token, UserName};
+use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Revocation, Unavailable};
+
 use super::fixture::{Fixture, NOW, PUBLIC_URL, Response, Server, limits, profile_of, wait_for};
-use crate::ledger::{Ledger, LedgerError, OutcomeUnknown, Revocation, Unavailable};
-use crate::public::{PublicLimits, Rate};
-use crate::token::url::REST_PATH;
-use crate::token::{Claims, Lifetime, ProfileKind, Purpose, Token, UserName};
+use crate::listeners::public::{PublicLimits, Rate};
 
 const BROWSER: &str = "Accept: text/html,application/xhtml+xml,*/*;q=0.8";
 
@@ -488,8 +489,8 @@ fn other_spellings_give_one_page_and_spend_nothing() {
     assert_eq!(nonsense.status, 404);
     assert!(nonsense.body.contains("<h1>Link not found</h1>"), "{}", nonsense.body);
     let unknown_key = {
-        let key = crate::token::SigningKey::from_seed(&[9; 32]);
-        crate::token::sign(&fixture.claims(1), &key).unwrap()
+        let key = jeton_core::token::SigningKey::from_seed(&[9; 32]);
+        jeton_core::token::sign(&fixture.claims(1), &key).unwrap()
     };
     for link in [
         "/t/".to_owned(),

@@ -1,8 +1,9 @@
 //! A token has one spelling. Every other one spends nothing and delivers nothing.
 
+use jeton_core::token::Token;
+use jeton_core::token::url::REST_PATH as R;
+
 use super::fixture::{Fixture, link, profile_of};
-use crate::token::Token;
-use crate::token::url::REST_PATH as R;
 
 fn tampered_first(text: &str) -> String {
     let (first, rest) = text.split_at(1);

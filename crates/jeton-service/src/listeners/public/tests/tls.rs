@@ -9,6 +9,8 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use jeton_core::os::clock::ManualClock;
+use jeton_core::token::UnixSeconds;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;
 use rustls::version::{TLS12, TLS13};
@@ -19,10 +21,8 @@ use rustls::{
 use tempfile::TempDir;
 
 use super::fixture::{Fixture, read_response, request};
-use crate::metrics::Readings;
-use crate::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
-use crate::os::clock::ManualClock;
-use crate::token::UnixSeconds;
+use crate::base::metrics::Readings;
+use crate::base::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
 
 /// 1 January 2030.
 const YEAR_2030: UnixSeconds = UnixSeconds::new(1_893_456_000);

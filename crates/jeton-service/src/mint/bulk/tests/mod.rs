@@ -5,17 +5,17 @@ mod workbooks;
 
 use std::path::Path;
 
+use jeton::cli::terminal::table::{Column, Table};
+use jeton_core::text::plain_text::error_chain;
+use jeton_core::token::{NewUserName, ProfileKind, UseLimit};
 use proptest::prelude::*;
 
 use super::orders_csv::{Orders, parse, read};
 use super::*;
-use crate::cli::terminal::table::{Column, Table};
 use crate::mint::Order;
 use crate::mint::order_check::OrderCheck;
 use crate::mint::permission::Permissions;
-use crate::mint::tests::{minter, order};
-use crate::text::plain_text::error_chain;
-use crate::token::{NewUserName, ProfileKind, UseLimit};
+use crate::mint::samples::{minter, order};
 
 const NOW: UnixSeconds = UnixSeconds::new(1_795_435_200);
 

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{self, BufReader, Cursor, Read as _};
 
+use jeton_core::os::input;
 use quick_xml::Reader;
 use quick_xml::events::Event;
 use zip::ZipArchive;
 
 use crate::mint::bulk::table_error::{LEN_MAX, TableError, excerpt};
-use crate::os::input;
 
 /// The most files in a workbook. One with a hundred sheets has some hundred.
 pub(super) const PARTS_MAX: usize = 2_000;

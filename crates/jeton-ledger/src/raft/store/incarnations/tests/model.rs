@@ -18,11 +18,11 @@ use std::time::Instant;
 use openraft::vote::RaftLeaderId as _;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
-use crate::ledger::NodeId;
-use crate::ledger::log::{Disk, DiskFile};
-use crate::ledger::raft::store::incarnations::Inner;
-use crate::ledger::raft::store::{Acknowledged, History, Incarnations, PeerRecord, Verdict};
-use crate::ledger::raft::types::{LogId, Vote};
+use crate::NodeId;
+use crate::log::{Disk, DiskFile};
+use crate::raft::store::incarnations::Inner;
+use crate::raft::store::{Acknowledged, History, Incarnations, PeerRecord, Verdict};
+use crate::raft::types::{LogId, Vote};
 
 /// What each node calls the other.
 const PEER: NodeId = NodeId(1);

@@ -1,7 +1,8 @@
 //! The page of devices.
 
+use jeton_ledger::DownloadRule;
+
 use super::*;
-use crate::ledger::DownloadRule;
 
 /// Returns a world with two devices of alice, of which one expires soon, and a revoked one of bob.
 async fn world_with_devices() -> World {

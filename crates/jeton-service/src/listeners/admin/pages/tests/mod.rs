@@ -14,19 +14,19 @@ use actix_web::dev::ServiceResponse;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::http::{Method, StatusCode};
 use actix_web::{App, test};
-
-use super::response::POLICY;
-use crate::activity::{Event, EventKind};
-use crate::admin::configure;
-use crate::admin::tests::{NOW, World, admin, claims, minting_world, token, world};
-use crate::keyring::Keyring;
-use crate::ledger::{Ledger as _, Note, Revocation, TokenQuery, TokenRecord};
-use crate::mint::tests::minter;
-use crate::net::web_security::security_headers;
-use crate::token::{
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{
     AdminRole, Batch, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit,
     UserName,
 };
+use jeton_ledger::{Ledger as _, Note, Revocation, TokenQuery, TokenRecord};
+
+use super::response::POLICY;
+use crate::base::activity::{Event, EventKind};
+use crate::base::net::web_security::security_headers;
+use crate::listeners::admin::configure;
+use crate::listeners::admin::tests::{NOW, World, admin, claims, minting_world, token, world};
+use crate::mint::samples::minter;
 
 const HOST: &str = "127.0.0.1:8444";
 

@@ -1,8 +1,9 @@
 //! The overview, the list of users, and the page of a user.
 
+use jeton_core::profile::UseNumber;
+
 use super::*;
-use crate::activity::TokenSeen;
-use crate::profile::UseNumber;
+use crate::base::activity::TokenSeen;
 
 #[actix_web::test]
 async fn the_overview_shows_invited_users_and_expiring_devices() {

@@ -86,7 +86,7 @@ async fn the_nodes_page_shows_members_and_alarms() {
 
 #[actix_web::test]
 async fn the_nodes_page_shows_faults_and_warnings_about_the_vpn_server() {
-    use crate::vpn::findings::{FindingName, VpnFinding};
+    use jeton_openvpn::findings::{FindingName, VpnFinding};
     let world = world();
     let warning = VpnFinding::warning(FindingName::PortDiffers, "<port>", "mend it");
     let fault = VpnFinding::fault(FindingName::CrlExpired, "too old", "renew it");
