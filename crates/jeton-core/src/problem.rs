@@ -12,7 +12,7 @@ use crate::text::plain_text::one_line;
 
 /// How bad a problem is. Faults sort first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Level {
+pub enum Level {
     /// Something does not work, or is unsafe. A check that finds a fault fails.
     Fault,
     /// Something probably fails, fails for single users, or will fail soon.
@@ -21,21 +21,21 @@ pub(crate) enum Level {
 
 impl Level {
     /// Returns the word that the API and the printed remarks use.
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Fault => "fault",
             Self::Warning => "warning",
         }
     }
 
-    pub(crate) fn parse(word: &str) -> Option<Self> {
+    pub fn parse(word: &str) -> Option<Self> {
         [Self::Fault, Self::Warning].into_iter().find(|level| level.as_str() == word)
     }
 }
 
 /// What a problem is about.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Topic {
+pub enum Topic {
     /// A setting of `jeton.toml`, such as `ledger.dir`.
     Setting(&'static str),
     /// A section of `jeton.toml`, such as `mail`.
@@ -56,53 +56,53 @@ impl fmt::Display for Topic {
 
 /// A fault or a warning. It holds no secret.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Problem {
+pub struct Problem {
     /// The name under which the troubleshooting guide explains the problem.
-    pub(crate) name: Option<&'static str>,
-    pub(crate) level: Level,
-    pub(crate) subject: Option<Topic>,
+    pub name: Option<&'static str>,
+    pub level: Level,
+    pub subject: Option<Topic>,
     /// What is wrong: lower case, no period.
-    pub(crate) cause: String,
+    pub cause: String,
     /// What to do about it.
-    pub(crate) remedy: Option<String>,
+    pub remedy: Option<String>,
 }
 
 impl Problem {
-    pub(crate) fn new(level: Level, cause: impl Into<String>) -> Self {
+    pub fn new(level: Level, cause: impl Into<String>) -> Self {
         Self { name: None, level, subject: None, cause: cause.into(), remedy: None }
     }
 
-    pub(crate) fn fault(cause: impl Into<String>) -> Self {
+    pub fn fault(cause: impl Into<String>) -> Self {
         Self::new(Level::Fault, cause)
     }
 
-    pub(crate) fn warning(cause: impl Into<String>) -> Self {
+    pub fn warning(cause: impl Into<String>) -> Self {
         Self::new(Level::Warning, cause)
     }
 
     /// Takes the error of `failure` as the cause, and its hint as the remedy.
-    pub(crate) fn from_failure(level: Level, failure: &Failure) -> Self {
+    pub fn from_failure(level: Level, failure: &Failure) -> Self {
         Self::new(level, failure.reason()).with_remedy(failure.hint())
     }
 
-    pub(crate) fn with_remedy(self, remedy: impl Into<String>) -> Self {
+    pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
         Self { remedy: Some(remedy.into()), ..self }
     }
 
-    pub(crate) fn about(self, subject: Topic) -> Self {
+    pub fn about(self, subject: Topic) -> Self {
         Self { subject: Some(subject), ..self }
     }
 
-    pub(crate) fn about_setting(self, name: &'static str) -> Self {
+    pub fn about_setting(self, name: &'static str) -> Self {
         self.about(Topic::Setting(name))
     }
 
-    pub(crate) fn is_fault(&self) -> bool {
+    pub fn is_fault(&self) -> bool {
         self.level == Level::Fault
     }
 
     /// Returns the text for a terminal: `warning: CAUSE`, and `hint: REMEDY` on a second line.
-    pub(crate) fn to_remark(&self) -> String {
+    pub fn to_remark(&self) -> String {
         let first_line = one_line(&format!("{}: {}", self.level.as_str(), self.summary()));
         match &self.remedy {
             Some(remedy) => format!("{first_line}\nhint: {}", one_line(remedy)),
@@ -111,7 +111,7 @@ impl Problem {
     }
 
     /// Returns the line for a list of the problems in `file`. Only warnings are labeled there.
-    pub(crate) fn to_line_in(&self, file: &str) -> String {
+    pub fn to_line_in(&self, file: &str) -> String {
         one_line(&match self.level {
             Level::Fault => format!("{file}: {self}"),
             Level::Warning => format!("{file}: warning: {self}"),

@@ -2,6 +2,7 @@
 //! other users could have read or changed are refused.
 //!
 //! These tests need the `openssl` program.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "helpers of tests, not only tests")]
 
 use std::fs::{self, Permissions};

@@ -1,6 +1,6 @@
 //! The profile module through its public API: what a PKI or a directory of profiles delivers to
 //! which user, and what it rejects.
-
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs;
@@ -31,7 +31,7 @@ fn user(name: &str) -> UserName {
 }
 
 fn data(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/data").join(name)
 }
 
 fn put(path: impl AsRef<Path>, content: &str) {

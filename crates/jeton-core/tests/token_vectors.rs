@@ -1,5 +1,6 @@
 //! Promise: jeton and a second reader, which shares no code with it, judge each token in
 //! `tests/vectors/token-v1` as its file says.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "helpers of tests, not only tests")]
 
 use std::collections::BTreeMap;
@@ -49,7 +50,7 @@ struct ExpectedClaims {
 }
 
 fn directory(verdict: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/token-v1").join(verdict)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/vectors/token-v1").join(verdict)
 }
 
 /// Reads all vectors with this verdict, which must be at least `min`.
@@ -180,7 +181,7 @@ mod with_tools {
     #[test]
     #[ignore = "needs Python 3.11: make test-e2e"]
     fn the_second_reader_agrees() {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/check.py");
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/vectors/check.py");
         let output = Command::new("python3").arg(script).output().expect("python3 is installed");
         let errors = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{errors}");

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds};
 use serde::{Deserialize, Serialize};
 
 use super::{DownloadId, Note, PkiSerial, ProfileBasis, ProfileChange};
+use crate::PkiDevice;
 
 /// Identifies a device, which is one certificate.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
@@ -34,17 +35,6 @@ impl DeviceRef {
             Self::Pki(certificate) => DeviceId::Pki(certificate.serial),
         }
     }
-}
-
-/// A client certificate of the installer's PKI.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct PkiDevice {
-    /// The serial number.
-    pub serial: PkiSerial,
-    /// The user.
-    pub user: UserName,
-    /// The first second at which the certificate is no longer valid.
-    pub not_after: UnixSeconds,
 }
 
 /// What the ledger stores of a certificate of the installer's PKI.

@@ -155,7 +155,7 @@ impl DownloadRules {
     }
 
     /// Returns the last second whose devices of the reserved name are revoked.
-    pub(crate) fn doctor_until(&self) -> Option<UnixSeconds> {
+    pub fn doctor_until(&self) -> Option<UnixSeconds> {
         self.users.get(&UserName::doctor()).copied()
     }
 

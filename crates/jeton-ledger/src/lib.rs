@@ -1,9 +1,21 @@
-//! The ledger: counts of uses, revocations, permissions.
+//! The ledger of jeton: counts of uses, revocations and permissions, on one node or on several. It
+//! makes sure that N uses are never N+1.
 //!
-//! [`State`] is small, pure and in memory: the result of applying a log of [`Entry`]s. [`log`]
-//! keeps the log on disk. `raft` appends to it, on one node or on several.
+//! Start reading at [`State::apply`], which counts a use. [`State`] is small, pure and in memory: the
+//! result of applying a log of [`Entry`]s. [`log`] keeps that log on disk, and explains why an
+//! acknowledged use is never lost. `raft` appends to it, and is the only module that knows openraft.
 //!
-//! Other modules see only the [`Ledger`] trait, and a [`Grant`] that only this module can create.
+//! The service sees the [`Ledger`] trait, and a [`Grant`] that only this crate can create. This
+//! crate imports only `jeton-core`. It is internal to jeton, and may change with every version.
+
+#![cfg_attr(
+    test,
+    allow(clippy::disallowed_methods, clippy::too_many_lines, reason = "these bind no test")
+)]
+
+// Code that is shared with the integration tests imports the crate by its name.
+#[cfg(test)]
+extern crate self as jeton_ledger;
 
 mod access_change;
 mod command;
@@ -18,7 +30,8 @@ mod machine_credential;
 mod membership;
 mod node_id;
 mod note;
-mod pki_serial;
+#[cfg(feature = "openapi")]
+mod openapi;
 mod profile_basis;
 mod query;
 #[cfg(feature = "raft")]
@@ -32,10 +45,9 @@ mod state_version;
 mod time_range;
 mod token_record;
 mod user_settings;
-// Clippy allows `unwrap` only under a `cfg(test)` of its own.
-#[cfg(test)]
-#[cfg(feature = "server")]
-pub(crate) mod volatile;
+#[cfg(feature = "test-support")]
+#[allow(missing_docs, clippy::unwrap_used, clippy::indexing_slicing, reason = "only tests use it")]
+pub mod volatile;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -54,12 +66,13 @@ pub use command::{
     Command, DeviceSpend, Entry, Issuance, Outcome, RequestId, Revocation, Spend, SpendRefusal,
 };
 pub use device::{
-    DeviceDetails, DeviceId, DeviceOrigin, DeviceRef, PkiDevice, PkiRecord, PkiRevocation,
-    Platform, RevocationCause,
+    DeviceDetails, DeviceId, DeviceOrigin, DeviceRef, PkiRecord, PkiRevocation, Platform,
+    RevocationCause,
 };
 pub use download_rules::{DownloadRule, DownloadRules, DownloadRulesError};
 pub use error::{CursorError, LedgerError, OutcomeUnknown, Unavailable};
 pub use grant::Grant;
+pub use jeton_core::x509::{PkiDevice, PkiSerial, PkiSerialError};
 pub use machine_credential::MachineCredential;
 pub use membership::{
     ChangeUnavailable, MemberList, MemberRole, MemberStatus, Membership, MembershipError,
@@ -67,7 +80,6 @@ pub use membership::{
 };
 pub use node_id::{NodeId, NodeIdError};
 pub use note::{Note, NoteError};
-pub use pki_serial::{PkiSerial, PkiSerialError};
 pub use profile_basis::{BasisDigest, ProfileBasis, ProfileChange, TlsKeyBasis};
 pub use query::{
     Cursor, ListedToken, StateFilter, StateFilterError, TokenPage, TokenQuery, TokenState,
@@ -173,6 +185,12 @@ pub trait Ledger: fmt::Debug + Send + Sync {
 
     /// Returns the times between which the current time lies.
     fn time(&self) -> TimeRange;
+
+    /// Returns the time for all decisions: the latest that it may be. Setting a clock back
+    /// therefore revives nothing.
+    fn now(&self) -> UnixSeconds {
+        self.time().latest
+    }
 
     /// Returns the status of the ledger itself.
     fn status(&self) -> LedgerStatus;

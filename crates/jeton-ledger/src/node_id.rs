@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use jeton_core::token::text_form::text_form;
+use jeton_core::text_form;
 use thiserror::Error;
 
 /// Identifies a node among those that share a ledger.

@@ -83,7 +83,6 @@ impl<'de> Deserialize<'de> for Note {
 
 /// Why a text is not a note.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-#[non_exhaustive]
 pub enum NoteError {
     /// It has more than [`Note::LEN_MAX`] characters.
     #[error("the note has {0} characters, at most {max} are allowed", max = Note::LEN_MAX)]

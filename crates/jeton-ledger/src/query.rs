@@ -150,7 +150,9 @@ impl State {
         TokenPage { next: None, ..page }
     }
 
-    pub(crate) fn state_of(&self, token: &TokenUse) -> TokenState {
+    /// Returns whether `token` is revoked, or how much of it is used.
+    #[must_use]
+    pub fn state_of(&self, token: &TokenUse) -> TokenState {
         if self.is_revoked(&token.record) {
             TokenState::Revoked
         } else if token.uses_left() == Some(0) {

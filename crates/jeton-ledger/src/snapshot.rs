@@ -57,7 +57,6 @@ pub(super) type NextBytes<'a> = &'a mut dyn FnMut(usize) -> Vec<u8>;
 
 /// Why bytes are not a snapshot.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
-#[non_exhaustive]
 pub enum SnapshotError {
     /// They do not begin with the magic.
     #[error("not a snapshot")]

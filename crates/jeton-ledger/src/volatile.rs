@@ -19,20 +19,20 @@ use super::{
 
 /// The state machine behind the [`Ledger`] trait, without durability.
 #[derive(Debug)]
-pub(crate) struct VolatileLedger {
+pub struct VolatileLedger {
     state: Mutex<State>,
     clock: Arc<dyn Clock>,
     /// The error of every change, if set.
-    pub(crate) fault: Mutex<Option<LedgerError>>,
+    pub fault: Mutex<Option<LedgerError>>,
     /// How long this node has been cut off from a majority.
-    pub(crate) cut_off: Mutex<Duration>,
+    pub cut_off: Mutex<Duration>,
     /// How often a download was looked up.
-    pub(crate) lookups: Mutex<u32>,
+    pub lookups: Mutex<u32>,
     changes: AtomicU64,
 }
 
 impl VolatileLedger {
-    pub(crate) fn new(born_at: UnixSeconds, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(born_at: UnixSeconds, clock: Arc<dyn Clock>) -> Self {
         let mut state = State::new(born_at);
         let upgrade = Command::Upgrade(StateVersion::NEWEST);
         state.apply(&Entry { timestamp: UnixSeconds::default(), commands: vec![upgrade] });
@@ -47,7 +47,7 @@ impl VolatileLedger {
     }
 
     /// Returns the record and uses of one token.
-    pub(crate) fn token(&self, id: TokenId) -> Option<TokenUse> {
+    pub fn token(&self, id: TokenId) -> Option<TokenUse> {
         self.state().token(id)
     }
 

@@ -1,5 +1,5 @@
 //! Checks the pure state machine, in particular its use limits, against a naive model.
-
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 use std::collections::{HashMap, HashSet};

@@ -7,9 +7,9 @@ use super::input;
 
 /// The user and the groups of a process.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Account {
-    pub(crate) user: u32,
-    pub(crate) groups: Vec<u32>,
+pub struct Account {
+    pub user: u32,
+    pub groups: Vec<u32>,
 }
 
 /// Returns the fields of each line of `/etc/passwd` or `/etc/group`.
@@ -30,13 +30,13 @@ fn id_of(file: &str, name: &str) -> Option<u32> {
 impl Account {
     /// Returns a process of root that has changed to `user` and, if there is one, to `group`.
     /// Returns `None` if a name is not in the files, as with a directory service.
-    pub(crate) fn after_change(user: &str, group: Option<&str>) -> Option<Self> {
+    pub fn after_change(user: &str, group: Option<&str>) -> Option<Self> {
         let group = group.map_or(Some(0), |group| id_of("/etc/group", group))?;
         Some(Self { user: id_of("/etc/passwd", user)?, groups: vec![group] })
     }
 
     /// Returns `user` with all of its groups.
-    pub(crate) fn with_groups(user: u32) -> Self {
+    pub fn with_groups(user: u32) -> Self {
         let users = rows("/etc/passwd");
         let own = users.iter().find(|row| number(row, 2) == Some(user));
         let name = own.and_then(|row| row.first());
@@ -54,7 +54,7 @@ impl Account {
     /// Returns the place that keeps this account from the access `bits` to `path`: a directory on
     /// the way, or the file. The directories above `start` are not checked, and neither is a place
     /// that this process cannot look at.
-    pub(crate) fn obstacle(&self, path: &Path, start: &Path, bits: u16) -> Option<PathBuf> {
+    pub fn obstacle(&self, path: &Path, start: &Path, bits: u16) -> Option<PathBuf> {
         let is_closed = |place: &Path, bits| {
             let data = place.metadata();
             data.is_ok_and(|data| !Acl::read(place, &data).allows(self.user, &self.groups, bits))

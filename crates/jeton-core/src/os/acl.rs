@@ -7,14 +7,14 @@ use std::path::Path;
 
 use rustix::fs::getxattr;
 
-pub(crate) const READ: u16 = 4;
-pub(crate) const WRITE: u16 = 2;
-pub(crate) const ENTER: u16 = 1;
+pub const READ: u16 = 4;
+pub const WRITE: u16 = 2;
+pub const ENTER: u16 = 1;
 
 const ATTRIBUTE: &str = "system.posix_acl_access";
 
 /// The ACL that new files in a directory inherit.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 const DEFAULT: &str = "system.posix_acl_default";
 
 /// The most bytes of an extended attribute (xattr(7)).
@@ -36,7 +36,7 @@ struct AclEntry {
     bits: u16,
 }
 
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 impl AclEntry {
     fn is_for(&self, user: u32) -> bool {
         self.tag == USER && self.id == user
@@ -53,7 +53,7 @@ impl AclEntry {
 
 /// The permissions of a file or directory.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Acl {
+pub struct Acl {
     owner: u32,
     group: u32,
     entries: Vec<AclEntry>,
@@ -68,7 +68,7 @@ pub(crate) enum Grantee {
 }
 
 /// Gives `to` the ACL of `from`. If `from` has none, `to` loses the ACL that it has inherited.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 pub(super) fn copy(from: &std::fs::File, to: &std::fs::File) -> io::Result<()> {
     use rustix::fs::{XattrFlags, fgetxattr, fremovexattr, fsetxattr};
     let mut acl = vec![0; ATTRIBUTE_LEN_MAX];
@@ -82,15 +82,15 @@ pub(super) fn copy(from: &std::fs::File, to: &std::fs::File) -> io::Result<()> {
 }
 
 /// Returns `true` if `user` has no access to what is created in `dir`.
-#[cfg(feature = "server")]
-pub(crate) fn denies_new_entries(dir: &Path, user: u32) -> bool {
+#[cfg(feature = "program")]
+pub fn denies_new_entries(dir: &Path, user: u32) -> bool {
     let denial = AclEntry { tag: USER, id: user, bits: 0 };
     read(dir, DEFAULT).is_ok_and(|entries| entries.contains(&denial))
 }
 
 impl Acl {
     /// Reads the permissions of `path`, whose metadata are `data`.
-    pub(crate) fn read(path: &Path, data: &Metadata) -> Self {
+    pub fn read(path: &Path, data: &Metadata) -> Self {
         let from_mode = |tag, shift: u32| {
             let bits = u16::try_from((data.mode() >> shift) & 7).unwrap_or_default();
             AclEntry { tag, id: NO_ID, bits }
@@ -125,10 +125,10 @@ impl Acl {
     }
 }
 
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 impl Acl {
     /// Returns `true` if a process of `user` with `groups` has all of the access `bits`.
-    pub(crate) fn allows(&self, user: u32, groups: &[u32], bits: u16) -> bool {
+    pub fn allows(&self, user: u32, groups: &[u32], bits: u16) -> bool {
         let has = |granted: u16| granted & bits == bits;
         if user == 0 || user == self.owner {
             return user == 0 || self.bits(OWNER).is_some_and(has);
@@ -145,32 +145,32 @@ impl Acl {
     }
 
     /// Returns the access that an entry of its own gives `user`.
-    pub(crate) fn entry_of(&self, user: u32) -> Option<u16> {
+    pub fn entry_of(&self, user: u32) -> Option<u16> {
         self.effective().find(|(who, _)| *who == Grantee::User(user)).map(|(_, bits)| bits)
     }
 
     /// Returns the entry of `user` before the mask limits it.
-    pub(crate) fn stored_entry(&self, user: u32) -> Option<u16> {
+    pub fn stored_entry(&self, user: u32) -> Option<u16> {
         self.entries.iter().find(|entry| entry.is_for(user)).map(|entry| entry.bits)
     }
 
     /// Returns `true` if the mask, which `chmod` sets, takes access away from the entry of `user`.
-    pub(crate) fn is_masked(&self, user: u32) -> bool {
+    pub fn is_masked(&self, user: u32) -> bool {
         self.stored_entry(user).unwrap_or_default() != self.entry_of(user).unwrap_or_default()
     }
 
     /// Returns `true` if the file system of `path` has ACLs.
-    pub(crate) fn is_supported(path: &Path) -> bool {
+    pub fn is_supported(path: &Path) -> bool {
         getxattr(path, ATTRIBUTE, &mut [0_u8; 0][..]) != Err(rustix::io::Errno::OPNOTSUPP)
     }
 
     /// Gives `user` exactly the access `bits` to `path`. All others keep the access that they have.
-    pub(crate) fn set(&self, path: &Path, user: u32, bits: u16) -> io::Result<()> {
+    pub fn set(&self, path: &Path, user: u32, bits: u16) -> io::Result<()> {
         write(path, ATTRIBUTE, &with_user(&self.entries, user, bits))
     }
 
     /// Denies `user` what is created in the directory `path` from now on.
-    pub(crate) fn deny_new_entries(&self, path: &Path, user: u32) -> io::Result<()> {
+    pub fn deny_new_entries(&self, path: &Path, user: u32) -> io::Result<()> {
         let old = read(path, DEFAULT).unwrap_or_else(|_| {
             // A default ACL takes the place of the umask.
             let base = [(OWNER, 7), (OWNING_GROUP, READ | ENTER), (OTHERS, READ | ENTER)];
@@ -185,7 +185,7 @@ impl Acl {
     }
 
     /// Undoes [`Self::set`] and [`Self::deny_new_entries`] for `user`.
-    pub(crate) fn remove(&self, path: &Path, user: u32) -> io::Result<()> {
+    pub fn remove(&self, path: &Path, user: u32) -> io::Result<()> {
         write(path, ATTRIBUTE, &without_user(&self.entries, user))?;
         if !denies_new_entries(path, user) {
             return Ok(());
@@ -200,7 +200,7 @@ impl Acl {
 }
 
 /// Returns `entries` with an entry for `user`. The mask shows in the mode, so it grows only by `bits`.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 fn with_user(entries: &[AclEntry], user: u32, bits: u16) -> Vec<AclEntry> {
     let (mut new, old_mask) = unmasked(entries, user);
     let mask = old_mask | bits;
@@ -213,7 +213,7 @@ fn with_user(entries: &[AclEntry], user: u32, bits: u16) -> Vec<AclEntry> {
 
 /// Returns `entries` without the entry for `user`. Linux stores the result as a plain mode if it
 /// names no other user or group.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 fn without_user(entries: &[AclEntry], user: u32) -> Vec<AclEntry> {
     let (mut new, mask) = unmasked(entries, user);
     if new.iter().any(AclEntry::is_named) {
@@ -225,7 +225,7 @@ fn without_user(entries: &[AclEntry], user: u32) -> Vec<AclEntry> {
 
 /// Returns the entries of everyone but `user`, and the mask apart from them. Each entry has only the
 /// access that the mask allows, so that a wider mask revives nothing.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 fn unmasked(entries: &[AclEntry], user: u32) -> (Vec<AclEntry>, u16) {
     let bits = |tag| entries.iter().find(|entry| entry.tag == tag).map(|entry| entry.bits);
     let mask = bits(MASK).or_else(|| bits(OWNING_GROUP)).unwrap_or_default();
@@ -251,7 +251,7 @@ fn read(path: &Path, attribute: &str) -> io::Result<Vec<AclEntry>> {
     Ok(entries.iter().map(entry).collect())
 }
 
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 fn write(path: &Path, attribute: &str, entries: &[AclEntry]) -> io::Result<()> {
     let mut bytes = 2_u32.to_le_bytes().to_vec();
     for entry in entries {
@@ -262,7 +262,7 @@ fn write(path: &Path, attribute: &str, entries: &[AclEntry]) -> io::Result<()> {
     Ok(rustix::fs::setxattr(path, attribute, &bytes, rustix::fs::XattrFlags::empty())?)
 }
 
-#[cfg(all(test, feature = "server"))]
+#[cfg(all(test, feature = "program"))]
 mod tests {
     use std::fs::{Permissions, set_permissions};
     use std::os::unix::fs::PermissionsExt as _;

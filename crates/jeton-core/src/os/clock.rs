@@ -13,7 +13,7 @@ pub trait Clock: Debug + Send + Sync {
 
     /// Returns the time since the machine booted. It cannot be set, and it goes on while the
     /// machine is suspended.
-    #[cfg(feature = "raft")]
+    #[cfg(feature = "system")]
     fn uptime(&self) -> Duration;
 }
 
@@ -30,7 +30,7 @@ impl Clock for SystemClock {
         UnixSeconds::new(since_1970.as_secs())
     }
 
-    #[cfg(feature = "raft")]
+    #[cfg(feature = "system")]
     fn uptime(&self) -> Duration {
         use rustix::time::{ClockId, clock_gettime};
         #[cfg(target_os = "linux")]
@@ -64,7 +64,7 @@ impl Clock for ManualClock {
         UnixSeconds::new(self.0.load(Ordering::SeqCst))
     }
 
-    #[cfg(feature = "raft")]
+    #[cfg(feature = "system")]
     fn uptime(&self) -> Duration {
         Duration::ZERO
     }

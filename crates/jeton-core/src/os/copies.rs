@@ -16,19 +16,19 @@ use std::time::UNIX_EPOCH;
 static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
 
 /// Returns the directory of the copies for the file `config`: `jeton.copies` beside `jeton.toml`.
-#[cfg(feature = "server")]
-pub(crate) fn directory(config: &Path) -> PathBuf {
+#[cfg(feature = "program")]
+pub fn directory(config: &Path) -> PathBuf {
     config.with_extension("copies")
 }
 
 /// Lets this process read the copies in `dir` from now on.
-#[cfg(feature = "server")]
-pub(crate) fn enable(dir: PathBuf) {
+#[cfg(feature = "program")]
+pub fn enable(dir: PathBuf) {
     DIRECTORY.get_or_init(|| dir);
 }
 
 /// Returns the place of the copy of `original` in `dir`. No `..` leads out of `dir`.
-pub(crate) fn path_in(dir: &Path, original: &Path) -> io::Result<PathBuf> {
+pub fn path_in(dir: &Path, original: &Path) -> io::Result<PathBuf> {
     let mut inside = PathBuf::new();
     for component in absolute(original)?.components() {
         match component {
@@ -79,7 +79,7 @@ fn current_copy(dir: &Path, path: &Path) -> Option<PathBuf> {
 
 /// Returns `true` if a copy has the length and the time of its original. Only whole seconds count,
 /// because some file systems store no more.
-pub(crate) fn looks_current(copy: &Metadata, original: &Metadata) -> bool {
+pub fn looks_current(copy: &Metadata, original: &Metadata) -> bool {
     let second =
         |file: &Metadata| Some(file.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs());
     copy.len() == original.len() && second(copy) == second(original)

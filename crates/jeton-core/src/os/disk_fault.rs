@@ -73,7 +73,7 @@ impl fmt::Display for DiskFault {
     }
 }
 
-#[cfg(feature = "raft")]
+#[cfg(feature = "system")]
 mod detection {
     use std::error::Error;
     use std::io;
@@ -123,7 +123,7 @@ mod detection {
     }
 }
 
-#[cfg(all(test, feature = "raft"))]
+#[cfg(all(test, feature = "system"))]
 mod tests {
     use std::io;
 

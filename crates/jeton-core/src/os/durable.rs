@@ -5,12 +5,12 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::Path;
 
-#[cfg(feature = "server")]
-pub(crate) use self::replacing::{replace, rewrite, update, write_beside, write_beside_like};
+#[cfg(feature = "program")]
+pub use self::replacing::{replace, rewrite, update, write_beside, write_beside_like};
 use super::platform;
 
 /// Creates `dir` and the missing directories above it with `mode`. An existing one stays as it is.
-pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
+pub fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());
     }
@@ -27,7 +27,7 @@ pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
 /// # Errors
 ///
 /// [`io::ErrorKind::AlreadyExists`], or any other.
-pub(crate) fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
+pub fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     fill(create(path, mode)?, path, bytes)
 }
 
@@ -46,7 +46,7 @@ fn fill(mut file: File, path: &Path, bytes: &[u8]) -> io::Result<()> {
 }
 
 /// Renames a file or directory, and replaces a file named `to`.
-pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     // The new name first: a crash in between may leave both names, never none.
     sync_name(to)?;
@@ -54,13 +54,13 @@ pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Syncs the file or directory at `path`, everything below it, and its name.
-#[cfg(feature = "raft")]
-pub(crate) fn sync_tree(path: &Path) -> io::Result<()> {
+#[cfg(feature = "system")]
+pub fn sync_tree(path: &Path) -> io::Result<()> {
     sync_contents(path)?;
     sync_name(path)
 }
 
-#[cfg(feature = "raft")]
+#[cfg(feature = "system")]
 fn sync_contents(path: &Path) -> io::Result<()> {
     let metadata = fs::metadata(path)?;
     if metadata.is_dir() {
@@ -75,18 +75,18 @@ fn sync_contents(path: &Path) -> io::Result<()> {
 }
 
 /// Syncs the directory that holds the name of `path`.
-pub(crate) fn sync_name(path: &Path) -> io::Result<()> {
+pub fn sync_name(path: &Path) -> io::Result<()> {
     File::open(parent(path))?.sync_all()
 }
 
 /// Returns the directory that holds the name of `path`.
-pub(crate) fn parent(path: &Path) -> &Path {
+pub fn parent(path: &Path) -> &Path {
     // The parent of a bare name is the empty path.
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."))
 }
 
 /// Replaces files so that a reader gets the old file or the whole new one.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 mod replacing {
     use std::ffi::OsStr;
     use std::fs::{self, File, Metadata, Permissions};
@@ -104,13 +104,13 @@ mod replacing {
     const STEM_LEN_MAX: usize = 240;
 
     /// Replaces or creates a file of jeton's own, with exactly `mode`.
-    pub(crate) fn replace(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
+    pub fn replace(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
         move_into_place(&write_beside(path, mode, bytes)?, path)
     }
 
     /// Replaces a file and keeps its owner and permissions, or creates it with `mode`. Refuses a
     /// symbolic link.
-    pub(crate) fn update(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
+    pub fn update(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
         match input::open_regular(path) {
             Ok(old) => move_into_place(&write_beside_like(path, &old, bytes)?, path),
             Err(error) if error.kind() == ErrorKind::NotFound => replace(path, mode, bytes),
@@ -120,12 +120,12 @@ mod replacing {
 
     /// Replaces an existing file as [`update`] does. A symbolic link stays, and leads to the new
     /// file.
-    pub(crate) fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    pub fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
         update(&path.canonicalize()?, 0o600, bytes)
     }
 
     /// Writes the file that is to replace the one at `path` by a [`rename`]. Returns its path.
-    pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<PathBuf> {
+    pub fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<PathBuf> {
         stage(path, bytes, |new| new.set_permissions(Permissions::from_mode(mode)))
     }
 
@@ -133,7 +133,7 @@ mod replacing {
     ///
     /// Only root can give a file away. Another user becomes the owner of a file that everyone can
     /// read, and gets an error for any other file, because its readers could lose their access.
-    pub(crate) fn write_beside_like(path: &Path, old: &File, bytes: &[u8]) -> io::Result<PathBuf> {
+    pub fn write_beside_like(path: &Path, old: &File, bytes: &[u8]) -> io::Result<PathBuf> {
         let data = old.metadata()?;
         let is_public = data.mode() & 0o444 == 0o444;
         stage(path, bytes, |new| {
@@ -210,7 +210,7 @@ mod replacing {
 }
 
 #[cfg(test)]
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 mod tests {
     use std::os::unix::fs::{MetadataExt as _, chown, symlink};
     use std::sync::atomic::{AtomicBool, Ordering};

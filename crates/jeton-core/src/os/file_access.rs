@@ -18,10 +18,10 @@ use super::input;
 use crate::text::shell;
 
 /// In a directory with this bit, only the owner of an entry can move or remove it.
-pub(crate) const STICKY: u32 = 0o1000;
+pub const STICKY: u32 = 0o1000;
 
 /// The most symlinks of one path, as in the kernel (path_resolution(7)).
-pub(crate) const LINKS_MAX: u32 = 40;
+pub const LINKS_MAX: u32 = 40;
 
 /// The owner that the kernel reports for files of users who do not exist in this user namespace.
 const OVERFLOW_USER: u32 = 65_534;
@@ -73,12 +73,12 @@ pub fn check_writers(path: &Path, users: &[u32]) -> Result<(), OpenToOthers> {
 ///
 /// Its group may have access if it has no other members. Kubernetes makes volumes accessible to the
 /// `fsGroup` of a pod.
-pub(crate) fn is_private(path: &Path, data: &Metadata) -> bool {
+pub fn is_private(path: &Path, data: &Metadata) -> bool {
     is_private_among(path, data, &[])
 }
 
 /// Does what [`is_private`] does, and trusts `users`, too.
-pub(crate) fn is_private_among(path: &Path, data: &Metadata, users: &[u32]) -> bool {
+pub fn is_private_among(path: &Path, data: &Metadata, users: &[u32]) -> bool {
     let is_trusted =
         |user| [0, data.uid(), geteuid().as_raw()].contains(&user) || users.contains(&user);
     !others_have(path, data, READ | WRITE | ENTER, is_trusted)
@@ -86,8 +86,8 @@ pub(crate) fn is_private_among(path: &Path, data: &Metadata, users: &[u32]) -> b
 
 /// Returns `true` if users other than the owner and `users` can read a file: its own permissions
 /// allow it, and those of every directory above it let such users get there.
-#[cfg(feature = "server")]
-pub(crate) fn is_readable_by_others(path: &Path, users: &[u32]) -> bool {
+#[cfg(feature = "program")]
+pub fn is_readable_by_others(path: &Path, users: &[u32]) -> bool {
     let Ok(real) = path.canonicalize() else { return false };
     let Ok(file) = path.metadata() else { return false };
     let is_trusted = |user| user == 0 || user == file.uid() || users.contains(&user);
@@ -98,11 +98,7 @@ pub(crate) fn is_readable_by_others(path: &Path, users: &[u32]) -> bool {
 }
 
 /// Returns `true` if users who are not trusted, besides the owner, can write to `place`.
-pub(crate) fn others_can_write(
-    place: &Path,
-    data: &Metadata,
-    is_trusted: impl Fn(u32) -> bool,
-) -> bool {
+pub fn others_can_write(place: &Path, data: &Metadata, is_trusted: impl Fn(u32) -> bool) -> bool {
     others_have(place, data, WRITE, is_trusted)
 }
 

@@ -6,15 +6,15 @@
 
 use std::fs;
 use std::path::Path;
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 use std::path::PathBuf;
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
 use super::{copies, platform};
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 use crate::token::UnixSeconds;
 
 /// Changes when a file is written, replaced, or given other permissions.
@@ -22,12 +22,12 @@ use crate::token::UnixSeconds;
 /// The fields are the inode, the length, and the second and nanosecond of the last change.
 /// `jeton.openvpn.json` stores them in this order.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct FileVersion(u64, u64, i64, i64);
+pub struct FileVersion(u64, u64, i64, i64);
 
 impl FileVersion {
     /// Returns the version of the file that this process gets when it reads `path`, or `None` if
     /// the file is missing or out of reach.
-    pub(crate) fn read(path: &Path) -> Option<Self> {
+    pub fn read(path: &Path) -> Option<Self> {
         Self::read_original(&copies::locate(path))
     }
 
@@ -39,69 +39,69 @@ impl FileVersion {
 }
 
 /// A path, and the version that its file had.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct FileStamp {
-    pub(crate) path: PathBuf,
+pub struct FileStamp {
+    pub path: PathBuf,
     version: Option<FileVersion>,
 }
 
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 impl FileStamp {
     /// Records the present version of `path`, which may be missing.
-    pub(crate) fn new(path: &Path) -> Self {
+    pub fn new(path: &Path) -> Self {
         Self { path: path.to_owned(), version: FileVersion::read(path) }
     }
 
     /// Returns `true` if the file has not changed since it was stamped.
-    pub(crate) fn is_current(&self) -> bool {
+    pub fn is_current(&self) -> bool {
         FileVersion::read(&self.path) == self.version
     }
 
     /// Does what [`Self::is_current`] does for a stamp of root, who reads no [`copies`].
-    pub(crate) fn is_original_current(&self) -> bool {
+    pub fn is_original_current(&self) -> bool {
         FileVersion::read_original(&self.path) == self.version
     }
 
     /// Returns the time of the last change before the file was stamped.
-    pub(crate) fn changed_at(&self) -> Option<UnixSeconds> {
+    pub fn changed_at(&self) -> Option<UnixSeconds> {
         let FileVersion(_, _, second, _) = self.version?;
         Some(UnixSeconds::new(second.try_into().ok()?))
     }
 }
 
 /// Says when files have to be read again. The default stands for files that were never read.
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FileWatch {
+pub struct FileWatch {
     stamps: Vec<FileStamp>,
     started: Option<Instant>,
 }
 
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 impl FileWatch {
     /// Watches `paths` from now on.
-    pub(crate) fn new(paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Self {
+    pub fn new(paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Self {
         Self::from_stamps(paths.into_iter().map(|path| FileStamp::new(path.as_ref())).collect())
     }
 
     /// Watches files that are already stamped.
-    pub(crate) fn from_stamps(stamps: Vec<FileStamp>) -> Self {
+    pub fn from_stamps(stamps: Vec<FileStamp>) -> Self {
         Self { stamps, started: Some(Instant::now()) }
     }
 
     /// Returns `true` if a file has changed, appeared or disappeared.
-    pub(crate) fn has_changed(&self) -> bool {
+    pub fn has_changed(&self) -> bool {
         self.started.is_none() || !self.stamps.iter().all(FileStamp::is_current)
     }
 
     /// Returns `true` if a file has changed, or if the watch is at least `max_age` old.
-    pub(crate) fn is_due(&self, max_age: Duration) -> bool {
+    pub fn is_due(&self, max_age: Duration) -> bool {
         self.started.is_some_and(|started| started.elapsed() >= max_age) || self.has_changed()
     }
 }
 
-#[cfg(all(test, feature = "server"))]
+#[cfg(all(test, feature = "program"))]
 mod tests {
     use super::*;
 

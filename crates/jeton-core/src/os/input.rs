@@ -45,27 +45,27 @@ impl fmt::Display for OverLimit {
 }
 
 /// Opens a file, or the copy that root keeps of it for the service.
-pub(crate) fn open(path: &Path) -> io::Result<File> {
+pub fn open(path: &Path) -> io::Result<File> {
     File::open(copies::locate(path))
 }
 
 /// Opens a file in a directory that a less trusted user can write to. Refuses a symbolic link and
 /// anything else that is not a regular file, and never waits for the writer of a pipe.
-#[cfg(feature = "raft")]
-pub(crate) fn open_regular(path: &Path) -> io::Result<File> {
+#[cfg(feature = "system")]
+pub fn open_regular(path: &Path) -> io::Result<File> {
     open_without_waiting(path, rustix::fs::OFlags::NOFOLLOW)
 }
 
 /// The core has no flags for `open`, so its check is not atomic.
-#[cfg(all(unix, not(feature = "raft")))]
-pub(crate) fn open_regular(path: &Path) -> io::Result<File> {
+#[cfg(all(unix, not(feature = "system")))]
+pub fn open_regular(path: &Path) -> io::Result<File> {
     if !path.symlink_metadata()?.is_file() {
         return Err(io::Error::other("is not a regular file"));
     }
     File::open(path)
 }
 
-#[cfg(feature = "raft")]
+#[cfg(feature = "system")]
 fn open_without_waiting(path: &Path, flags: rustix::fs::OFlags) -> io::Result<File> {
     use rustix::fs::{Mode, OFlags};
     use rustix::io::Errno;
@@ -82,15 +82,15 @@ fn open_without_waiting(path: &Path, flags: rustix::fs::OFlags) -> io::Result<Fi
 }
 
 /// Reads a file as [`bytes`] does, with the checks of [`open_regular`].
-#[cfg(feature = "raft")]
-pub(crate) fn regular(path: &Path, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+#[cfg(feature = "system")]
+pub fn regular(path: &Path, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
     opened(&open_regular(path)?, len_max)
 }
 
 /// Reads a regular file that may be behind a symbolic link, and never waits for a pipe. If a less
 /// trusted user controls the link, the caller must not show or store what it cannot verify.
-#[cfg(feature = "server")]
-pub(crate) fn regular_or_linked(path: &Path, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+#[cfg(feature = "program")]
+pub fn regular_or_linked(path: &Path, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>> {
     opened(&open_without_waiting(&copies::locate(path), rustix::fs::OFlags::empty())?, len_max)
 }
 
@@ -163,6 +163,7 @@ pub fn stream(input: impl Read, len_max: usize) -> io::Result<Zeroizing<Vec<u8>>
 /// # Errors
 ///
 /// An error of the system.
+#[expect(clippy::disallowed_methods, reason = "this is the reader with a limit")]
 pub fn start(input: impl Read, len_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let len = u64::try_from(len_max).unwrap_or(u64::MAX).saturating_add(1);
@@ -228,7 +229,7 @@ mod tests {
         assert_eq!(endless.to_string(), "larger than the limit of 1 MiB");
     }
 
-    #[cfg(all(feature = "raft", target_os = "linux"))]
+    #[cfg(all(feature = "system", target_os = "linux"))]
     #[test]
     fn refuses_links_pipes_and_directories_where_a_regular_file_is_expected() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,21 +1,21 @@
 //! What jeton needs of the operating system: the wall clock, randomness, processors and files.
 
-#[cfg(feature = "server")]
-pub(crate) mod account;
-#[cfg(feature = "raft")]
-pub(crate) mod acl;
+#[cfg(feature = "program")]
+pub mod account;
+#[cfg(feature = "system")]
+pub mod acl;
 pub mod clock;
-pub(crate) mod copies;
+pub mod copies;
 pub mod disk_fault;
-pub(crate) mod durable;
-#[cfg(feature = "raft")]
+pub mod durable;
+#[cfg(feature = "system")]
 pub mod file_access;
-pub(crate) mod file_version;
+pub mod file_version;
 pub mod input;
-#[cfg(feature = "server")]
-pub(crate) mod local_socket;
+#[cfg(feature = "program")]
+pub mod local_socket;
 pub(crate) mod platform;
-#[cfg(feature = "server")]
-pub(crate) mod processors;
-#[cfg(feature = "raft")]
+#[cfg(feature = "program")]
+pub mod processors;
+#[cfg(feature = "system")]
 pub mod random;

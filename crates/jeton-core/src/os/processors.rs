@@ -7,11 +7,7 @@ use std::thread::{self, ScopedJoinHandle};
 
 /// Splits `items` into one share for each processor, but none with fewer than `min` items, except
 /// for the last. Returns what `work` makes of each share, in their order.
-pub(crate) fn share<T: Sync, R: Send>(
-    items: &[T],
-    min: usize,
-    work: impl Fn(&[T]) -> R + Sync,
-) -> Vec<R> {
+pub fn share<T: Sync, R: Send>(items: &[T], min: usize, work: impl Fn(&[T]) -> R + Sync) -> Vec<R> {
     // Counting the processors reads files of the kernel, which takes longer than a little work.
     let processors = || thread::available_parallelism().map_or(1, NonZero::get);
     let len = if items.len() <= min { min } else { items.len().div_ceil(processors()).max(min) };
@@ -29,7 +25,7 @@ pub(crate) fn share<T: Sync, R: Send>(
 
 /// Passes `items` to `consume`, while another thread makes the next one. That thread stops when
 /// `consume` returns.
-pub(crate) fn prefetch<T: Send, R>(
+pub fn prefetch<T: Send, R>(
     mut items: impl Iterator<Item = T> + Send,
     consume: impl FnOnce(mpsc::IntoIter<T>) -> R,
 ) -> R {

@@ -28,10 +28,9 @@ pub fn fill(bytes: &mut [u8]) -> Result<(), NoRandomness> {
     getrandom::fill(bytes).map_err(NoRandomness)
 }
 
-#[cfg(all(test, feature = "server"))]
 impl NoRandomness {
-    /// Returns the error of a system without a random source.
-    pub(crate) const fn example() -> Self {
+    /// Returns the error of a system without a random source, for tests.
+    pub const fn example() -> Self {
         Self(getrandom::Error::UNSUPPORTED)
     }
 }

@@ -52,12 +52,8 @@ impl Clients {
     }
 
     /// Does what [`Self::names`] does, with the words of another language.
-    pub(crate) fn translated_names(
-        self,
-        word: &str,
-        only_windows: &str,
-        not_windows: &str,
-    ) -> String {
+    #[doc(hidden)]
+    pub fn translated_names(self, word: &str, only_windows: &str, not_windows: &str) -> String {
         let form = |windows, others| match (self.contain(windows), self.contain(others)) {
             (true, true) => Some(String::new()),
             (true, false) => Some(format!(" {only_windows}")),

@@ -87,13 +87,13 @@ pub(super) struct IndexEntry<'a> {
     pub(super) status: CertificateStatus,
     /// An ASN.1 UTCTime or GeneralizedTime.
     #[cfg_attr(
-        not(feature = "server"),
+        not(feature = "program"),
         expect(dead_code, reason = "sources read the certificate")
     )]
     pub(super) expiry: &'a str,
     /// In the same form; empty unless the certificate is revoked.
     #[cfg_attr(
-        not(feature = "server"),
+        not(feature = "program"),
         expect(dead_code, reason = "sources need only the status")
     )]
     pub(super) revoked_at: &'a str,

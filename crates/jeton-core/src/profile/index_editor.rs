@@ -9,23 +9,29 @@ use crate::token::{UnixSeconds, UserName};
 
 /// A whole index. All bytes stay as they are, except for the status and the time of a revocation.
 #[derive(Debug)]
-pub(crate) struct IndexEditor {
+#[doc(hidden)]
+pub struct IndexEditor {
     lines: Vec<String>,
     line_by_serial: HashMap<Serial, usize>,
 }
 
 /// An entry for the CRL.
 #[derive(Debug, Eq, PartialEq)]
-pub(crate) struct IndexRevocation {
+#[doc(hidden)]
+pub struct IndexRevocation {
     /// Big-endian, without leading zeros.
-    pub(crate) serial: Vec<u8>,
-    pub(crate) at: Option<UnixSeconds>,
+    #[doc(hidden)]
+    pub serial: Vec<u8>,
+    #[doc(hidden)]
+    pub at: Option<UnixSeconds>,
     /// OpenSSL's word for the reason; empty if there is none.
-    pub(crate) reason: String,
+    #[doc(hidden)]
+    pub reason: String,
 }
 
 impl IndexEditor {
-    pub(crate) fn parse(text: &str) -> Result<Self, IndexFault> {
+    #[doc(hidden)]
+    pub fn parse(text: &str) -> Result<Self, IndexFault> {
         Index::parse(text)?;
         let lines: Vec<_> = text.split_inclusive('\n').map(str::to_owned).collect();
         let numbered = lines.iter().enumerate();
@@ -35,14 +41,16 @@ impl IndexEditor {
     }
 
     /// Returns whether a certificate is revoked; `None` unless it is listed under the name of `user`.
-    pub(crate) fn is_revoked(&self, serial: &[u8], user: &UserName) -> Option<bool> {
+    #[doc(hidden)]
+    pub fn is_revoked(&self, serial: &[u8], user: &UserName) -> Option<bool> {
         let at = self.line_by_serial.get(&Serial::from_bytes(serial))?;
         let entry = entry(self.lines.get(*at)?)?;
         (common_name(&entry) == user.as_str()).then_some(entry.status == CertificateStatus::Revoked)
     }
 
     /// Marks a certificate as revoked at `now`, unless it is revoked already.
-    pub(crate) fn revoke(&mut self, serial: &[u8], now: UnixSeconds) {
+    #[doc(hidden)]
+    pub fn revoke(&mut self, serial: &[u8], now: UnixSeconds) {
         let Some(at) = self.line_by_serial.get(&Serial::from_bytes(serial)) else { return };
         let Some(line) = self.lines.get_mut(*at) else { return };
         if let [_status, expiry, "", rest] = *line.splitn(4, '\t').collect::<Vec<_>>() {
@@ -54,7 +62,8 @@ impl IndexEditor {
     }
 
     /// Returns all revocations, also those of expired certificates.
-    pub(crate) fn revocations(&self) -> Vec<IndexRevocation> {
+    #[doc(hidden)]
+    pub fn revocations(&self) -> Vec<IndexRevocation> {
         let revocation = |line: &String| {
             let entry = entry(line).filter(|entry| entry.status == CertificateStatus::Revoked)?;
             let mut parts = line.split('\t').nth(2)?.split(',');
@@ -67,7 +76,8 @@ impl IndexEditor {
         self.lines.iter().filter_map(revocation).collect()
     }
 
-    pub(crate) fn to_text(&self) -> String {
+    #[doc(hidden)]
+    pub fn to_text(&self) -> String {
         self.lines.concat()
     }
 }

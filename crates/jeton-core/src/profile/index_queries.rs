@@ -9,30 +9,40 @@ use crate::token::UnixSeconds;
 
 /// A certificate that the index lists as revoked.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct RevokedEntry {
+#[doc(hidden)]
+pub struct RevokedEntry {
     /// Big-endian, without leading zeros.
-    pub(crate) serial: Vec<u8>,
+    #[doc(hidden)]
+    pub serial: Vec<u8>,
     /// The common name.
-    pub(crate) name: String,
-    pub(crate) not_after: UnixSeconds,
+    #[doc(hidden)]
+    pub name: String,
+    #[doc(hidden)]
+    pub not_after: UnixSeconds,
 }
 
 /// A certificate in the index, in any state.
 #[derive(Debug)]
-pub(crate) struct IndexedCertificate {
+#[doc(hidden)]
+pub struct IndexedCertificate {
     /// Big-endian, without leading zeros.
-    pub(crate) serial: Vec<u8>,
+    #[doc(hidden)]
+    pub serial: Vec<u8>,
     /// The common name.
-    pub(crate) name: String,
-    pub(crate) not_after: UnixSeconds,
-    pub(crate) revoked_at: Option<UnixSeconds>,
+    #[doc(hidden)]
+    pub name: String,
+    #[doc(hidden)]
+    pub not_after: UnixSeconds,
+    #[doc(hidden)]
+    pub revoked_at: Option<UnixSeconds>,
 }
 
 /// Stands for a date that jeton cannot represent: 9999-01-01.
 const FAR_FUTURE: UnixSeconds = UnixSeconds::new(253_370_764_800);
 
 /// Returns all certificates in the index `text`.
-pub(crate) fn indexed_certificates(text: &str) -> Result<Vec<IndexedCertificate>, IndexFault> {
+#[doc(hidden)]
+pub fn indexed_certificates(text: &str) -> Result<Vec<IndexedCertificate>, IndexFault> {
     Index::parse(text)?;
     let certificates = text.lines().filter_map(IndexEntry::parse).map(|entry| {
         let is_revoked = entry.status == CertificateStatus::Revoked;
@@ -47,7 +57,8 @@ pub(crate) fn indexed_certificates(text: &str) -> Result<Vec<IndexedCertificate>
 }
 
 /// Returns the names in the index `text` that have a revoked certificate and no valid certificate.
-pub(crate) fn revoked_users(text: &str) -> BTreeSet<String> {
+#[doc(hidden)]
+pub fn revoked_users(text: &str) -> BTreeSet<String> {
     let names = |status| entries(text, status).map(|entry| common_name(&entry));
     let mut users: BTreeSet<_> = names(CertificateStatus::Revoked).collect();
     for name in names(CertificateStatus::Valid) {
@@ -57,7 +68,8 @@ pub(crate) fn revoked_users(text: &str) -> BTreeSet<String> {
 }
 
 /// Returns the revoked certificates in the index `text`.
-pub(crate) fn revoked_certificates(text: &str) -> Vec<RevokedEntry> {
+#[doc(hidden)]
+pub fn revoked_certificates(text: &str) -> Vec<RevokedEntry> {
     let revoked = entries(text, CertificateStatus::Revoked).filter_map(|entry| {
         Some(RevokedEntry {
             serial: entry.serial.to_bytes(),

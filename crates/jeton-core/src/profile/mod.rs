@@ -10,7 +10,6 @@
 //! [`lint()`] finds what clients would reject. A source lints both its input and its output.
 
 mod certificate;
-#[cfg(feature = "server")]
 mod client;
 mod clients;
 mod deprecated;
@@ -19,16 +18,12 @@ mod document;
 mod download;
 mod easy_rsa;
 mod error;
-#[cfg(all(test, feature = "server"))]
-pub(crate) mod fake;
 mod file;
 mod finding;
 #[doc(hidden)]
 pub mod fuzzing;
 mod index;
-#[cfg(feature = "server")]
 mod index_editor;
-#[cfg(feature = "server")]
 mod index_queries;
 mod issued;
 mod key_metadata;
@@ -39,7 +34,8 @@ mod options;
 mod render;
 mod revoked;
 mod serial;
-pub(crate) mod server;
+#[doc(hidden)]
+pub mod server;
 mod shared_files;
 mod tls_crypt_v2;
 mod tls_key;
@@ -58,8 +54,8 @@ use self::tls_crypt_v2::ServerKey;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 use crate::x509::{self, pem_text as pem};
 
-#[cfg(feature = "server")]
-pub(crate) use client::ClientOptions;
+#[doc(hidden)]
+pub use client::ClientOptions;
 pub use clients::Clients;
 #[expect(deprecated, reason = "programs that use an earlier release import them")]
 pub use deprecated::{ServerConfig, ServerTlsKey};
@@ -72,21 +68,21 @@ pub use error::ProfileError;
 pub use file::Fingerprint;
 pub use finding::{Finding, Findings, Rule};
 pub use index::IndexFault;
-#[cfg(feature = "server")]
-pub(crate) use index_editor::{IndexEditor, IndexRevocation};
-#[cfg(feature = "server")]
-pub(crate) use index_queries::{
+#[doc(hidden)]
+pub use index_editor::{IndexEditor, IndexRevocation};
+#[doc(hidden)]
+pub use index_queries::{
     IndexedCertificate, RevokedEntry, indexed_certificates, revoked_certificates, revoked_users,
 };
 pub use issued::IssuedProfiles;
 pub use key_metadata::KeyMetadata;
 pub use kind::Passwords;
 pub use lint::{Subject, lint};
-#[cfg(feature = "server")]
-pub(crate) use render::{dropped_lines, with_blank_tls_auth};
+#[doc(hidden)]
+pub use render::{dropped_lines, with_blank_tls_auth};
 pub use shared_files::SharedFiles;
-#[cfg(feature = "server")]
-pub(crate) use shared_files::{check_template, read_unchecked_template};
+#[doc(hidden)]
+pub use shared_files::{check_template, read_unchecked_template};
 pub use tls_key::{TlsKeyFile, TlsKeyKind};
 
 /// The most bytes of the lines that name a download and its expiry.
@@ -300,14 +296,14 @@ impl Profile {
     }
 
     /// Returns `true` if each download gets a TLS key of its own, which holds its date.
-    #[cfg(feature = "server")]
-    pub(crate) const fn has_tls_keys(&self) -> bool {
+    #[doc(hidden)]
+    pub const fn has_tls_keys(&self) -> bool {
         self.server_key.is_some()
     }
 
     /// Identifies the server's tls-crypt-v2 key, if each download gets a TLS key of its own.
-    #[cfg(feature = "server")]
-    pub(crate) fn tls_server_key_id(&self) -> Option<[u8; 32]> {
+    #[doc(hidden)]
+    pub fn tls_server_key_id(&self) -> Option<[u8; 32]> {
         self.server_key.as_ref().map(|key| key.id())
     }
 

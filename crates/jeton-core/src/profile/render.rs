@@ -56,8 +56,8 @@ pub(super) fn render(
 
 /// Returns `template` with the lines that the setting `tls_auth` adds to profiles, but without the
 /// key itself. `template` ends with a line feed.
-#[cfg(feature = "server")]
-pub(crate) fn with_blank_tls_auth(template: &str) -> Zeroizing<String> {
+#[doc(hidden)]
+pub fn with_blank_tls_auth(template: &str) -> Zeroizing<String> {
     let base = OvpnDocument::parse(template);
     let key = Material { name: "tls-auth", body: "" };
     let mut text = Zeroizing::new(String::with_capacity(template.len() + key.len_max()));
@@ -70,8 +70,8 @@ pub(crate) fn with_blank_tls_auth(template: &str) -> Zeroizing<String> {
 
 /// Returns the number and the name of each option in `template` that no profile with a certificate
 /// gets, besides a certificate and a key.
-#[cfg(feature = "server")]
-pub(crate) fn dropped_lines(template: &str, passwords: Passwords) -> Vec<(usize, String)> {
+#[doc(hidden)]
+pub fn dropped_lines(template: &str, passwords: Passwords) -> Vec<(usize, String)> {
     let kind = ProfileKind::UserLocked;
     let document = OvpnDocument::parse(template);
     let dropped = document.items.iter().filter(|item| !is_kept(kind, passwords, item, &[]));

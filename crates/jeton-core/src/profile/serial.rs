@@ -19,7 +19,6 @@ impl Serial {
     }
 
     /// Returns the number in big-endian order, without leading zeros.
-    #[cfg(feature = "server")]
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let byte = |digits| u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok();
         self.0.as_bytes().rchunks(2).rev().filter_map(byte).collect()

@@ -104,12 +104,14 @@ impl SharedFiles {
 }
 
 /// Reads and normalizes the text of a template.
-pub(crate) fn read_unchecked_template(path: &Path) -> Result<Zeroizing<String>, ProfileError> {
+#[doc(hidden)]
+pub fn read_unchecked_template(path: &Path) -> Result<Zeroizing<String>, ProfileError> {
     file::read_options(path)
 }
 
 /// Rejects the template `text` if clients would reject every profile rendered from it.
-pub(crate) fn check_template(text: &str) -> Result<(), Findings> {
+#[doc(hidden)]
+pub fn check_template(text: &str) -> Result<(), Findings> {
     lint(text, Subject::Template).deny_fatal().map(drop)
 }
 

@@ -16,6 +16,9 @@
 //! every client's key anyway.
 //!
 //! Source: OpenVPN, `doc/tls-crypt-v2.txt`.
+//!
+//! A random key could fail after the spend, and would protect no more: a holder of the server's key
+//! can read all clients' keys anyway.
 
 use aes::Aes256;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -70,7 +73,6 @@ impl ServerKey {
     }
 
     /// Returns a value that identifies this key and does not reveal it.
-    #[cfg(feature = "server")]
     pub(super) fn id(&self) -> [u8; 32] {
         hmac(
             &self.derivation,
@@ -95,7 +97,6 @@ impl ServerKey {
     }
 
     /// Returns whether this key has wrapped the client's key in `text`; `None` if there is none.
-    #[cfg(feature = "server")]
     pub(super) fn has_wrapped(&self, text: &str) -> Option<bool> {
         let bytes = pem::blocks(text).iter().find(|pem| pem.label == CLIENT_LABEL)?.decode()?;
         let (tag, rest) = bytes.get(256..)?.split_first_chunk::<32>()?;

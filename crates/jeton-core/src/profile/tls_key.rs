@@ -21,7 +21,8 @@ pub enum TlsKeyKind {
 
 impl TlsKeyKind {
     /// Returns the key of this kind in the text of its file, with a final line feed.
-    pub(crate) fn key_in(self, text: &str) -> Option<Zeroizing<String>> {
+    #[doc(hidden)]
+    pub fn key_in(self, text: &str) -> Option<Zeroizing<String>> {
         let key = pem::matching(text, |pem| pem.label == self.label());
         (!key.is_empty()).then_some(key)
     }

@@ -112,7 +112,7 @@ pub fn without_bom(bytes: &[u8]) -> &[u8] {
 }
 
 /// Returns `true` if `bytes` begin like UTF-16, with a byte order mark or with two ASCII characters.
-pub(crate) const fn is_utf16(bytes: &[u8]) -> bool {
+pub const fn is_utf16(bytes: &[u8]) -> bool {
     matches!(
         bytes,
         [0xff, 0xfe, ..]

@@ -1,7 +1,7 @@
 //! Bytes as hexadecimal digits. Pure.
 
 /// Returns two lower-case digits for each byte.
-pub(crate) fn lower(bytes: &[u8]) -> String {
+pub fn lower(bytes: &[u8]) -> String {
     // One allocation, so that a caller who wipes the result leaves no copy of a secret.
     let mut digits = String::with_capacity(2 * bytes.len());
     for byte in bytes {
@@ -12,7 +12,7 @@ pub(crate) fn lower(bytes: &[u8]) -> String {
 }
 
 /// Returns two upper-case digits for each byte, as OpenSSL writes serial numbers.
-pub(crate) fn upper(bytes: &[u8]) -> String {
+pub fn upper(bytes: &[u8]) -> String {
     let mut digits = lower(bytes);
     digits.make_ascii_uppercase();
     digits
@@ -25,7 +25,7 @@ pub(crate) fn with_colons(bytes: &[u8]) -> String {
 }
 
 /// Reads digits of either case as a big-endian number. Returns `None` for empty or other text.
-pub(crate) fn parse_number(digits: &str) -> Option<Vec<u8>> {
+pub fn parse_number(digits: &str) -> Option<Vec<u8>> {
     if digits.is_empty() || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
         return None;
     }

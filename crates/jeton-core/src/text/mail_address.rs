@@ -20,15 +20,14 @@ pub struct NotAnAddress;
 
 impl MailAddress {
     /// The most characters. Source: RFC 5321, section 4.5.3.1.3.
-    pub(crate) const LEN_MAX: usize = 254;
+    pub const LEN_MAX: usize = 254;
 
     /// The punctuation of ASCII that the part before the `@` may have: that of RFC 5322, section
     /// 3.2.3, without `|` and `/`, by which some mailers deliver to programs and files.
     const PUNCTUATION: &str = "!#$%&'*+=?^_`{}~-";
 
     /// Parses an address, or `Name <ADDRESS>` as address books export it. Returns the name, too.
-    #[cfg(any(test, feature = "server"))]
-    pub(crate) fn with_name(text: &str) -> Result<(Option<&str>, Self), NotAnAddress> {
+    pub fn with_name(text: &str) -> Result<(Option<&str>, Self), NotAnAddress> {
         let text = text.trim();
         let Some((name, address)) = text.strip_suffix('>').and_then(|text| text.split_once('<'))
         else {

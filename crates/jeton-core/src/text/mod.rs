@@ -1,14 +1,14 @@
-//! Forms of text: as editors save it, safe to print, for a shell, percent-encoded, and as a QR code.
+//! Forms of text: as editors save it, safe to print, for a shell, and percent-encoded.
 
-#[cfg(feature = "server")]
-pub(crate) mod cell;
+mod count;
 pub mod encoding;
 pub mod format_version;
-pub(crate) mod hex;
+pub mod hex;
 pub mod mail_address;
-#[cfg(feature = "server")]
-pub(crate) mod percent;
+#[cfg(feature = "program")]
+pub mod percent;
+pub mod plain_fields;
 pub mod plain_text;
-#[cfg(feature = "server")]
-pub mod qr;
 pub mod shell;
+
+pub use count::counted;

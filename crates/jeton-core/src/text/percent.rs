@@ -9,13 +9,13 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Encodes `text` for a path segment or a query value.
-pub(crate) fn encode(text: &str) -> String {
+pub fn encode(text: &str) -> String {
     utf8_percent_encode(text, ESCAPED).to_string()
 }
 
 /// The meaning of a `+`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Plus {
+pub enum Plus {
     /// A plus sign, as in a path.
     Plus,
     /// A space, as in a form's query.
@@ -23,7 +23,7 @@ pub(crate) enum Plus {
 }
 
 /// Decodes `text`. Returns `None` if an escape is malformed or the result is not UTF-8.
-pub(crate) fn decode(text: &str, plus: Plus) -> Option<String> {
+pub fn decode(text: &str, plus: Plus) -> Option<String> {
     // `percent_decode_str` keeps malformed escapes as they are.
     let mut after_signs = text.split('%').skip(1);
     if !after_signs.all(|rest| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2) {

@@ -2,7 +2,6 @@
 //! change the direction of the text around them.
 
 use std::borrow::Cow;
-#[cfg(feature = "raft")]
 use std::error::Error;
 use std::ops::RangeInclusive;
 
@@ -63,15 +62,14 @@ pub fn is_invisible(c: char) -> bool {
 }
 
 /// Returns `text` with each character that [`steers`] replaced.
-pub(crate) fn without_steering(text: &str) -> Cow<'_, str> {
+pub fn without_steering(text: &str) -> Cow<'_, str> {
     let is_printable = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     if is_printable { text.into() } else { text.replace(steers, "\u{fffd}").into() }
 }
 
 /// Returns the same JSON with escapes such as `\\u202e` for characters that steer a terminal or do
 /// not show.
-#[cfg(feature = "server")]
-pub(crate) fn visible_json(json: String) -> String {
+pub fn visible_json(json: String) -> String {
     // Outside of strings, JSON has only ASCII, and in strings it has no control characters.
     if json.is_ascii() {
         return json;
@@ -89,15 +87,13 @@ pub(crate) fn visible_json(json: String) -> String {
 }
 
 /// Returns `text` in one line. Characters that [`steers`] matches are replaced.
-#[cfg(feature = "raft")]
-pub(crate) fn one_line(text: &str) -> String {
+pub fn one_line(text: &str) -> String {
     without_steering(&text.split_whitespace().collect::<Vec<_>>().join(" ")).into_owned()
 }
 
 /// Returns the messages of `error` and its sources in one line. Skips a message that the text
 /// before it already ends with.
-#[cfg(feature = "raft")]
-pub(crate) fn error_chain(error: &(dyn Error + 'static)) -> String {
+pub fn error_chain(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(cause) = source {
@@ -114,7 +110,6 @@ pub(crate) fn error_chain(error: &(dyn Error + 'static)) -> String {
 mod tests {
     use super::*;
 
-    #[cfg(feature = "server")]
     #[test]
     fn visible_json_is_the_same_json() {
         let text = "a\u{202e}b \u{200b}\u{fc}\u{e0041}\u{1f600}\u{a0}";

@@ -36,7 +36,7 @@ pub fn option(name: &str, value: &str) -> String {
     format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, word(value))
 }
 
-#[cfg(all(test, unix, feature = "raft"))]
+#[cfg(all(test, unix, feature = "system"))]
 mod tests {
     use std::process::Command;
 

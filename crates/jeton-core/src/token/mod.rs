@@ -39,14 +39,15 @@ mod error;
 pub mod fuzzing;
 mod key;
 mod network;
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 mod new_user;
 mod nonce;
 pub mod pasted;
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
 mod session;
 mod sign;
-pub(crate) mod text_form;
+#[doc(hidden)]
+pub mod text_form;
 mod time;
 pub mod url;
 mod user;
@@ -62,13 +63,15 @@ pub use key::{
     KeyError, KeyId, KeyIdError, KeyPurpose, SigningKey, TrustedKey, TrustedKeys, VerifyingKey,
 };
 pub use network::{IpNetwork, NetworkError};
-#[cfg(feature = "server")]
-pub(crate) use new_user::skeleton;
-#[cfg(feature = "server")]
+#[cfg(feature = "program")]
+#[doc(hidden)]
+pub use new_user::skeleton;
+#[cfg(feature = "program")]
 pub use new_user::{NewUserName, look_alike};
 pub use nonce::{Batch, Nonce, NonceError, TokenId};
-#[cfg(feature = "server")]
-pub(crate) use session::session_message;
+#[cfg(feature = "program")]
+#[doc(hidden)]
+pub use session::session_message;
 pub use sign::{Token, sign};
 pub use time::{CLOCK_ALLOWANCE, TimeParseError, UnixSeconds};
 pub use user::{UserName, UserNameError};

@@ -44,7 +44,8 @@ pub fn look_alike(one: &UserName, other: &UserName) -> bool {
 }
 
 /// Returns the text that names have in common if they [`look_alike`].
-pub(crate) fn skeleton(name: &UserName) -> String {
+#[doc(hidden)]
+pub fn skeleton(name: &UserName) -> String {
     if name.as_str().bytes().all(|byte| byte.is_ascii_graphic()) {
         return name.as_str().to_ascii_lowercase();
     }

@@ -6,12 +6,14 @@ use super::SigningKey;
 const CONTEXT: &[u8] = b"jeton session v1\0";
 
 /// Returns what the signature of a session covers.
-pub(crate) fn session_message(session: &[u8]) -> Vec<u8> {
+#[doc(hidden)]
+pub fn session_message(session: &[u8]) -> Vec<u8> {
     [CONTEXT, session].concat()
 }
 
 impl SigningKey {
-    pub(crate) fn sign_session(&self, session: &[u8]) -> [u8; 64] {
+    #[doc(hidden)]
+    pub fn sign_session(&self, session: &[u8]) -> [u8; 64] {
         self.sign(&session_message(session))
     }
 }

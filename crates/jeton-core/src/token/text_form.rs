@@ -8,6 +8,8 @@ use std::str::FromStr;
 use serde::{Deserializer, de};
 
 /// Implements `Serialize` and `Deserialize` for newtypes with `Display` and `FromStr`.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! text_form {
     ($($value:ident),*) => {$(
         impl serde::Serialize for $value {
@@ -32,10 +34,9 @@ macro_rules! text_form {
     )*};
 }
 
-pub(crate) use text_form;
-
 /// Deserializes a value from its text.
-pub(crate) fn parse<'de, T, D>(from: D) -> Result<T, D::Error>
+#[doc(hidden)]
+pub fn parse<'de, T, D>(from: D) -> Result<T, D::Error>
 where
     T: FromStr<Err: Display>,
     D: Deserializer<'de>,

@@ -32,7 +32,8 @@ impl UserName {
     }
 
     /// Returns the first rule that `name` breaks.
-    pub(crate) fn check(name: &str) -> Result<(), UserNameError> {
+    #[doc(hidden)]
+    pub fn check(name: &str) -> Result<(), UserNameError> {
         if name.is_empty() {
             return Err(UserNameError::Empty);
         }
@@ -62,15 +63,18 @@ impl UserName {
 /// The name for which `jeton doctor` downloads. With its two blanks, no new user can have it.
 impl UserName {
     /// How long its certificates are valid, in seconds.
-    pub(crate) const DOCTOR_LIFETIME: u64 = 300;
+    #[doc(hidden)]
+    pub const DOCTOR_LIFETIME: u64 = 300;
 
     const DOCTOR: &str = "jeton  doctor";
 
-    pub(crate) fn doctor() -> Self {
+    #[doc(hidden)]
+    pub fn doctor() -> Self {
         Self(Self::DOCTOR.into())
     }
 
-    pub(crate) fn is_doctor(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_doctor(&self) -> bool {
         self.as_str() == Self::DOCTOR
     }
 }

@@ -28,18 +28,18 @@ const WEAK_SIGNATURES: [ObjectIdentifier; 3] = [
 /// It keeps the bytes that it was parsed from. Encoding the fields again can give other bytes, to
 /// which neither the signature nor the fingerprint belongs.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Certificate {
+pub struct Certificate {
     der: Vec<u8>,
     parsed: x509_cert::Certificate,
 }
 
 impl Certificate {
-    pub(crate) fn from_der(der: &[u8]) -> der::Result<Self> {
+    pub fn from_der(der: &[u8]) -> der::Result<Self> {
         Ok(Self { parsed: x509_cert::Certificate::from_der(der)?, der: der.to_vec() })
     }
 
     /// Parses each certificate in `text`. Other blocks, and the text around them, are ignored.
-    pub(crate) fn parse_pem(text: &[u8]) -> impl Iterator<Item = Result<Self, ParseError>> {
+    pub fn parse_pem(text: &[u8]) -> impl Iterator<Item = Result<Self, ParseError>> {
         Self::der_in_pem(text).map(|der| Ok(Self::from_der(&der?)?))
     }
 
@@ -54,87 +54,87 @@ impl Certificate {
         })
     }
 
-    pub(crate) fn der(&self) -> &[u8] {
+    pub fn der(&self) -> &[u8] {
         &self.der
     }
 
-    pub(crate) fn to_pem(&self) -> String {
+    pub fn to_pem(&self) -> String {
         pem::encode("CERTIFICATE", &self.der)
     }
 
     /// Returns the SHA-256 as `openssl x509 -fingerprint -sha256` prints it.
-    pub(crate) fn fingerprint(&self) -> String {
+    pub fn fingerprint(&self) -> String {
         hex::with_colons(&Sha256::digest(&self.der))
     }
 
     /// Returns the serial number, as the content octets of its DER integer.
-    pub(crate) fn serial(&self) -> &[u8] {
+    pub fn serial(&self) -> &[u8] {
         self.fields().serial_number().as_bytes()
     }
 
-    pub(crate) fn subject(&self) -> &Name {
+    pub fn subject(&self) -> &Name {
         self.fields().subject()
     }
 
     /// Returns the subject's common name, or the last of several.
-    pub(crate) fn common_name(&self) -> Option<String> {
+    pub fn common_name(&self) -> Option<String> {
         name::common_name(self.subject())
     }
 
     /// Returns the subject's alternative name, if there is exactly one and it is a DNS name.
-    pub(crate) fn only_dns_name(&self) -> Option<String> {
+    pub fn only_dns_name(&self) -> Option<String> {
         let SubjectAltName(names) = self.extension().ok()??;
         let [GeneralName::DnsName(name)] = names.as_slice() else { return None };
         Some(name.as_str().to_owned())
     }
 
-    pub(crate) fn issuer(&self) -> &Name {
+    pub fn issuer(&self) -> &Name {
         self.fields().issuer()
     }
 
     /// Returns `true` if the issuer is the subject, as in a root.
-    pub(crate) fn is_self_issued(&self) -> bool {
+    pub fn is_self_issued(&self) -> bool {
         self.issuer() == self.subject()
     }
 
-    pub(crate) fn not_before(&self) -> UnixSeconds {
+    pub fn not_before(&self) -> UnixSeconds {
         unix_seconds(self.fields().validity().not_before)
     }
 
     /// Returns the first moment at which OpenSSL takes the certificate as expired.
-    pub(crate) fn not_after(&self) -> UnixSeconds {
+    pub fn not_after(&self) -> UnixSeconds {
         unix_seconds(self.fields().validity().not_after)
     }
 
-    pub(crate) fn public_key(&self) -> &SubjectPublicKeyInfoOwned {
+    pub fn public_key(&self) -> &SubjectPublicKeyInfoOwned {
         self.fields().subject_public_key_info()
     }
 
     /// Returns the public key as its algorithm encodes it.
-    pub(crate) fn public_key_bytes(&self) -> &[u8] {
+    pub fn public_key_bytes(&self) -> &[u8] {
         self.public_key().subject_public_key.raw_bytes()
     }
 
-    pub(crate) fn key_kind(&self) -> KeyKind {
+    pub fn key_kind(&self) -> KeyKind {
         KeyKind::from_public_key(self.public_key())
     }
 
-    pub(crate) fn has_same_key(&self, other: &Self) -> bool {
+    pub fn has_same_key(&self, other: &Self) -> bool {
         self.public_key() == other.public_key()
     }
 
-    pub(crate) fn signature_algorithm(&self) -> ObjectIdentifier {
+    pub fn signature_algorithm(&self) -> ObjectIdentifier {
         self.parsed.signature_algorithm().oid
     }
 
     /// Returns `true` if the signature uses MD5 or SHA-1, which OpenSSL 3 refuses below a root.
-    pub(crate) fn is_weakly_signed(&self) -> bool {
+    pub fn is_weakly_signed(&self) -> bool {
         WEAK_SIGNATURES.contains(&self.signature_algorithm())
     }
 
     /// Returns whether the extended key usage includes `purpose`, or `None` without that extension.
     /// A damaged extension includes nothing.
-    pub(crate) fn has_purpose(&self, purpose: ObjectIdentifier) -> Option<bool> {
+    pub fn has_purpose(&self, purpose: ObjectIdentifier) -> Option<bool> {
         match self.extension::<ExtendedKeyUsage>() {
             Ok(usage) => Some(usage?.0.contains(&purpose)),
             Err(_) => Some(false),
@@ -142,7 +142,7 @@ impl Certificate {
     }
 
     /// Returns the key usage, or `None` without that extension. A damaged extension allows nothing.
-    pub(crate) fn key_usage(&self) -> Option<KeyUsage> {
+    pub fn key_usage(&self) -> Option<KeyUsage> {
         self.extension().unwrap_or_else(|_| Some(KeyUsage(Default::default())))
     }
 
@@ -150,7 +150,7 @@ impl Certificate {
     /// constraints if it has version 1, which has no extensions, or the key usage of a CA.
     ///
     /// Source: OpenSSL 3.0, `check_ca` in `crypto/x509/v3_purp.c`.
-    pub(crate) fn is_ca(&self) -> bool {
+    pub fn is_ca(&self) -> bool {
         match self.extension::<BasicConstraints>() {
             Ok(Some(constraints)) => constraints.ca,
             Ok(None) => {
@@ -163,22 +163,22 @@ impl Certificate {
     }
 
     /// Returns how many CAs may be below this CA, if that is limited.
-    pub(crate) fn path_length(&self) -> Option<usize> {
+    pub fn path_length(&self) -> Option<usize> {
         let constraints: BasicConstraints = self.extension().ok()??;
         constraints.path_len_constraint.map(usize::from)
     }
 
-    pub(crate) fn subject_key_id(&self) -> Option<SubjectKeyIdentifier> {
+    pub fn subject_key_id(&self) -> Option<SubjectKeyIdentifier> {
         self.extension().ok()?
     }
 
     /// Returns the identifier of the issuer's key.
-    pub(crate) fn authority_key_id(&self) -> Option<Vec<u8>> {
+    pub fn authority_key_id(&self) -> Option<Vec<u8>> {
         Some(self.authority_key()?.key_identifier?.as_bytes().to_vec())
     }
 
     /// Returns `true` if OpenSSL would try `ca` as the issuer. The signature is not checked.
-    pub(crate) fn names_issuer(&self, ca: &Self) -> bool {
+    pub fn names_issuer(&self, ca: &Self) -> bool {
         ca.is_named_by(self.issuer(), self.authority_key())
     }
 

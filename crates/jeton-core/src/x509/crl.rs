@@ -16,21 +16,21 @@ const VERSION_1: [u8; 3] = [2, 1, 0];
 
 /// A CRL of any version. Its signature has not been checked.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Crl {
+pub struct Crl {
     der: Vec<u8>,
     fields: TbsCertList,
 }
 
 /// The number that rises with each CRL of a CA (RFC 5280, section 5.2.3).
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct CrlNumber {
+pub struct CrlNumber {
     /// Compared first: without leading zeros, the longer number is the greater one.
     len: usize,
     big_endian: Vec<u8>,
 }
 
 impl Crl {
-    pub(crate) fn from_der(der: &[u8]) -> der::Result<Self> {
+    pub fn from_der(der: &[u8]) -> der::Result<Self> {
         let [content, _algorithm, _signature] = signed_parts(der)?;
 
         // Version 1 omits the version field (RFC 5280, section 5.1), which x509-cert requires.
@@ -45,73 +45,73 @@ impl Crl {
     }
 
     /// Parses each CRL in `text`. Other blocks, and the text around them, are ignored.
-    pub(crate) fn parse_pem(text: &[u8]) -> impl Iterator<Item = Result<Self, ParseError>> {
+    pub fn parse_pem(text: &[u8]) -> impl Iterator<Item = Result<Self, ParseError>> {
         pem::sections(text, pem::CRL).map(|section| Ok(Self::from_der(&section?.der)?))
     }
 
-    pub(crate) fn der(&self) -> &[u8] {
+    pub fn der(&self) -> &[u8] {
         &self.der
     }
 
-    pub(crate) fn to_pem(&self) -> String {
+    pub fn to_pem(&self) -> String {
         pem::encode("X509 CRL", &self.der)
     }
 
-    pub(crate) const fn issuer(&self) -> &Name {
+    pub const fn issuer(&self) -> &Name {
         &self.fields.issuer
     }
 
-    pub(crate) fn issuer_common_name(&self) -> Option<String> {
+    pub fn issuer_common_name(&self) -> Option<String> {
         name::common_name(self.issuer())
     }
 
     /// Returns the identifier of the issuer's key.
-    pub(crate) fn authority_key_id(&self) -> Option<Vec<u8>> {
+    pub fn authority_key_id(&self) -> Option<Vec<u8>> {
         Some(self.authority_key()?.key_identifier?.as_bytes().to_vec())
     }
 
     /// Returns `true` if OpenSSL would take this as a CRL of `ca`. The signature is not checked.
-    pub(crate) fn names_issuer(&self, ca: &Certificate) -> bool {
+    pub fn names_issuer(&self, ca: &Certificate) -> bool {
         ca.is_named_by(self.issuer(), self.authority_key())
     }
 
     /// Returns `true` if the CRL says that its CA is a root. The CRLs of easy-rsa name the issuer of
     /// their CA's certificate.
-    pub(crate) fn names_root_issuer(&self) -> bool {
+    pub fn names_root_issuer(&self) -> bool {
         let names = self.authority_key().and_then(|key| key.authority_cert_issuer);
         names
             .is_some_and(|names| names.contains(&GeneralName::DirectoryName(self.issuer().clone())))
     }
 
     /// Returns when the CRL becomes valid.
-    pub(crate) fn this_update(&self) -> UnixSeconds {
+    pub fn this_update(&self) -> UnixSeconds {
         unix_seconds(self.fields.this_update)
     }
 
     /// Returns when the CRL expires, if it does.
-    pub(crate) fn next_update(&self) -> Option<UnixSeconds> {
+    pub fn next_update(&self) -> Option<UnixSeconds> {
         self.fields.next_update.map(unix_seconds)
     }
 
-    pub(crate) fn number(&self) -> Option<CrlNumber> {
+    pub fn number(&self) -> Option<CrlNumber> {
         let number = UintRef::from_der(self.extension(ID_CE_CRL_NUMBER)?).ok()?;
         let big_endian = number.as_bytes().to_vec();
         Some(CrlNumber { len: big_endian.len(), big_endian })
     }
 
     /// Returns the serial numbers of the revoked certificates, as [`Certificate::serial`] does.
-    pub(crate) fn serials(&self) -> impl ExactSizeIterator<Item = &[u8]> {
+    pub fn serials(&self) -> impl ExactSizeIterator<Item = &[u8]> {
         let entries = self.fields.revoked_certificates.as_deref().unwrap_or_default();
         entries.iter().map(|entry| entry.serial_number.as_bytes())
     }
 
     /// Returns `true` if the CRL has the serial number of `certificate`, whatever its issuer.
-    pub(crate) fn has(&self, certificate: &Certificate) -> bool {
+    pub fn has(&self, certificate: &Certificate) -> bool {
         self.serials().any(|serial| serial == certificate.serial())
     }
 
     /// Returns the value of an extension, in DER.
-    pub(crate) fn extension(&self, id: ObjectIdentifier) -> Option<&[u8]> {
+    pub fn extension(&self, id: ObjectIdentifier) -> Option<&[u8]> {
         let extensions = self.fields.crl_extensions.as_ref()?;
         let extension = extensions.iter().find(|extension| extension.extn_id == id)?;
         Some(extension.extn_value.as_bytes())
@@ -120,4 +120,17 @@ impl Crl {
     fn authority_key(&self) -> Option<AuthorityKeyIdentifier> {
         AuthorityKeyIdentifier::from_der(self.extension(ID_CE_AUTHORITY_KEY_IDENTIFIER)?).ok()
     }
+}
+
+/// The extension in which a CRL of jeton has the expiry of each certificate. It is a random UUID in
+/// the arc that Microsoft keeps for such identifiers. The arc 2.25 would need a number of 128 bits,
+/// which many parsers reject.
+pub const EXPIRIES: ObjectIdentifier = ObjectIdentifier::new_unwrap(
+    "1.2.840.113556.1.8000.2554.23280.1958.60067.18185.38809.8874929.464026",
+);
+
+/// Returns `true` if a CA of jeton has made `crl`. For jeton 0.1.0, only the name shows that.
+pub fn is_jeton_crl(crl: &Crl) -> bool {
+    crl.extension(EXPIRIES).is_some()
+        || crl.issuer_common_name().is_some_and(|name| name.starts_with("jeton CA"))
 }

@@ -30,7 +30,7 @@ const NAMES: [(&str, &str); 15] = [
 
 /// What kind of key a certificate has.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum KeyKind {
+pub enum KeyKind {
     Rsa {
         bits: usize,
     },
@@ -60,7 +60,7 @@ impl KeyKind {
     }
 
     /// Returns `true` if aws-lc-rs signs and verifies with keys of this kind.
-    pub(crate) const fn is_supported(self) -> bool {
+    pub const fn is_supported(self) -> bool {
         matches!(self, Self::Rsa { bits: 2048..=8192 } | Self::NistCurve(_) | Self::Ed25519)
     }
 }
@@ -99,4 +99,16 @@ fn modulus_bits(key: &SubjectPublicKeyInfoOwned) -> Option<usize> {
     let modulus = numbers.first()?.as_bytes();
     let unused_bits = usize::try_from(modulus.first()?.leading_zeros()).ok()?;
     Some(modulus.len() * 8 - unused_bits)
+}
+
+/// The curve of a client's key.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum KeyCurve {
+    /// Every client can use it.
+    #[default]
+    P256,
+    P384,
+    P521,
+    /// For a server that takes none of the others. Clients with mbed TLS cannot use it.
+    Ed25519,
 }

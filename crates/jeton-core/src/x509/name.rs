@@ -3,7 +3,7 @@
 use x509_cert::attr::AttributeTypeAndValue;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
 use x509_cert::ext::pkix::name::DirectoryString;
-pub(crate) use x509_cert::name::Name;
+pub use x509_cert::name::Name;
 
 use super::ObjectIdentifier;
 
@@ -23,7 +23,7 @@ pub(crate) fn only_common_name(name: &Name) -> Option<String> {
 }
 
 /// Returns `true` if OpenSSL takes the names as equal. It ignores letter case and string types.
-pub(crate) fn is_equivalent(left: &Name, right: &Name) -> bool {
+pub fn is_equivalent(left: &Name, right: &Name) -> bool {
     left == right || left.to_string().eq_ignore_ascii_case(&right.to_string())
 }
 

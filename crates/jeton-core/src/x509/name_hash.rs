@@ -10,7 +10,7 @@ use x509_cert::name::RelativeDistinguishedName;
 use super::name::{self, Name};
 
 /// Returns what `openssl x509 -subject_hash` prints; `None` if a part of `name` is not a text.
-pub(crate) fn name_hash(name: &Name) -> Option<String> {
+pub fn name_hash(name: &Name) -> Option<String> {
     let mut encoded = Vec::new();
     for part in name.iter_rdn() {
         let attributes: Vec<_> = part.iter().map(canonical).collect::<Option<_>>()?;

@@ -29,12 +29,12 @@ const NAME_PARTS: [(&str, &str); 8] = [
 ];
 
 /// Returns the certificates in `text`, each in base64. A private key beside them is left out.
-pub(super) fn certificates_in(text: &[u8]) -> Vec<String> {
+pub fn certificates_in(text: &[u8]) -> Vec<String> {
     Certificate::der_in_pem(text).flatten().map(|der| BASE64_STANDARD.encode(der)).collect()
 }
 
 /// Returns the CRLs in `text`, each in base64. OpenVPN stops reading at a damaged CRL.
-pub(super) fn crls_in(text: &[u8]) -> Vec<String> {
+pub fn crls_in(text: &[u8]) -> Vec<String> {
     let sections = pem::sections(text, pem::CRL).map_while(Result::ok);
     sections.map(|section| BASE64_STANDARD.encode(section.der)).collect()
 }
@@ -51,7 +51,7 @@ fn quoted(name: &Name) -> String {
 }
 
 /// Returns a serial number in decimal, as `crl-verify DIR dir` names its files.
-pub(crate) fn decimal_serial(serial: &[u8]) -> String {
+pub fn decimal_serial(serial: &[u8]) -> String {
     // The least significant digit is first.
     let mut digits = vec![0_u32];
     for byte in serial {
@@ -71,28 +71,28 @@ pub(crate) fn decimal_serial(serial: &[u8]) -> String {
 
 impl Certificate {
     /// Decodes what [`certificates_in`] returns. Returns `None` if any certificate is damaged.
-    pub(super) fn decode(encoded: &[String]) -> Option<Vec<Self>> {
+    pub fn decode(encoded: &[String]) -> Option<Vec<Self>> {
         let decode = |text: &String| Self::from_der(&BASE64_STANDARD.decode(text).ok()?).ok();
         encoded.iter().map(decode).collect()
     }
 
     /// Parses the certificates in `pem`. Returns `None` if the fields of any cannot be parsed.
-    pub(super) fn all_in(pem: &str) -> Option<Vec<Self>> {
+    pub fn all_in(pem: &str) -> Option<Vec<Self>> {
         Self::der_in_pem(pem.as_bytes()).flatten().map(|der| Self::from_der(&der).ok()).collect()
     }
 
     /// Returns the subject's name for a message, in quotes.
-    pub(super) fn label(&self) -> String {
+    pub fn label(&self) -> String {
         quoted(self.subject())
     }
 
     /// Returns the issuer's name for a message, in quotes.
-    pub(super) fn issuer_label(&self) -> String {
+    pub fn issuer_label(&self) -> String {
         quoted(self.issuer())
     }
 
     /// Returns the subject as `verify-x509-name` compares it, if jeton knows all its parts.
-    pub(super) fn openvpn_subject(&self) -> Option<String> {
+    pub fn openvpn_subject(&self) -> Option<String> {
         let mut parts = Vec::new();
         for (id, text) in name::attributes(self.subject()) {
             parts.push(format!("{}={}", short_name(id)?, text?));
@@ -101,13 +101,13 @@ impl Certificate {
     }
 
     /// Returns `true` if the subject certainly lacks the part `short`, such as `emailAddress`.
-    pub(super) fn lacks(&self, short: &str) -> bool {
+    pub fn lacks(&self, short: &str) -> bool {
         let is_known = NAME_PARTS.iter().any(|(_, known)| *known == short);
         is_known && name::attributes(self.subject()).all(|(id, _)| short_name(id) != Some(short))
     }
 
     /// Returns `true` if `fingerprints` has the SHA-256 or the SHA-1 of the certificate.
-    pub(super) fn is_among(&self, fingerprints: &[String]) -> bool {
+    pub fn is_among(&self, fingerprints: &[String]) -> bool {
         let sha256 = self.fingerprint();
         let sha1 = hex::with_colons(digest(&SHA1_FOR_LEGACY_USE_ONLY, self.der()).as_ref());
         fingerprints.iter().any(|listed| {
@@ -116,23 +116,23 @@ impl Certificate {
     }
 
     /// Returns the key usage as the number that `remote-cert-ku` takes.
-    pub(super) fn key_usage_bits(&self) -> Option<u32> {
+    pub fn key_usage_bits(&self) -> Option<u32> {
         let [first, _] = self.key_usage()?.0.bits().to_le_bytes();
         Some(first.reverse_bits().into())
     }
 
     /// Returns the curve of the key, if that is a NIST curve.
-    pub(super) fn curve(&self) -> Option<&'static str> {
+    pub fn curve(&self) -> Option<&'static str> {
         let KeyKind::NistCurve(curve) = self.key_kind() else { return None };
         Some(curve)
     }
 
-    pub(super) fn has_rsa_key(&self) -> bool {
+    pub fn has_rsa_key(&self) -> bool {
         matches!(self.key_kind(), KeyKind::Rsa { .. })
     }
 
     /// Returns `true` if OpenSSL ends a chain at this certificate.
-    pub(super) fn is_root(&self) -> bool {
+    pub fn is_root(&self) -> bool {
         self.names_issuer(self)
     }
 
@@ -148,7 +148,7 @@ impl Certificate {
     /// Returns the chain from this certificate to a root in `trusted`, through the certificates that
     /// the peer has `sent`. The error is the certificate whose issuer is missing, or a root that is
     /// not trusted.
-    pub(super) fn chain<'a>(
+    pub fn chain<'a>(
         &'a self,
         sent: &'a [Self],
         trusted: &'a [Self],
@@ -177,17 +177,13 @@ impl Certificate {
 
 impl Crl {
     /// Decodes what [`crls_in`] returns, and leaves out the damaged CRLs.
-    pub(super) fn decode(encoded: &[String]) -> Vec<Self> {
+    pub fn decode(encoded: &[String]) -> Vec<Self> {
         let decode = |text: &String| Self::from_der(&BASE64_STANDARD.decode(text).ok()?).ok();
         encoded.iter().filter_map(decode).collect()
     }
 
     /// Returns the CRL of `ca` that OpenSSL uses `now`: the latest valid CRL, or else the latest.
-    pub(super) fn in_effect<'a>(
-        crls: &'a [Self],
-        ca: &Certificate,
-        now: UnixSeconds,
-    ) -> Option<&'a Self> {
+    pub fn in_effect<'a>(crls: &'a [Self], ca: &Certificate, now: UnixSeconds) -> Option<&'a Self> {
         let candidates = crls.iter().filter(|crl| crl.names_issuer(ca));
         candidates.max_by_key(|crl| (crl.is_valid_at(now), crl.this_update()))
     }
@@ -197,7 +193,7 @@ impl Crl {
     }
 
     /// Returns `true` unless the CRL is certainly from another CA than `ca`.
-    pub(super) fn may_be_signed_by(&self, ca: &Certificate) -> bool {
+    pub fn may_be_signed_by(&self, ca: &Certificate) -> bool {
         self.names_issuer(ca) && self.check_signature(ca) != SignatureCheck::Invalid
     }
 }

@@ -9,11 +9,7 @@ use crate::token::UnixSeconds;
 
 /// Returns the parameters of a certificate with this common name. A CA may sign certificates
 /// and CRLs. Any other holder may sign handshakes.
-pub(crate) fn certificate_params(
-    name: &str,
-    is_ca: IsCa,
-    valid: Range<UnixSeconds>,
-) -> CertificateParams {
+pub fn certificate_params(name: &str, is_ca: IsCa, valid: Range<UnixSeconds>) -> CertificateParams {
     let date = |at: UnixSeconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(at.get());
     let mut params = CertificateParams::default();
     // This replaces rcgen's own name.

@@ -17,23 +17,23 @@ pub(crate) const CERTIFICATE: &[&str] = &["CERTIFICATE", "X509 CERTIFICATE", TRU
 pub(super) const TRUSTED_CERTIFICATE: &str = "TRUSTED CERTIFICATE";
 
 /// The label of a CRL.
-pub(crate) const CRL: &[&str] = &["X509 CRL"];
+pub const CRL: &[&str] = &["X509 CRL"];
 
 /// The characters in a full line of base64.
 const LINE_LEN: usize = 64;
 
 /// One PEM block of a text.
 #[derive(Debug, Eq, PartialEq)]
-pub(crate) struct Section {
+pub struct Section {
     pub(super) label: &'static str,
     /// Where the block is, from the first dash of `BEGIN` to the last dash of `END`.
-    pub(crate) range: Range<usize>,
-    pub(crate) der: Vec<u8>,
+    pub range: Range<usize>,
+    pub der: Vec<u8>,
 }
 
 /// Returns the blocks of `text` that have one of `labels`. A damaged block is an error, and does
 /// not hide the blocks after it.
-pub(crate) fn sections(
+pub fn sections(
     text: &[u8],
     labels: &'static [&'static str],
 ) -> impl Iterator<Item = Result<Section, ParseError>> {

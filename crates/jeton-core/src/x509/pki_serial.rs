@@ -1,4 +1,4 @@
-//! The serial number of a certificate in the installer's PKI. Pure.
+//! A certificate of the installer's PKI, and its serial number. Pure.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use thiserror::Error;
 
 use crate::text::hex;
+use crate::token::{UnixSeconds, UserName};
 
 /// The most bytes of a serial number. Source: RFC 5280, section 4.1.2.2.
 const LEN_MAX: usize = 20;
@@ -80,6 +81,17 @@ impl<'de> Deserialize<'de> for PkiSerial {
             Deserialize::deserialize(from).map(Self)
         }
     }
+}
+
+/// A client certificate of the installer's PKI.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct PkiDevice {
+    /// The serial number.
+    pub serial: PkiSerial,
+    /// The user.
+    pub user: UserName,
+    /// The first second at which the certificate is no longer valid.
+    pub not_after: UnixSeconds,
 }
 
 #[cfg(test)]

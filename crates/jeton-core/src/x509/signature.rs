@@ -9,7 +9,7 @@ use super::{Certificate, Crl, KeyKind, signed_parts};
 
 /// The result of checking a signature.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum SignatureCheck {
+pub enum SignatureCheck {
     Valid,
     Invalid,
     /// jeton does not know the algorithm, or the key is too weak. OpenSSL may still accept it.
@@ -18,30 +18,30 @@ pub(crate) enum SignatureCheck {
 
 impl Certificate {
     /// Checks the signature with the key of `ca`.
-    pub(crate) fn check_signature(&self, ca: &Self) -> SignatureCheck {
+    pub fn check_signature(&self, ca: &Self) -> SignatureCheck {
         check_signature(self.der(), ca.public_key())
     }
 
     /// Returns `true` if the issuer is `ca`, and the signature is known to be valid.
-    pub(crate) fn is_issued_by(&self, ca: &Self) -> bool {
+    pub fn is_issued_by(&self, ca: &Self) -> bool {
         self.issuer() == ca.subject() && self.check_signature(ca) == SignatureCheck::Valid
     }
 }
 
 impl Crl {
     /// Checks the signature with the key of `ca`.
-    pub(crate) fn check_signature(&self, ca: &Certificate) -> SignatureCheck {
+    pub fn check_signature(&self, ca: &Certificate) -> SignatureCheck {
         check_signature(self.der(), ca.public_key())
     }
 
     /// Returns `true` if the issuer is `ca`, and the signature is known to be valid.
-    pub(crate) fn is_issued_by(&self, ca: &Certificate) -> bool {
+    pub fn is_issued_by(&self, ca: &Certificate) -> bool {
         self.issuer() == ca.subject() && self.check_signature(ca) == SignatureCheck::Valid
     }
 }
 
 /// Checks that `key` signed `signed`: a DER sequence of the content, the algorithm and the signature.
-pub(crate) fn check_signature(signed: &[u8], key: &SubjectPublicKeyInfoOwned) -> SignatureCheck {
+pub fn check_signature(signed: &[u8], key: &SubjectPublicKeyInfoOwned) -> SignatureCheck {
     if !KeyKind::from_public_key(key).is_supported() {
         return SignatureCheck::Unknown;
     }

@@ -35,6 +35,7 @@ pub trait Disk: fmt::Debug + Send {
     /// # Errors
     ///
     /// Any.
+    #[expect(clippy::disallowed_methods, reason = "jeton's own format")]
     fn read(&self, name: &str, len_max: usize) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         self.reader(name)?.take(len_max as u64).read_to_end(&mut bytes)?;

@@ -40,7 +40,7 @@ impl DownloadId {
     }
 
     /// Returns the name of `user` with the start of the serial number: `alice.4f3c2a10`.
-    pub(crate) fn common_name(&self, user: &UserName) -> String {
+    pub fn common_name(&self, user: &UserName) -> String {
         let [a, b, c, d, ..] = self.serial();
         format!("{}.{:08x}", user.as_str(), u32::from_be_bytes([a, b, c, d]))
     }

@@ -1,8 +1,10 @@
 //! The configuration of an OpenVPN server: its syntax, and the fingerprints of its clients.
-//! `vpn::server` says what the other options mean.
+//! `jeton_openvpn::server` says what the other options mean.
 
-pub(crate) mod option_list;
-pub(crate) mod syntax;
+#[doc(hidden)]
+pub mod option_list;
+#[doc(hidden)]
+pub mod syntax;
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

@@ -19,7 +19,8 @@ const OPTIONS_MAX: usize = 200_000;
 
 /// Why the configuration of a server cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ServerError {
+#[doc(hidden)]
+pub enum ServerError {
     #[error(transparent)]
     File(ProfileError),
     #[error("{place}: cannot include a file")]
@@ -31,37 +32,47 @@ pub(crate) enum ServerError {
 }
 
 /// The options of a configuration and of the files that it includes.
-pub(crate) struct OptionList {
+#[doc(hidden)]
+pub struct OptionList {
     /// Without `config` and `cd`.
-    pub(crate) options: Vec<ConfigOption>,
+    #[doc(hidden)]
+    pub options: Vec<ConfigOption>,
     /// The files, in the order in which they were first opened.
-    pub(crate) files: Vec<PathBuf>,
+    #[doc(hidden)]
+    pub files: Vec<PathBuf>,
     /// The working directory after the last `cd`. OpenVPN opens an included file at once, and all
     /// others at the end.
-    pub(crate) directory: PathBuf,
+    #[doc(hidden)]
+    pub directory: PathBuf,
 }
 
 /// Returns the content of a file.
-pub(crate) type ReadFile<'a> = &'a mut dyn FnMut(&Path) -> Result<Zeroizing<Vec<u8>>, ProfileError>;
+#[doc(hidden)]
+pub type ReadFile<'a> = &'a mut dyn FnMut(&Path) -> Result<Zeroizing<Vec<u8>>, ProfileError>;
 
 /// Returns where this machine has a file that the server names.
 type LocateFile<'a> = &'a dyn Fn(&Path) -> PathBuf;
 
 /// How a server is started, apart from its file. Each option is its name and then its arguments.
 #[derive(Default)]
-pub(crate) struct StartOptions {
+#[doc(hidden)]
+pub struct StartOptions {
     /// The directory in which the server opens the file, as the server sees it.
-    pub(crate) directory: PathBuf,
+    #[doc(hidden)]
+    pub directory: PathBuf,
     /// The options of the command line in front of the file.
-    pub(crate) before: Vec<Vec<String>>,
+    #[doc(hidden)]
+    pub before: Vec<Vec<String>>,
     /// The options of the command line behind the file.
-    pub(crate) after: Vec<Vec<String>>,
+    #[doc(hidden)]
+    pub after: Vec<Vec<String>>,
 }
 
 impl OptionList {
     /// Reads the server that is started with `path`, in the directory of that file, as the systemd
     /// units `openvpn-server@` and `openvpn@` start it. `opening` gets each file before it is opened.
-    pub(crate) fn read(path: &Path, mut opening: impl FnMut(&Path)) -> Result<Self, ServerError> {
+    #[doc(hidden)]
+    pub fn read(path: &Path, mut opening: impl FnMut(&Path)) -> Result<Self, ServerError> {
         Self::read_with(path, &mut |path| {
             opening(path);
             file::read_bytes(path)
@@ -69,7 +80,8 @@ impl OptionList {
     }
 
     /// Reads the server that is started with `path`, and gets each file from `read`.
-    pub(crate) fn read_with(path: &Path, read: ReadFile<'_>) -> Result<Self, ServerError> {
+    #[doc(hidden)]
+    pub fn read_with(path: &Path, read: ReadFile<'_>) -> Result<Self, ServerError> {
         let io = |source: io::Error| ProfileError::Io { path: path.to_owned(), source };
         let path = std::path::absolute(path).map_err(io).map_err(ServerError::File)?;
         let directory = path.parent().unwrap_or(&path).to_owned();
@@ -78,8 +90,8 @@ impl OptionList {
     }
 
     /// Reads the server that was started with the absolute `path` and with `start`.
-    #[cfg(feature = "server")]
-    pub(crate) fn read_started(
+    #[doc(hidden)]
+    pub fn read_started(
         path: &Path,
         start: &StartOptions,
         locate: LocateFile<'_>,
@@ -156,20 +168,20 @@ impl OptionList {
     }
 
     /// Returns the options with one of these names, in their order.
-    pub(crate) fn all<'a>(
-        &'a self,
-        names: &[&str],
-    ) -> impl DoubleEndedIterator<Item = &'a ConfigOption> {
+    #[doc(hidden)]
+    pub fn all<'a>(&'a self, names: &[&str]) -> impl DoubleEndedIterator<Item = &'a ConfigOption> {
         self.options.iter().filter(move |option| names.contains(&option.name()))
     }
 
     /// Returns the last option with one of these names. OpenVPN uses that option.
-    pub(crate) fn last(&self, names: &[&str]) -> Option<&ConfigOption> {
+    #[doc(hidden)]
+    pub fn last(&self, names: &[&str]) -> Option<&ConfigOption> {
         self.options.iter().rfind(|option| names.contains(&option.name()))
     }
 
     /// Returns argument `index` of `option` as a path from the working directory.
-    pub(crate) fn path(&self, option: &ConfigOption, index: usize) -> Result<PathBuf, RefusedLine> {
+    #[doc(hidden)]
+    pub fn path(&self, option: &ConfigOption, index: usize) -> Result<PathBuf, RefusedLine> {
         let path = option.arg(index).unwrap_or_default();
         if path.contains(char::REPLACEMENT_CHARACTER) {
             return Err(option.refused("has a path that is not UTF-8"));
@@ -179,7 +191,8 @@ impl OptionList {
     }
 
     /// Returns the fingerprints of all options `name`, in upper case. A block has one on each line.
-    pub(crate) fn fingerprints(&self, name: &str) -> Vec<String> {
+    #[doc(hidden)]
+    pub fn fingerprints(&self, name: &str) -> Vec<String> {
         let options = self.options.iter().filter(|option| option.name() == name);
         let lines = options.flat_map(|option| option.value().lines()).map(str::trim);
         let listed = lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
@@ -189,11 +202,22 @@ impl OptionList {
 
 /// Returns whether the plugin in the file `path` checks passwords; `None` if its name does not
 /// show that.
-pub(crate) fn plugin_checks_passwords(path: &str) -> Option<bool> {
+#[doc(hidden)]
+pub fn plugin_checks_passwords(path: &str) -> Option<bool> {
     let name = path.rsplit('/').next().unwrap_or(path).to_ascii_lowercase().replace('_', "-");
     if name.contains("down-root") {
         return Some(false);
     }
     let checkers = ["auth", "pam", "ldap", "radius", "otp", "duo", "okta"];
     checkers.iter().any(|part| name.contains(part)).then_some(true)
+}
+
+impl ServerError {
+    /// Returns `true` if this user may not read one of the files.
+    #[doc(hidden)]
+    pub fn is_permission_denied(&self) -> bool {
+        let (Self::File(error) | Self::Include { source: error, .. }) = self else { return false };
+        matches!(error, ProfileError::Io { source, .. }
+            if source.kind() == io::ErrorKind::PermissionDenied)
+    }
 }

@@ -20,14 +20,18 @@ const WORDS_MAX: usize = 16;
 
 /// A line of a configuration. It displays as `FILE:LINE`.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ConfigLine {
-    pub(crate) file: PathBuf,
+#[doc(hidden)]
+pub struct ConfigLine {
+    #[doc(hidden)]
+    pub file: PathBuf,
     /// From 1, or 0 for the command line of the server that is started with `file`.
-    pub(crate) line: usize,
+    #[doc(hidden)]
+    pub line: usize,
 }
 
 impl ConfigLine {
-    pub(crate) const fn is_command_line(&self) -> bool {
+    #[doc(hidden)]
+    pub const fn is_command_line(&self) -> bool {
         self.line == 0
     }
 }
@@ -44,84 +48,98 @@ impl fmt::Display for ConfigLine {
 /// A line that OpenVPN refuses. The text quotes nothing of it, because it may be a secret.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{place}: {what}")]
-pub(crate) struct RefusedLine {
-    pub(crate) place: ConfigLine,
-    pub(crate) what: String,
+#[doc(hidden)]
+pub struct RefusedLine {
+    #[doc(hidden)]
+    pub place: ConfigLine,
+    #[doc(hidden)]
+    pub what: String,
 }
 
 /// A line with an option, or an inline block.
 #[derive(Clone)]
-pub(crate) struct ConfigOption {
+#[doc(hidden)]
+pub struct ConfigOption {
     /// The name, then the arguments. The text of a block is its only argument.
     words: Vec<Zeroizing<String>>,
-    pub(crate) is_inline: bool,
+    #[doc(hidden)]
+    pub is_inline: bool,
     /// Whether it follows `setenv opt`: OpenVPN then skips it if it does not know it.
-    #[cfg_attr(not(feature = "server"), expect(dead_code, reason = "only `vpn` checks options"))]
-    pub(crate) is_optional: bool,
-    pub(crate) place: ConfigLine,
+    #[cfg_attr(not(feature = "program"), expect(dead_code, reason = "only `vpn` checks options"))]
+    #[doc(hidden)]
+    pub is_optional: bool,
+    #[doc(hidden)]
+    pub place: ConfigLine,
 }
 
 impl ConfigOption {
     /// Creates a block that is in no file.
-    #[cfg(feature = "server")]
     pub(crate) fn new_block(name: &str, body: Zeroizing<String>) -> Self {
         let words = vec![Zeroizing::new(name.to_owned()), body];
         Self { words, is_inline: true, is_optional: false, place: ConfigLine::default() }
     }
 
     /// Creates an option on the command line of the server that is started with `file`.
-    pub(crate) fn from_command_line(words: &[impl AsRef<str>], file: &Path) -> Self {
+    #[doc(hidden)]
+    pub fn from_command_line(words: &[impl AsRef<str>], file: &Path) -> Self {
         let words = words.iter().map(|word| Zeroizing::new(word.as_ref().to_owned())).collect();
         let place = ConfigLine { file: file.to_owned(), line: 0 };
         Self { words, is_inline: false, is_optional: false, place }
     }
 
-    pub(crate) fn name(&self) -> &str {
+    #[doc(hidden)]
+    pub fn name(&self) -> &str {
         self.words.first().map_or("", |word| word.as_str())
     }
 
-    pub(crate) fn args(&self) -> impl Iterator<Item = &str> {
+    #[doc(hidden)]
+    pub fn args(&self) -> impl Iterator<Item = &str> {
         self.words.iter().skip(1).map(|word| word.as_str())
     }
 
     /// Returns argument `index`, counted from 0.
-    pub(crate) fn arg(&self, index: usize) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn arg(&self, index: usize) -> Option<&str> {
         self.args().nth(index)
     }
 
     /// Returns the first argument or the text of the block; an empty text if there is none.
-    pub(crate) fn value(&self) -> &str {
+    #[doc(hidden)]
+    pub fn value(&self) -> &str {
         self.arg(0).unwrap_or_default()
     }
 
     /// Returns the certificates and CRLs in a block, and no other text.
-    #[cfg(feature = "server")]
-    pub(crate) fn public_blocks(&self) -> String {
+    #[doc(hidden)]
+    pub fn public_blocks(&self) -> String {
         let public = ["CERTIFICATE", "X509 CRL"];
         crate::profile::pem::matching(self.value(), |pem| public.contains(&pem.label)).to_string()
     }
 
     /// Returns the error for this line. `what` follows the name of the option.
-    pub(crate) fn refused(&self, what: &str) -> RefusedLine {
+    #[doc(hidden)]
+    pub fn refused(&self, what: &str) -> RefusedLine {
         RefusedLine { place: self.place.clone(), what: format!("`{}` {what}", self.name()) }
     }
 }
 
 /// Returns the options in `text`, which is the content of `file`. Bytes that are not UTF-8 become
 /// U+FFFD, and the lines of a block end with a plain line feed.
-pub(crate) fn parse_options(text: &[u8], file: &Path) -> Result<Vec<ConfigOption>, RefusedLine> {
+#[doc(hidden)]
+pub fn parse_options(text: &[u8], file: &Path) -> Result<Vec<ConfigOption>, RefusedLine> {
     each_option(text, file).collect()
 }
 
 /// Returns the options in `text`, without the lines that OpenVPN refuses.
-#[cfg(feature = "server")]
-pub(crate) fn readable_options(text: &str) -> Vec<ConfigOption> {
+#[doc(hidden)]
+pub fn readable_options(text: &str) -> Vec<ConfigOption> {
     each_option(text.as_bytes(), Path::new("")).flatten().collect()
 }
 
 /// Returns the direction that `options` give a `tls-auth` key. A later `tls-auth` without a
 /// direction leaves the earlier direction in effect.
-pub(crate) fn key_direction(options: &[ConfigOption]) -> Option<&str> {
+#[doc(hidden)]
+pub fn key_direction(options: &[ConfigOption]) -> Option<&str> {
     options.iter().rev().find_map(|option| match option.name() {
         "key-direction" => option.arg(0),
         "tls-auth" => option.arg(1),
@@ -215,7 +233,8 @@ enum Within {
 }
 
 /// Splits a line into words. OpenVPN splits the command of a script in the same way.
-pub(crate) fn split_words(line: &[u8]) -> Result<Vec<Zeroizing<String>>, &'static str> {
+#[doc(hidden)]
+pub fn split_words(line: &[u8]) -> Result<Vec<Zeroizing<String>>, &'static str> {
     let mut words = Vec::new();
     let mut word = Zeroizing::new(Vec::with_capacity(line.len()));
     let mut within = Within::Gap;

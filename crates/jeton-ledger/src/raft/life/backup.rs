@@ -1,7 +1,7 @@
 //! A backup of a ledger in one file, made while its node runs.
 //!
 //! ```text
-//! backup = "jeton ledger backup 1\n" | member* | snapshot        see `ledger/snapshot.rs`
+//! backup = "jeton ledger backup 1\n" | member* | snapshot        see `snapshot.rs`
 //! member = "member " | the address of another node | "\n"
 //! ```
 //!

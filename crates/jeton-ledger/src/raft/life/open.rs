@@ -357,6 +357,7 @@ pub(crate) fn last_state(
 }
 
 /// Returns the id that Linux gives each boot; empty if it is unknown.
+#[expect(clippy::disallowed_methods, reason = "a file of the kernel")]
 fn boot_id() -> String {
     fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
 }

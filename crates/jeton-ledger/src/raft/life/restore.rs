@@ -46,6 +46,7 @@ impl LedgerCopy {
         Self { dir: PathBuf::new(), state, others: Vec::new(), _locked: None }
     }
 
+    #[expect(clippy::disallowed_methods, reason = "jeton's own format")]
     fn read_backup(path: &Path) -> Result<Self, OpenError> {
         let bytes = fs::read(path).map_err(OpenError::io("read", path))?;
         let (state, others) = decode_backup(&bytes)

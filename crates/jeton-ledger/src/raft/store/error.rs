@@ -15,7 +15,6 @@ use crate::snapshot::SnapshotError;
 
 /// Why a ledger could not be created or opened.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum OpenError {
     /// The path of the new ledger exists.
     #[error("{0} already exists")]
@@ -93,7 +92,8 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    pub(crate) fn io(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
+    /// Returns the function that makes this error of an error of the system at `path`.
+    pub fn io(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self::Io { doing, path, source }
     }

@@ -28,7 +28,6 @@ pub struct Identity {
 
 /// Why the identity of a directory could not be read.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum IdentityError {
     /// There is no ledger in the directory.
     #[error("there is no ledger in {0}")]

@@ -1,5 +1,8 @@
 //! openraft's log storage: votes and entries become records of [`ledger::log`](crate::log),
 //! acknowledged once they are durable.
+//!
+//! The commit index is not stored. The log is applied again before the first read anyway, and
+//! storing the index would cost a second sync for each entry.
 
 use std::fmt::Debug;
 use std::io;

@@ -50,7 +50,6 @@ const META_LEN_MAX: usize = 1024 * 1024;
 
 /// Why the newest snapshot could not be read.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum SnapshotFileError {
     /// The disk failed.
     #[error("cannot read the snapshots in {path}")]
@@ -298,6 +297,7 @@ fn write(file: &dyn DiskFile, meta: &SnapshotMeta, state: State) -> io::Result<u
 
 /// Returns the metadata of a file and the result of `decode` for the rest, or `None` if the metadata
 /// is damaged. To `decode`, a failed read looks like the end of the file, so that error comes first.
+#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
 fn read<T>(
     file: impl io::Read,
     decode: impl FnOnce(NextBytes<'_>) -> T,

@@ -13,8 +13,6 @@ use crate::{Command, NodeId, Outcome};
 #[cfg(test)]
 pub(crate) use crate::raft::tests::trace::report;
 
-const LOG_TARGET: &str = "jeton::ledger::raft::store::steps";
-
 /// What a node has done.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) enum Step {
@@ -81,5 +79,5 @@ impl EntrySummary {
 /// Writes a step to the trace log, as JSON. `step` is called only if that is on.
 #[cfg(not(test))]
 pub(crate) fn report(step: impl FnOnce() -> Step) {
-    tracing::trace!(target: LOG_TARGET, "{}", serde_json::json!(step()));
+    tracing::trace!(target: "jeton::ledger::raft::store::steps", "{}", serde_json::json!(step()));
 }

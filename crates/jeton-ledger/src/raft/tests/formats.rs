@@ -53,7 +53,6 @@ async fn with_all_files() -> (tempfile::TempDir, PathBuf) {
 /// Checks that an error says that a newer jeton wrote something, and that no other advice is given.
 fn assert_newer(error: &OpenError) {
     assert!(error_chain(error).contains("written by a newer jeton"), "{error:?}");
-    #[cfg(feature = "server")]
     assert_eq!(
         jeton_core::failure::Failure::new(error, "restore").hint(),
         jeton_core::failure::NEWER

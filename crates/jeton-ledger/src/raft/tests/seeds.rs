@@ -54,7 +54,7 @@ pub(super) fn run_seeds<T: Send>(
         let panic = run(&needed).err().unwrap_or(panic);
         // Captured, so that it follows the story of the run.
         eprintln!(
-            "repeat it with: JETON_SEED={seed} JETON_FAULTS={} cargo test --locked --lib \
+            "repeat it with: JETON_SEED={seed} JETON_FAULTS={} cargo test --locked -p jeton-ledger --lib \
              simulated_faults_never",
             list.join(",")
         );

@@ -121,7 +121,7 @@ fn commands_and_snapshots_of_version_5_keep_their_bytes() {
     state.hold_bindings();
 
     let stored = |extension| {
-        let root = env!("CARGO_MANIFEST_DIR");
+        let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
         std::fs::read(format!("{root}/tests/data/state-version-5.{extension}")).unwrap()
     };
     assert_eq!(postcard::from_bytes(&stored("entry")), Ok(entry));

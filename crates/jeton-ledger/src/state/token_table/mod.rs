@@ -10,6 +10,9 @@
 //! key    = expires_at, 5 bytes, big-endian | key id | nonce          sorted by this
 //! rest   = postcard of lifetime, kind, use limit, uses, user, note
 //! ```
+//!
+//! Tokens are sorted by expiry, and a second index finds them by nonce. That takes less memory than
+//! a map and a list, and a token id that arrives with two expiries still has one counter.
 
 mod key;
 

@@ -1,6 +1,9 @@
 //! The failure of a command: one `error:` line that says what is wrong, and one `hint:` line that
 //! says what to do next.
 
+mod ca_key;
+mod hints;
+
 use std::error::Error;
 use std::path::Path;
 use std::{fmt, io};
@@ -12,7 +15,7 @@ use crate::text::format_version::NewerFormat;
 use crate::text::plain_text::{error_chain, one_line};
 
 /// The hint for data of a newer jeton. The advice for damaged data would revoke links needlessly.
-pub(crate) const NEWER: &str =
+pub const NEWER: &str =
     "install the version of jeton that wrote it, or a later one. Nothing was changed";
 
 /// Why a command failed, in words for the user.
@@ -36,7 +39,7 @@ impl Failure {
     }
 
     /// Returns the function that makes `cannot ACTION PATH: ERROR` of an error of the system.
-    pub(crate) fn cannot(action: &str, path: &Path, hint: &str) -> impl Fn(io::Error) -> Self {
+    pub fn cannot(action: &str, path: &Path, hint: &str) -> impl Fn(io::Error) -> Self {
         move |error| {
             let hint = input::remedy(&error).unwrap_or(hint);
             Self::say(format!("cannot {action} {}: {error}", path.display()), hint)
@@ -44,17 +47,17 @@ impl Failure {
     }
 
     /// Makes a failure from `error`, which should be impossible.
-    pub(crate) fn bug(error: &(dyn Error + 'static)) -> Self {
+    pub fn bug(error: &(dyn Error + 'static)) -> Self {
         Self::new(error, "this is a bug in jeton; please report it")
     }
 
     /// Returns the error without the hint, for a log line.
-    pub(crate) fn reason(&self) -> &str {
+    pub fn reason(&self) -> &str {
         &self.error
     }
 
     /// Returns the hint, for messages that are not failures.
-    pub(crate) fn hint(&self) -> &str {
+    pub fn hint(&self) -> &str {
         &self.hint
     }
 }
