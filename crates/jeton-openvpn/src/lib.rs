@@ -1,22 +1,28 @@
-//! The VPN server, as jeton sees it.
+//! What OpenVPN and easy-rsa do, as far as jeton has to know it.
 //!
-//! [`server`] reads its configuration, and [`findings`] compares profiles with it. [`enforce`] writes
-//! its files and cuts its tunnels, through [`management`]. [`gate`] decides by the rules.
-//! [`status`] reads which downloads are connected.
+//! Start reading at [`server::VpnServer`], the configuration of a server as its process sees it.
 //!
-//! [`client`] says what a profile means to OpenVPN, and [`pki`] finds the PKI of the clients.
-//! [`access`] finds the ways in that a blocked user still has.
-//! [`people_sources`] builds the view of users from that PKI, the ledger and the [`connections`].
+//! | module | knows |
+//! |---|---|
+//! | [`server`] | a server's configuration, and its process |
+//! | [`client`] | what a profile means to OpenVPN, and the lines that it needs for a server |
+//! | [`findings`] | how profiles and servers disagree, and which clients a server admits |
+//! | [`pki`] | where the PKI of a server's clients is, and what its index lists |
+//! | [`management`] | the management socket: who is connected, and how to disconnect a client |
+//! | [`probe`] | a handshake that shows whether a running server accepts a profile |
+//!
+//! This crate imports only `jeton-core`, so it knows neither the ledger nor the service. It is
+//! internal to jeton, and may change with every version.
 
-pub(crate) mod access;
-pub(crate) mod client;
-pub(crate) mod connections;
-pub(crate) mod enforce;
-pub(crate) mod findings;
-pub(crate) mod gate;
-pub(crate) mod management;
-pub(crate) mod people_sources;
-pub(crate) mod pki;
-pub(crate) mod probe;
-pub(crate) mod server;
-pub(crate) mod status;
+#![cfg_attr(
+    test,
+    allow(clippy::disallowed_methods, clippy::too_many_lines, reason = "these bind no test")
+)]
+#![expect(missing_docs, clippy::missing_errors_doc, reason = "only jeton's own crates call it")]
+
+pub mod client;
+pub mod findings;
+pub mod management;
+pub mod pki;
+pub mod probe;
+pub mod server;

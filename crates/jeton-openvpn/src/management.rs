@@ -9,8 +9,8 @@ use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
 
+use jeton_core::os::local_socket;
 use jeton_core::token::UnixSeconds;
-use jeton_service::base::net::local_socket;
 use socket2::Socket;
 use thiserror::Error;
 use zeroize::Zeroizing;
@@ -29,7 +29,7 @@ const PROMPT: &[u8] = b"ENTER PASSWORD:";
 
 /// Why the interface cannot be used.
 #[derive(Debug, Error)]
-pub(crate) enum ManagementError {
+pub enum ManagementError {
     #[error("the server has no management socket")]
     Missing,
     #[error("jeton cannot use the management socket: {0}")]
@@ -73,24 +73,24 @@ impl From<io::Error> for ManagementError {
 /// The number of a connection. Only the server's own list makes one: `client-kill` reads the
 /// leading digits of any word, so a serial number would end the connection of another user.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct ConnectionId(u64);
+pub struct ConnectionId(u64);
 
 /// A client that is connected, or that is in its handshake.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct VpnConnection {
-    pub(crate) id: ConnectionId,
+pub struct VpnConnection {
+    pub id: ConnectionId,
     /// When it began, in Unix time. With the id, it is unique across restarts of the server.
-    pub(crate) since: u64,
+    pub since: u64,
     /// The common name; `None` until the server has seen a certificate or a login.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
 }
 
 /// An open connection to the interface. Drop it at once: other programs wait meanwhile.
-pub(crate) struct Management(BufReader<io::Take<Socket>>);
+pub struct Management(BufReader<io::Take<Socket>>);
 
 impl Management {
     /// Connects, and gives the password if the server asks for it.
-    pub(crate) fn open(server: &VpnServer) -> Result<Self, ManagementError> {
+    pub fn open(server: &VpnServer) -> Result<Self, ManagementError> {
         let interface = &server.management.as_ref().ok_or(ManagementError::Missing)?.value;
         if interface.connects_out || interface.is_reserved {
             return Err(ManagementError::Reserved);
@@ -143,7 +143,7 @@ impl Management {
     }
 
     /// Returns when the server last read its configuration.
-    pub(crate) fn started_at(&mut self) -> Result<UnixSeconds, ManagementError> {
+    pub fn started_at(&mut self) -> Result<UnixSeconds, ManagementError> {
         let states = self.ask("state all")?;
         let reload = states.iter().rfind(|state| state.contains(",RECONNECTING,SIGHUP"));
         let time = reload.or_else(|| states.first()).and_then(|state| state.split(',').next());
@@ -152,16 +152,13 @@ impl Management {
     }
 
     /// Returns the connections of all clients.
-    pub(crate) fn clients(&mut self) -> Result<Vec<VpnConnection>, ManagementError> {
+    pub fn clients(&mut self) -> Result<Vec<VpnConnection>, ManagementError> {
         connections(&self.ask("status 3")?).ok_or(ManagementError::Answer("status 3"))
     }
 
     /// Closes a connection, and tells its client to connect again with the password that it has.
     /// Returns `false` if the client has left meanwhile.
-    pub(crate) fn disconnect(
-        &mut self,
-        ConnectionId(id): ConnectionId,
-    ) -> Result<bool, ManagementError> {
+    pub fn disconnect(&mut self, ConnectionId(id): ConnectionId) -> Result<bool, ManagementError> {
         self.send(&format!("client-kill {id} RESTART,[P]"))?;
         match self.line()? {
             line if line.starts_with("SUCCESS") => Ok(true),
@@ -263,18 +260,20 @@ fn connections(lines: &[String]) -> Option<Vec<VpnConnection>> {
     .collect()
 }
 
+/// Opens a connection to a server that has already said all of `said`.
+#[cfg(any(test, feature = "test-support"))]
+#[expect(clippy::unwrap_used, reason = "only tests call it")]
+pub fn scripted(
+    said: &str,
+) -> (Result<Management, ManagementError>, std::os::unix::net::UnixStream) {
+    let (client, mut server) = std::os::unix::net::UnixStream::pair().unwrap();
+    server.write_all(said.as_bytes()).unwrap();
+    (Management::greeted(client.into(), || Ok(Some("sesame".to_owned().into()))), server)
+}
+
 #[cfg(test)]
-pub(super) mod tests {
-    use std::os::unix::net::UnixStream;
-
+mod tests {
     use super::*;
-
-    /// Opens a connection to a server that has already said all of `said`.
-    pub(crate) fn scripted(said: &str) -> (Result<Management, ManagementError>, UnixStream) {
-        let (client, mut server) = UnixStream::pair().unwrap();
-        server.write_all(said.as_bytes()).unwrap();
-        (Management::greeted(client.into(), || Ok(Some("sesame".to_owned().into()))), server)
-    }
 
     #[test]
     fn gives_the_password_and_kills_by_the_listed_id() {

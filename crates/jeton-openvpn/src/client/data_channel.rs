@@ -13,7 +13,7 @@ use crate::server::{
 const CIPHER_OPTIONS: &[&str] = &["data-ciphers", "ncp-ciphers"];
 
 /// The options that choose how packets are framed for compression. The last line counts.
-pub(crate) const COMPRESSION_OPTIONS: &[&str] = &["comp-lzo", "compress"];
+pub const COMPRESSION_OPTIONS: &[&str] = &["comp-lzo", "compress"];
 
 /// The default of `auth`.
 const DEFAULT_DIGEST: &str = "SHA1";
@@ -68,14 +68,14 @@ fn digest_name(name: &str) -> String {
 }
 
 /// Returns the digest of `server`, as profiles spell it.
-pub(crate) fn server_digest(server: &VpnServer) -> String {
+pub fn server_digest(server: &VpnServer) -> String {
     let name = server.negotiation.auth.as_ref().map_or(DEFAULT_DIGEST, |auth| &auth.value);
     // OpenVPN compares this word itself, and only in lower case.
     if name == "none" { name.to_owned() } else { digest_name(name) }
 }
 
 /// Checks `auth`, which matters with `tls-auth` and with a cipher that is not AEAD.
-pub(crate) fn digest(client: &ClientOptions, server: &VpnServer) -> Option<Mismatch> {
+pub fn digest(client: &ClientOptions, server: &VpnServer) -> Option<Mismatch> {
     let cipher = agreed_cipher(client, server)?;
     let used_for = if client.has("tls-auth") {
         "tls-auth"

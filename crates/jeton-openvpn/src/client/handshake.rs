@@ -133,7 +133,7 @@ fn group_names(list: &str) -> Option<Vec<String>> {
 }
 
 /// Returns the groups to which `tls-groups` limits `server`.
-pub(crate) fn server_groups(server: &VpnServer) -> Option<Vec<String>> {
+pub fn server_groups(server: &VpnServer) -> Option<Vec<String>> {
     group_names(&server.negotiation.groups.as_ref()?.value.join(":"))
 }
 
@@ -187,7 +187,7 @@ pub(crate) fn key_direction(client: &ClientOptions, server: &VpnServer) -> Optio
 }
 
 /// Returns `true` if `server` accepts certificates that are signed with SHA-1.
-pub(crate) fn accepts_weak_signatures(server: &VpnServer) -> bool {
+pub fn accepts_weak_signatures(server: &VpnServer) -> bool {
     let options = &server.negotiation;
     let mut ciphers = options.tls_ciphers.iter().flat_map(|list| &list.value);
     options.cert_profile.as_ref().is_some_and(|profile| profile.value == "insecure")
@@ -196,7 +196,7 @@ pub(crate) fn accepts_weak_signatures(server: &VpnServer) -> bool {
 
 /// Checks that a client with OpenSSL 3 accepts certificates that are signed with SHA-1. This applies
 /// only where the PKI has such certificates.
-pub(crate) fn weak_signatures(client: &ClientOptions) -> Option<Mismatch> {
+pub fn weak_signatures(client: &ClientOptions) -> Option<Mismatch> {
     if client.value(&["tls-cert-profile"]) == Some("insecure")
         || client.value(&["tls-cipher"]).is_some_and(|list| list.contains(LOWEST_LEVEL))
     {

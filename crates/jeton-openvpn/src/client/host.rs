@@ -10,7 +10,7 @@ const PHRASE_WORDS: [&str; 18] = [
 
 /// What the first argument of a `remote` line is.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum HostKind {
+pub enum HostKind {
     /// An ordinary name or address.
     Plausible,
     /// It looks like an example, but may be a name in a local network: `vpn-server`.
@@ -25,7 +25,7 @@ pub(crate) enum HostKind {
 
 impl HostKind {
     /// Returns the kind of `host`.
-    pub(crate) fn classify(host: &str) -> Self {
+    pub fn classify(host: &str) -> Self {
         let address = host.split_once('%').map_or(host, |(address, _zone)| address);
         if let Ok(address) = address.parse::<IpAddr>() {
             return if address.is_unspecified() { Self::Doubtful } else { Self::Plausible };
@@ -63,7 +63,7 @@ impl HostKind {
     }
 
     /// Returns `true` if the author of the template meant the host to be replaced.
-    pub(crate) const fn is_to_be_replaced(self) -> bool {
+    pub const fn is_to_be_replaced(self) -> bool {
         matches!(self, Self::Sample | Self::Placeholder)
     }
 }

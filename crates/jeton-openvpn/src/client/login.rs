@@ -6,7 +6,7 @@ use super::mismatch::{Mismatch, ProfileFix};
 use crate::server::VpnServer;
 
 /// Returns `profiles.passwords` for `server`. Where a password is optional, the `template` decides.
-pub(crate) fn passwords(template: Option<&ClientOptions>, server: &VpnServer) -> Passwords {
+pub fn passwords(template: Option<&ClientOptions>, server: &VpnServer) -> Passwords {
     let template_asks = template.is_some_and(|options| options.has("auth-user-pass"));
     if server.login.password_optional.is_some() && !template_asks {
         return Passwords::None;

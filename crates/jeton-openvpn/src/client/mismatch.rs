@@ -2,25 +2,25 @@
 
 /// A disagreement between a profile and a server, with its fix.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Mismatch {
+pub struct Mismatch {
     /// What is wrong: lower case, no period.
-    pub(crate) cause: String,
-    pub(crate) fix: ProfileFix,
+    pub cause: String,
+    pub fix: ProfileFix,
 }
 
 /// A change to one setting of a profile.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct ProfileFix {
+pub struct ProfileFix {
     /// All options that decide the setting. The fix replaces or removes each of them.
-    pub(crate) options: &'static [&'static str],
-    pub(crate) edit: ProfileEdit,
+    pub options: &'static [&'static str],
+    pub edit: ProfileEdit,
     /// The `<connection>` block to change, counted from 0; `None` for the lines outside of blocks.
-    pub(crate) connection: Option<usize>,
+    pub connection: Option<usize>,
 }
 
 /// What an administrator does to apply a fix.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum ProfileEdit {
+pub enum ProfileEdit {
     /// Write this line.
     Write(String),
     /// Remove the option that the profile spells like this.
@@ -29,12 +29,12 @@ pub(crate) enum ProfileEdit {
 
 impl ProfileFix {
     /// Returns the fix that writes `line` in place of `options`.
-    pub(crate) fn write(options: &'static [&'static str], line: impl Into<String>) -> Self {
+    pub fn write(options: &'static [&'static str], line: impl Into<String>) -> Self {
         Self { options, edit: ProfileEdit::Write(line.into()), connection: None }
     }
 
     /// Returns the fix that removes `options`, of which the profile has `name`.
-    pub(crate) fn remove(options: &'static [&'static str], name: &str) -> Self {
+    pub fn remove(options: &'static [&'static str], name: &str) -> Self {
         Self { options, edit: ProfileEdit::Remove(name.to_owned()), connection: None }
     }
 

@@ -2,31 +2,30 @@
 //!
 //! [`remotes`] says where a client connects. Each rule in [`handshake`], [`data_channel`] and
 //! [`login`] compares a profile with a server, and returns a [`Mismatch`] with the line that fixes
-//! it. `vpn::findings` prints that line as a remedy, and `jeton setup` writes it into the template.
+//! it. `findings` prints that line as a remedy, and `jeton setup` writes it into the template.
 
-pub(crate) mod data_channel;
-mod facts;
-pub(crate) mod handshake;
+pub mod data_channel;
+pub mod handshake;
 mod host;
-pub(crate) mod login;
+pub mod login;
 mod mismatch;
 mod remote;
 
-pub(crate) use facts::profile_facts;
-pub(crate) use host::HostKind;
-pub(crate) use mismatch::{Mismatch, ProfileEdit, ProfileFix};
-pub(crate) use remote::{ClientRemote, Fit, connection_options, remotes};
+pub use host::HostKind;
+pub(crate) use mismatch::Mismatch;
+pub use mismatch::{ProfileEdit, ProfileFix};
+pub use remote::{ClientRemote, Fit, connection_options, remotes};
 
 use jeton_core::profile::ClientOptions;
 
 use crate::server::VpnServer;
 
 /// Compares one aspect of a profile with a server.
-pub(crate) type ProfileRule = fn(&ClientOptions, &VpnServer) -> Option<Mismatch>;
+pub type ProfileRule = fn(&ClientOptions, &VpnServer) -> Option<Mismatch>;
 
 /// All rules, in an order in which no fix breaks an earlier rule: the digest depends on the cipher,
 /// and the suites depend on the TLS version.
-pub(crate) const RULES: [ProfileRule; 11] = [
+pub const RULES: [ProfileRule; 11] = [
     data_channel::device,
     data_channel::cipher,
     data_channel::digest,

@@ -20,19 +20,19 @@ const REMOTES_MAX: usize = 1_024;
 
 /// One entry of a client's connection list, with the defaults that apply to it.
 #[derive(Clone)]
-pub(crate) struct ClientRemote {
-    pub(crate) host: String,
+pub struct ClientRemote {
+    pub host: String,
     /// `None` for a service name that this machine does not know.
-    pub(crate) port: Option<u16>,
-    pub(crate) protocol: VpnProtocol,
-    pub(crate) family: Option<IpFamily>,
+    pub port: Option<u16>,
+    pub protocol: VpnProtocol,
+    pub family: Option<IpFamily>,
     /// Whether the client connects through an HTTP or SOCKS proxy.
     pub(crate) has_proxy: bool,
     pub(crate) has_fragment: bool,
     /// `None` if the value is not a number.
-    pub(crate) tun_mtu: Option<u32>,
+    pub tun_mtu: Option<u32>,
     /// The number of its `remote` line in the profile.
-    pub(crate) line: usize,
+    pub line: usize,
     connection: Option<ConnectionBlock>,
 }
 
@@ -46,7 +46,7 @@ struct ConnectionBlock {
 
 /// How much of a `remote` matches a server. The best is last.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Fit {
+pub enum Fit {
     None,
     /// Only the protocol matches. A router may forward the port.
     Protocol,
@@ -55,7 +55,7 @@ pub(crate) enum Fit {
 }
 
 /// Returns the addresses that a client with these `options` tries, in their order.
-pub(crate) fn remotes(options: &[ConfigOption]) -> Vec<ClientRemote> {
+pub fn remotes(options: &[ConfigOption]) -> Vec<ClientRemote> {
     let mut defaults = ClientRemote::with_defaults();
     let mut remotes = Vec::new();
     for option in options {
@@ -85,7 +85,7 @@ pub(crate) fn remotes(options: &[ConfigOption]) -> Vec<ClientRemote> {
 }
 
 /// Returns the options inside a `<connection>` block, with their line numbers in the profile.
-pub(crate) fn connection_options(block: &ConfigOption) -> Vec<ConfigOption> {
+pub fn connection_options(block: &ConfigOption) -> Vec<ConfigOption> {
     let mut options = readable_options(block.value());
     for option in &mut options {
         option.place.line += block.place.line;
@@ -149,7 +149,7 @@ impl ClientRemote {
     }
 
     /// Returns the position of its `<connection>` among the blocks, counted from 0.
-    pub(crate) fn block_index(&self) -> Option<usize> {
+    pub fn block_index(&self) -> Option<usize> {
         self.connection.as_ref().map(|block| block.index)
     }
 
@@ -165,7 +165,7 @@ impl ClientRemote {
 
     /// Returns the fix that leads this remote to another address. Inside a block, `port` and `proto`
     /// could override the new line, so the fix replaces them too.
-    pub(crate) fn redirect(&self, host: &str, port: u16, protocol: VpnProtocol) -> ProfileFix {
+    pub fn redirect(&self, host: &str, port: u16, protocol: VpnProtocol) -> ProfileFix {
         let options: &[&str] = match self.connection {
             Some(_) => &["remote", "port", "rport", "proto"],
             None => &["remote"],
@@ -175,7 +175,7 @@ impl ClientRemote {
     }
 
     /// Returns how much of this remote matches `listener`.
-    pub(crate) fn fit(&self, listener: &VpnListener) -> Fit {
+    pub fn fit(&self, listener: &VpnListener) -> Fit {
         if self.protocol != listener.protocol {
             Fit::None
         } else if self.port.is_none_or(|port| port == listener.public_port()) {
@@ -186,7 +186,7 @@ impl ClientRemote {
     }
 
     /// Returns the best fit of this remote with a listener of `server`.
-    pub(crate) fn best_fit(&self, server: &VpnServer) -> Fit {
+    pub fn best_fit(&self, server: &VpnServer) -> Fit {
         server.listeners.iter().map(|listener| self.fit(listener)).max().unwrap_or(Fit::None)
     }
 }

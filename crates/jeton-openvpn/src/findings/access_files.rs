@@ -1,20 +1,46 @@
 //! Reads whose the fingerprints of a server are, and how easy-rsa revokes for that server.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jeton_core::os::input;
 use jeton_core::x509::Crl;
 use jeton_core::x509::is_jeton_crl;
-use jeton_service::people::ways_in::facts::{AccessFiles, EasyRsaRecipe};
-use jeton_service::people::ways_in::judge::blank_fingerprint;
+use serde::{Deserialize, Serialize};
 
 use crate::pki::{self, PkiCommands};
 use crate::server::VpnServer;
 
+/// The facts about a server that only root can read. Root publishes them for the service.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct AccessFiles {
+    /// The names that belong to each fingerprint: from a comment, or from the certificate.
+    pub fingerprint_owners: BTreeMap<String, BTreeSet<String>>,
+    /// The fingerprints whose certificates jeton has not found. A comment may say anything.
+    pub unverified_fingerprints: usize,
+    pub easy_rsa: Option<EasyRsaRecipe>,
+}
+
+/// The shell commands that revoke a certificate with easy-rsa, for one server.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct EasyRsaRecipe {
+    /// Changes to the directory of easy-rsa.
+    pub enter: String,
+    /// How a call of easy-rsa begins.
+    pub call: String,
+    /// Makes the CRL, and gives it to the server.
+    pub finish: Vec<String>,
+    /// The names that `easyrsa revoke` accepts.
+    pub issued: BTreeSet<String>,
+}
+
 impl AccessFiles {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
     /// Reads the facts about `server`, which trusts `pki`, as far as this user may.
-    pub(crate) fn read(server: &VpnServer, pki: Option<&Path>) -> Self {
+    pub fn read(server: &VpnServer, pki: Option<&Path>) -> Self {
         let easy_rsa = pki.and_then(|pki| read_recipe(server, pki));
         let mut files = Self { easy_rsa, ..Self::default() };
         if server.trusts_only_fingerprints()
@@ -76,4 +102,10 @@ fn read_recipe(server: &VpnServer, pki: &Path) -> Option<EasyRsaRecipe> {
         finish: vec![commands.make_crl(), commands.install_crl(&crl_file, own_crls)],
         issued: pki::issued_files(pki).filter_map(|file| name(&file)).collect(),
     })
+}
+
+/// Returns what replaces a user's fingerprint. The line has to stay: OpenVPN does not start without
+/// any fingerprint, and an installer deletes whichever line follows the user's name.
+pub fn blank_fingerprint() -> String {
+    ["00"; 32].join(":")
 }

@@ -1,36 +1,90 @@
 //! Says which clients each server admits, so that the ways in of a user can be judged.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::PkiSerial;
 use jeton_core::x509::{Certificate, Crl};
-use jeton_ledger::PkiSerial;
-use jeton_service::people::ways_in::AccessFacts;
 
+use super::access_files::AccessFiles;
 use super::authority::{first_in, is_from_former_ca, replaced_certificates};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::loading::LoadedServers;
 use super::pair::Calendar;
-use crate::findings::{FormerCa, ServerAdmission};
 use crate::server::CrlVerify;
 
 /// For how many seconds after the date of its last CRL a CA may have signed certificates. A CRL is
 /// dated a minute back, and is renewed once a minute.
 const CRL_LAG_S: u64 = 180;
 
+/// Which clients the servers of this machine admit.
+#[derive(Clone, Debug, Default)]
+pub struct Admissions {
+    /// The servers whose configuration could be read.
+    pub servers: Vec<ServerAdmission>,
+    /// The servers that jeton cannot see, each as a sentence.
+    pub blind_spots: Vec<String>,
+    /// The start of the oldest certificate of jeton's present CA.
+    pub ca_since: Option<UnixSeconds>,
+}
+
+/// Which clients one server admits.
+#[derive(Clone, Debug, Default)]
+pub struct ServerAdmission {
+    pub name: String,
+    /// Whether the server checks certificates against a CA.
+    pub has_ca: bool,
+    /// The PKI that the server trusts, if jeton has found it near the server.
+    pub pki: Option<PathBuf>,
+    /// The certificates of that PKI that the server refuses.
+    pub revoked: BTreeSet<PkiSerial>,
+    /// What must change before a revocation in the PKI can reach the server.
+    pub crl_prerequisite: Option<String>,
+    pub former_cas: Vec<FormerCa>,
+    /// The names of trusted CAs that are neither the PKI's nor jeton's.
+    pub foreign_cas: Vec<String>,
+    /// The fingerprints that are enough to connect, each with the file that has it.
+    pub fingerprints: BTreeMap<String, PathBuf>,
+    /// The line that lets clients connect without a certificate.
+    pub password_line: Option<String>,
+    /// Whether the running server is older than its configuration.
+    pub needs_restart: bool,
+    pub files: AccessFiles,
+}
+
+/// A CA that jeton had before, known by the CRL that it has left at a server.
+#[derive(Clone, Debug)]
+pub struct FormerCa {
+    pub name: String,
+    /// The CA has signed no certificate after this time, as far as its last CRL shows.
+    pub used_until: UnixSeconds,
+    /// The serial numbers in that CRL.
+    pub revoked: BTreeSet<PkiSerial>,
+    /// Whether the server refuses the CA itself.
+    pub is_revoked: bool,
+}
+
+impl FormerCa {
+    /// Returns `true` if the CA may have signed the certificate of a device, and has not revoked it.
+    /// The ledger does not say which CA has signed a device, so the time of the download decides.
+    pub fn may_vouch_for(&self, serial: PkiSerial, created_at: UnixSeconds) -> bool {
+        created_at <= self.used_until && !self.revoked.contains(&serial)
+    }
+}
+
 /// Reads the servers with the configuration `files`, or what root has published of them. `ca_file`
 /// has the certificate of jeton's present CA.
-pub(crate) fn read_admission(
+pub fn read_admission(
     files: &[PathBuf],
     publication: Option<&Path>,
     ca_file: Option<&Path>,
     now: UnixSeconds,
-) -> AccessFacts {
+) -> Admissions {
     let loaded = LoadedServers::load(files, publication, &Calendar::at(now));
     let ca = ca_file.and_then(first_in);
-    let mut facts = AccessFacts::default();
+    let mut facts = Admissions::default();
     for inspection in &loaded.inspections {
         facts.servers.push(admission(inspection, ca.as_ref(), now));
     }

@@ -16,7 +16,7 @@ use super::{gate, login, negotiation, transport, trust};
 const FILES: [&str; 6] = ["ca", "cert", "extra-certs", "tls-auth", "tls-crypt", "tls-crypt-v2"];
 
 /// Returns why the complete profile `text` does not connect. Its paths are relative to `dir`.
-pub(crate) fn check_profile(
+pub fn check_profile(
     text: &str,
     dir: &Path,
     inspections: &[ServerInspection],

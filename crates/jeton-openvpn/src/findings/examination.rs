@@ -35,7 +35,7 @@ const WATCHED_USERS_MAX: usize = 256;
 
 /// The users whose profiles are examined.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Sampling<'a> {
+pub enum Sampling<'a> {
     /// The first users of the source, up to this number.
     First(usize),
     Only(&'a UserName),
@@ -43,52 +43,52 @@ pub(crate) enum Sampling<'a> {
 
 impl Sampling<'_> {
     /// The users that the node and every health command examine, so that their answers agree.
-    pub(crate) const HEALTH: Self = Self::First(2_000);
+    pub const HEALTH: Self = Self::First(2_000);
 }
 
 /// How jeton issues certificates.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct IssuedTerms<'a> {
+pub struct IssuedTerms<'a> {
     /// The file that begins with the certificate of jeton's CA.
-    pub(crate) ca_file: &'a Path,
-    pub(crate) has_plain_names: bool,
+    pub ca_file: &'a Path,
+    pub has_plain_names: bool,
 }
 
 /// What an examination needs of a node's configuration.
-pub(crate) struct Examiner<'a> {
+pub struct Examiner<'a> {
     /// The configuration file of each server.
-    pub(crate) servers: &'a [PathBuf],
+    pub servers: &'a [PathBuf],
     /// The file in which root publishes what it has read of the servers.
-    pub(crate) published: Option<PathBuf>,
+    pub published: Option<PathBuf>,
     /// The names of the findings to leave out.
-    pub(crate) ignore: &'a [String],
-    pub(crate) source: Result<&'a dyn ProfileSource, &'a ProfileError>,
+    pub ignore: &'a [String],
+    pub source: Result<&'a dyn ProfileSource, &'a ProfileError>,
     /// `None` if each profile is a file of its own.
-    pub(crate) template: Option<&'a Path>,
-    pub(crate) control_key: Option<&'a Path>,
-    pub(crate) issued: Option<IssuedTerms<'a>>,
+    pub template: Option<&'a Path>,
+    pub control_key: Option<&'a Path>,
+    pub issued: Option<IssuedTerms<'a>>,
     /// The file to which the node writes its CRL.
-    pub(crate) written_crl: Option<&'a Path>,
+    pub written_crl: Option<&'a Path>,
     /// The file to which the node writes the gate's rules.
-    pub(crate) written_rules: Option<&'a Path>,
+    pub written_rules: Option<&'a Path>,
     /// The account of the service, once root has granted it access to files.
-    pub(crate) service: Option<Account>,
-    pub(crate) sampling: Sampling<'a>,
+    pub service: Option<Account>,
+    pub sampling: Sampling<'a>,
 }
 
 /// The result of an examination.
 #[derive(Debug, Default)]
-pub(crate) struct Examination {
+pub struct Examination {
     /// The faults come first.
-    pub(crate) findings: Vec<VpnFinding>,
-    pub(crate) stops: Stops,
+    pub findings: Vec<VpnFinding>,
+    pub stops: Stops,
     /// The curve for new keys that the servers accept.
-    pub(crate) curve: KeyCurve,
+    pub curve: KeyCurve,
     /// Whether all servers are known, and none accepts a `tls-auth` or `tls-crypt` key.
-    pub(crate) requires_tls_crypt_v2: bool,
+    pub requires_tls_crypt_v2: bool,
     /// The result holds until one of these files changes, or until `due`.
-    pub(crate) stamps: Vec<FileStamp>,
-    pub(crate) due: Option<UnixSeconds>,
+    pub stamps: Vec<FileStamp>,
+    pub due: Option<UnixSeconds>,
 }
 
 /// What every profile is compared with, parsed once.
@@ -101,7 +101,7 @@ struct Baseline<'a> {
 
 impl Examiner<'_> {
     /// Reads the servers, and compares the profiles with them.
-    pub(crate) fn examine(&self, now: UnixSeconds) -> Examination {
+    pub fn examine(&self, now: UnixSeconds) -> Examination {
         let calendar = Calendar::at(now);
         let servers = LoadedServers::load(self.servers, self.published.as_deref(), &calendar);
         self.examine_loaded(&servers, &calendar)

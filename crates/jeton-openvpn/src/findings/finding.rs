@@ -4,7 +4,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use jeton_core::problem::{Level, Problem, Topic};
-use jeton_service::base::api::node::FindingInfo;
 
 /// Defines the names of findings.
 macro_rules! names {
@@ -12,18 +11,18 @@ macro_rules! names {
         /// What a finding is about. Its word is in `openvpn.ignore`, the API and a metric label, so
         /// it never changes.
         #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-        pub(crate) enum FindingName {
+        pub enum FindingName {
             $($variant,)*
         }
 
         impl FindingName {
-            pub(crate) const ALL: &[Self] = &[$(Self::$variant,)*];
+            pub const ALL: &[Self] = &[$(Self::$variant,)*];
 
-            pub(crate) fn parse(word: &str) -> Option<Self> {
+            pub fn parse(word: &str) -> Option<Self> {
                 Self::ALL.iter().copied().find(|name| name.as_str() == word)
             }
 
-            pub(crate) const fn as_str(self) -> &'static str {
+            pub const fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$variant => $word,)*
                 }
@@ -86,12 +85,12 @@ names! {
 }
 
 impl FindingName {
-    pub(crate) fn is_among(self, words: &[String]) -> bool {
+    pub fn is_among(self, words: &[String]) -> bool {
         words.iter().any(|word| word == self.as_str())
     }
 
     /// Returns `true` if the finding comes from the view of users, which only a node can build.
-    pub(crate) const fn is_about_people(self) -> bool {
+    pub const fn is_about_people(self) -> bool {
         matches!(self, Self::RevokedUserHasDownloads | Self::DevicesExpire | Self::DevicesOutdated)
     }
 
@@ -136,29 +135,25 @@ impl FindingName {
 
 /// The result of a check, which is printed as a [`Problem`]. It holds no secret.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct VpnFinding {
-    pub(crate) name: FindingName,
-    pub(crate) level: Level,
+pub struct VpnFinding {
+    pub name: FindingName,
+    pub level: Level,
     /// The configuration file of the server, if the finding is about one server.
-    pub(crate) server: Option<PathBuf>,
+    pub server: Option<PathBuf>,
     /// What is wrong: lower case, no period.
-    pub(crate) cause: String,
+    pub cause: String,
     /// The command or the line that mends it.
-    pub(crate) remedy: String,
+    pub remedy: String,
     /// Whether the check is certain that this profile cannot connect to this server.
     pub(super) is_refusal: bool,
     /// Whether the cause is in one user's certificate or key.
     pub(super) is_about_own_certificate: bool,
     /// Whether links answer 503 because of the finding. The module `stopping` decides that.
-    pub(crate) stops_downloads: bool,
+    pub stops_downloads: bool,
 }
 
 impl VpnFinding {
-    pub(crate) fn warning(
-        name: FindingName,
-        cause: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
+    pub fn warning(name: FindingName, cause: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self {
             name,
             level: Level::Warning,
@@ -172,11 +167,7 @@ impl VpnFinding {
     }
 
     /// Makes a fault with which profiles still connect.
-    pub(crate) fn fault(
-        name: FindingName,
-        cause: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
+    pub fn fault(name: FindingName, cause: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self { level: Level::Fault, ..Self::warning(name, cause, remedy) }
     }
 
@@ -189,28 +180,7 @@ impl VpnFinding {
         Self { is_refusal: true, ..Self::fault(name, cause, remedy) }
     }
 
-    /// Reads a node's finding. Returns `None` for a finding that only a newer jeton has.
-    pub(crate) fn from_api(info: FindingInfo) -> Option<Self> {
-        Some(Self {
-            level: Level::parse(&info.level)?,
-            server: info.server.map(PathBuf::from),
-            stops_downloads: info.stops_downloads,
-            ..Self::warning(FindingName::parse(&info.name)?, info.cause, info.remedy)
-        })
-    }
-
-    pub(crate) fn to_api(&self) -> FindingInfo {
-        FindingInfo {
-            name: self.name.as_str().to_owned(),
-            level: self.level.as_str().to_owned(),
-            server: self.server.as_ref().map(|file| file.display().to_string()),
-            cause: self.cause.clone(),
-            remedy: self.remedy.clone(),
-            stops_downloads: self.stops_downloads,
-        }
-    }
-
-    pub(crate) fn to_problem(&self) -> Problem {
+    pub fn to_problem(&self) -> Problem {
         Problem {
             name: Some(self.name.as_str()),
             subject: self.server.clone().map(Topic::Server),
@@ -231,11 +201,11 @@ impl VpnFinding {
     }
 
     /// Returns `true` if the finding's name is among `names`.
-    pub(crate) fn is_among(&self, names: &[String]) -> bool {
+    pub fn is_among(&self, names: &[String]) -> bool {
         self.name.is_among(names)
     }
 
-    pub(crate) fn is_fault(&self) -> bool {
+    pub fn is_fault(&self) -> bool {
         self.level == Level::Fault
     }
 
@@ -255,20 +225,6 @@ impl fmt::Display for VpnFinding {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn keeps_its_fields_through_the_api() {
-        let mut finding =
-            VpnFinding::fault(FindingName::CrlExpired, "old", "renew").at("/s.conf".as_ref());
-        finding.stops_downloads = true;
-        let json = serde_json::json!({
-            "name": "crl-expired", "level": "fault", "server": "/s.conf",
-            "cause": "old", "remedy": "renew", "stops_downloads": true,
-        });
-        assert_eq!(serde_json::to_value(finding.to_api()).unwrap(), json);
-        assert_eq!(finding.to_string(), "crl-expired: /s.conf: old: renew");
-        assert_eq!(VpnFinding::from_api(serde_json::from_value(json).unwrap()), Some(finding));
-    }
 
     #[test]
     fn the_guide_has_each_finding_and_no_other() {

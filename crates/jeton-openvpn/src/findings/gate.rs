@@ -12,13 +12,13 @@ use crate::findings::permissions::{cannot_run, open_up};
 use crate::server::{ControlChannelKind, VpnServer};
 
 /// Where `jeton gate` looks for its rules by default.
-pub(crate) const GATE_RULES: &str = "/var/cache/jeton/gate.rules";
+pub const GATE_RULES: &str = "/var/cache/jeton/gate.rules";
 
 /// The name of root's copy of the gate's rules, in the working directory of the server.
 ///
 /// The service cannot write there, and the SELinux and AppArmor policies for OpenVPN let the gate
 /// read below `/etc/openvpn`. Neither is true of [`GATE_RULES`].
-pub(crate) const ROOT_RULES: &str = "jeton-gate.rules";
+pub const ROOT_RULES: &str = "jeton-gate.rules";
 
 /// After how many seconds `jeton gate` takes its rules for out of date, by default.
 const RULES_AGE_MAX_S: u64 = 60;
@@ -66,7 +66,7 @@ pub(super) fn check_profile(pair: &Pairing<'_>) -> Option<VpnFinding> {
 
 /// Returns the file that the gate of a server reads, which is the default for a script. Returns
 /// `None` if the server asks no gate, or if the file exists only in the server's container.
-pub(crate) fn gate_rules(server: &VpnServer) -> Option<PathBuf> {
+pub fn gate_rules(server: &VpnServer) -> Option<PathBuf> {
     if !server.asks_gate() {
         return None;
     }

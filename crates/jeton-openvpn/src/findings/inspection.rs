@@ -14,11 +14,11 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::tmp_dir;
-use super::x509::{certificates_in, crls_in, decimal_serial};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
 use crate::server::{ConfigLine, CrlVerify, PemSource, ServerError, VpnServer, key_digest};
+use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 
 /// The most entries of a directory that are looked at.
 const ENTRIES_MAX: usize = 200_000;
@@ -45,15 +45,15 @@ pub(super) struct PkiRevocations {
 /// What is known of one server. It has no secret. Certificates and CRLs are in base64; `None`
 /// stands for what could not be read.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ServerInspection {
-    pub(crate) server: VpnServer,
+pub struct ServerInspection {
+    pub server: VpnServer,
     /// When the server's process started, if it was found.
-    pub(crate) started_at: Option<UnixSeconds>,
+    pub started_at: Option<UnixSeconds>,
     /// Whether the process is older than a file that it reads only at its start.
-    pub(crate) is_older: bool,
+    pub is_older: bool,
     /// Whether the process is older than its configuration.
     #[serde(skip)]
-    pub(crate) is_config_newer: bool,
+    pub is_config_newer: bool,
     /// The directory of the process in `/proc`, if `is_older`. A restart removes it.
     #[serde(skip)]
     pub(super) older_process: Option<PathBuf>,
@@ -93,9 +93,9 @@ pub(crate) struct ServerInspection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) full_tmp_dir: Option<PathBuf>,
     /// The PKI that the server trusts, if it is in a usual place.
-    pub(crate) pki: Option<PathBuf>,
+    pub pki: Option<PathBuf>,
     /// The users all of whose certificates are revoked in the PKI.
-    pub(crate) revoked_users: BTreeSet<String>,
+    pub revoked_users: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pki_revocations: Option<PkiRevocations>,
     /// The certificate of the PKI's CA.
@@ -124,7 +124,7 @@ impl ServerInspection {
     }
 
     /// Reads the files that `server` names, as far as this user may.
-    pub(crate) fn read(server: VpnServer) -> Self {
+    pub fn read(server: VpnServer) -> Self {
         let stamps = server.files.iter().map(|file| FileStamp::new(file)).collect();
         let mut inspection = Self { stamps, ..Self::default() };
         inspection.read_certificates(&server);
@@ -156,7 +156,7 @@ impl ServerInspection {
     }
 
     /// Returns the user and the group of the server, if it drops the privileges of root.
-    pub(crate) fn account(server: &VpnServer) -> Option<Account> {
+    pub fn account(server: &VpnServer) -> Option<Account> {
         let group = server.group.as_ref().map(|group| group.value.as_str());
         Account::after_change(&server.user.as_ref()?.value, group)
     }

@@ -121,7 +121,7 @@ const fn uses_certificate_name(server: &VpnServer) -> bool {
 }
 
 /// Returns `true` for a file of `client-config-dir` that is for a user, and not for one device.
-pub(crate) fn is_user_file(name: &str) -> bool {
+pub fn is_user_file(name: &str) -> bool {
     let is_device = name
         .rsplit_once('.')
         .is_some_and(|(_, id)| id.len() == 8 && u32::from_str_radix(id, 16).is_ok());

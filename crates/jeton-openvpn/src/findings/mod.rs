@@ -6,22 +6,21 @@
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
 //!   published          what root writes for a node that may not read those files
 //!   loading            chooses between the files and what root has published
-//!   x509               certificates and CRLs, as OpenSSL judges them
+//!   access_files       whose the fingerprints are, and how easy-rsa revokes: only root can read that
 //! checks of one profile with one server (a `pair`)
 //!   transport          address, port, protocol, device, framing
 //!   negotiation        ciphers, TLS, groups, the key of the control channel
 //!   trust, crls        the chains in both directions, their dates, and their CRLs
 //!   login              passwords, and rules for a common name
 //! checks of one server
-//!   instance, access   its process, its management socket, and what its user can open
+//!   instance           its process and its management socket
+//!   permissions        what its user can open
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
-//! checks of users
-//!   people             devices that expire or are outdated, and users who are revoked only in the PKI
 //! results
 //!   comparison         one profile with all servers
-//!   stopping           decides which findings stop downloads
+//!   stopping, stops    which findings stop downloads, and of which profiles
 //!   users              merges the findings of all users
 //!   admission          which clients each server admits, for the ways in of a user
 //!   examination        runs all of the above
@@ -30,7 +29,7 @@
 //! A finding stops downloads only if OpenVPN 2.6 certainly refuses the profile, or carries no
 //! packet. What jeton cannot judge, such as a signature of an unknown algorithm, gives no finding.
 
-mod access;
+mod access_files;
 mod admission;
 mod authority;
 mod comparison;
@@ -45,28 +44,31 @@ mod login;
 mod lost_revocations;
 mod negotiation;
 mod pair;
-mod people;
+mod permissions;
 mod published;
 mod revocation;
 mod server_names;
 mod stopping;
+mod stops;
 #[cfg(test)]
 mod tests;
 mod tmp_dir;
 mod transport;
 mod trust;
 mod users;
-mod x509;
 
-pub(crate) use admission::read_admission;
-pub(crate) use comparison::check_profile;
-pub(crate) use examination::{Examination, Examiner, IssuedTerms, Sampling};
-pub(crate) use finding::{FindingName, VpnFinding};
-pub(crate) use gate::{GATE_RULES, ROOT_RULES, gate_rules};
-pub(crate) use inspection::ServerInspection;
-pub(crate) use login::is_user_file;
-pub(crate) use people::check_people;
-pub(crate) use published::{PublishedPkis, Publisher, published_path};
-pub(crate) use revocation::{RevocationMethod, check_revocation};
-pub(crate) use server_names::ServerNames;
-pub(crate) use x509::decimal_serial;
+pub(crate) use access_files::AccessFiles;
+pub use access_files::{EasyRsaRecipe, blank_fingerprint};
+pub use admission::{FormerCa, ServerAdmission, read_admission};
+pub use comparison::check_profile;
+pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
+pub use finding::{FindingName, VpnFinding};
+pub use gate::{GATE_RULES, ROOT_RULES, gate_rules};
+pub use inspection::ServerInspection;
+pub use login::is_user_file;
+pub use pair::some_of;
+pub use published::{PublishedPkis, Publisher, published_path};
+pub use revocation::{RevocationMethod, check_revocation};
+pub use server_names::ServerNames;
+pub(crate) use stops::NameAdmission;
+pub use stops::Stops;

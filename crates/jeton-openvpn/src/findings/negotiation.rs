@@ -1,5 +1,5 @@
 //! Whether client and server can agree: ciphers, digest, TLS, groups, and the key of the control
-//! channel. `vpn::client` has the rules that need only the options of both sides.
+//! channel. `client` has the rules that need only the options of both sides.
 //!
 //! Source: OpenVPN 2.6, `ssl_openssl.c` and `tls_crypt.c`.
 

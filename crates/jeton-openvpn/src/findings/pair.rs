@@ -191,7 +191,7 @@ impl Pairing<'_> {
 }
 
 /// Returns up to five of `names`, and how many more there are.
-pub(super) fn some_of<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+pub fn some_of<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     let mut names = names.into_iter();
     let shown: Vec<_> = names.by_ref().take(5).map(|name| name.as_ref().to_owned()).collect();
     match names.count() {

@@ -57,7 +57,7 @@ impl Publication {
 
 /// Returns the file that is published for the configuration `config`: `jeton.openvpn.json` beside
 /// `jeton.toml`. It changes with each revocation, so the packaged service has it outside `/etc`.
-pub(crate) fn published_path(config: &Path) -> PathBuf {
+pub fn published_path(config: &Path) -> PathBuf {
     let cache = Path::new(SERVICE_CACHE);
     if is_packaged(config) && cache.is_dir() {
         return cache.join("jeton.openvpn.json");
@@ -77,7 +77,7 @@ fn key(server: &Path) -> PathBuf {
 
 /// Keeps the published file current.
 #[derive(Debug)]
-pub(crate) struct Publisher {
+pub struct Publisher {
     config: PathBuf,
     path: PathBuf,
     servers: Vec<PathBuf>,
@@ -93,7 +93,7 @@ pub(crate) struct Publisher {
 
 impl Publisher {
     /// Makes a publisher of `servers` for the user `reader`, whose node has the file `config`.
-    pub(crate) fn new(config: &Path, servers: &[PathBuf], reader: u32) -> Self {
+    pub fn new(config: &Path, servers: &[PathBuf], reader: u32) -> Self {
         Self {
             config: config.to_owned(),
             path: published_path(config),
@@ -108,13 +108,13 @@ impl Publisher {
     }
 
     /// Also publishes the certificates of these PKIs.
-    pub(crate) fn with_pkis(self, pki_places: PkiPlaces) -> Self {
+    pub fn with_pkis(self, pki_places: PkiPlaces) -> Self {
         Self { pki_places, ..self }
     }
 
     /// Also creates the service's cache directory whenever it is missing, if the published file or
     /// one of the files that the service has `written` is in it.
-    pub(crate) fn with_cache_for<'a>(self, written: impl IntoIterator<Item = &'a PathBuf>) -> Self {
+    pub fn with_cache_for<'a>(self, written: impl IntoIterator<Item = &'a PathBuf>) -> Self {
         let is_cached = |path: &PathBuf| path.starts_with(SERVICE_CACHE);
         let keeps_cache = is_cached(&self.path) || written.into_iter().any(is_cached);
         Self { keeps_cache, ..self }
@@ -140,7 +140,7 @@ impl Publisher {
 
     /// Publishes what has changed, and returns whether anything has. While nothing changes, it
     /// reads only metadata.
-    pub(crate) fn refresh(&mut self) -> io::Result<bool> {
+    pub fn refresh(&mut self) -> io::Result<bool> {
         if self.keeps_cache {
             self.restore_cache()?;
         }
@@ -191,14 +191,14 @@ impl Publisher {
 
 /// The PKIs that root has published, kept until the file changes.
 #[derive(Debug, Default)]
-pub(crate) struct PublishedPkis {
+pub struct PublishedPkis {
     stamp: Option<FileStamp>,
     pkis: Vec<PkiIndex>,
 }
 
 impl PublishedPkis {
     /// Returns the PKIs in the file at `path`. Each has a doubt if root no longer updates the file.
-    pub(crate) fn read(&mut self, path: &Path) -> Vec<PkiIndex> {
+    pub fn read(&mut self, path: &Path) -> Vec<PkiIndex> {
         if !self.stamp.as_ref().is_some_and(|stamp| stamp.path == path && stamp.is_current()) {
             self.stamp = Some(FileStamp::new(path));
             self.pkis = Publication::read(path).map(|all| all.pkis).unwrap_or_default();

@@ -19,7 +19,7 @@ const COPIED_WITHIN_S: u64 = 5;
 
 /// What a server recognizes a revoked device by.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum RevocationMethod<'a> {
+pub enum RevocationMethod<'a> {
     /// The device's certificate is in the CRL of jeton's CA.
     Certificates,
     /// The gate refuses the device's TLS key. `rules` is the file that the node writes, if any.
@@ -27,7 +27,7 @@ pub(crate) enum RevocationMethod<'a> {
 }
 
 /// Returns why a server would accept a revoked device even after jeton has written its files.
-pub(crate) fn check_revocation(
+pub fn check_revocation(
     inspection: &ServerInspection,
     method: RevocationMethod<'_>,
 ) -> Vec<VpnFinding> {

@@ -10,18 +10,18 @@ use super::pair::Calendar;
 use crate::pki::PkiIndex;
 
 #[derive(Debug, Default)]
-pub(crate) struct ServerNames {
+pub struct ServerNames {
     /// The present and former users.
-    pub(crate) users: Vec<UserName>,
+    pub users: Vec<UserName>,
     /// The names of servers, CAs and special files.
-    pub(crate) reserved: Vec<UserName>,
+    pub reserved: Vec<UserName>,
     /// Whether everything could be read.
-    pub(crate) is_complete: bool,
+    pub is_complete: bool,
 }
 
 impl ServerNames {
     /// Reads the servers with the configuration `files`, or what root has published of them.
-    pub(crate) fn read(
+    pub fn read(
         files: &[PathBuf],
         publication: Option<&Path>,
         pkis: &[PkiIndex],

@@ -4,19 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jeton_core::problem::Problem;
-use jeton_core::profile::ProfileError;
 use jeton_core::token::{ProfileKind, UserName};
-use jeton_service::redeem::refusal::Refusal;
 
 /// The profiles that cannot connect, each with the cause.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Stops {
+pub struct Stops {
     /// Why no profile at all can connect.
-    pub(crate) all: Option<Problem>,
+    pub all: Option<Problem>,
     /// The kinds of profile that connect for no user.
-    pub(crate) kinds: Vec<(ProfileKind, Problem)>,
+    pub kinds: Vec<(ProfileKind, Problem)>,
     /// The users who cannot connect with any kind of profile.
-    pub(crate) users: BTreeMap<UserName, Problem>,
+    pub users: BTreeMap<UserName, Problem>,
     /// The names that each server accepts. A user whom no server accepts cannot connect.
     pub(crate) admissions: Vec<NameAdmission>,
 }
@@ -40,7 +38,7 @@ impl NameAdmission {
 impl Stops {
     /// Returns why no profile of `kind` can connect, if that is a fault. A server has to accept
     /// only the usual kind, which is user-locked.
-    pub(crate) fn cause_for_all(&self, kind: ProfileKind) -> Option<&Problem> {
+    pub fn cause_for_all(&self, kind: ProfileKind) -> Option<&Problem> {
         if self.all.is_none() && kind == ProfileKind::UserLocked {
             return self.cause_for_kind(kind);
         }
@@ -48,7 +46,7 @@ impl Stops {
     }
 
     /// Returns why the profile of `kind` for `user` cannot connect, although other profiles may.
-    pub(crate) fn cause_for(&self, user: &UserName, kind: ProfileKind) -> Option<&Problem> {
+    pub fn cause_for(&self, user: &UserName, kind: ProfileKind) -> Option<&Problem> {
         if let Some(cause) = self.users.get(user).or_else(|| self.cause_for_kind(kind)) {
             return Some(cause);
         }
@@ -65,18 +63,5 @@ impl Stops {
     fn cause_for_kind(&self, kind: ProfileKind) -> Option<&Problem> {
         let (_, cause) = self.kinds.iter().find(|(stopped, _)| *stopped == kind)?;
         Some(cause)
-    }
-
-    /// Refuses a profile that cannot connect.
-    pub(super) fn check(&self, user: &UserName, kind: ProfileKind) -> Result<(), Refusal> {
-        if let Some(cause) = self.cause_for_all(kind) {
-            return Err(Refusal::CannotConnect(cause.to_string()));
-        }
-        if let Some(cause) = self.cause_for(user, kind) {
-            let error =
-                ProfileError::ServerRefuses { user: user.clone(), kind, cause: cause.to_string() };
-            return Err(Refusal::NoProfile(error));
-        }
-        Ok(())
     }
 }

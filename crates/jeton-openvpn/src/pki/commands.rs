@@ -13,7 +13,7 @@ use crate::server::VpnServer;
 /// Where the packages of Debian and Fedora put the program. Neither place is in `PATH`.
 const PACKAGED: [&str; 2] = ["/usr/share/easy-rsa/easyrsa", "/usr/share/easy-rsa/3/easyrsa"];
 
-pub(crate) struct PkiCommands {
+pub struct PkiCommands {
     /// `None` if the PKI is not on this machine.
     pki: Option<PathBuf>,
     /// The PKI, as a word for the shell after the first line.
@@ -24,7 +24,7 @@ pub(crate) struct PkiCommands {
 }
 
 impl PkiCommands {
-    pub(crate) fn new(pki: Option<PathBuf>) -> Self {
+    pub fn new(pki: Option<PathBuf>) -> Self {
         let mut first =
             "# in easy-rsa's directory, which jeton has not found near the server".to_owned();
         let mut pki_word = "pki".to_owned();
@@ -47,18 +47,18 @@ impl PkiCommands {
     }
 
     /// Returns `true` if the PKI has revoked the certificate with the hexadecimal `serial`.
-    pub(crate) fn has_revoked(&self, serial: &str) -> bool {
+    pub fn has_revoked(&self, serial: &str) -> bool {
         let Some(pki) = &self.pki else { return false };
         let index = input::text(&pki.join("index.txt"), input::LIST_MAX).unwrap_or_default();
         revoked_certificates(&index).iter().any(|entry| hex::upper(&entry.serial) == serial)
     }
 
-    pub(crate) fn revoke(&mut self, name: &str) {
+    pub fn revoke(&mut self, name: &str) {
         self.lines.push(format!("{} revoke {}", self.easy_rsa, shell::word(name)));
     }
 
     /// Revokes a certificate of which the PKI has no record.
-    pub(crate) fn revoke_file(&mut self, certificate: &Path) {
+    pub fn revoke_file(&mut self, certificate: &Path) {
         self.lines.push(format!("cp {} {}/issued/", shell::path(certificate), self.pki_word));
         self.revoke(&certificate.file_stem().unwrap_or_default().to_string_lossy());
     }
@@ -70,11 +70,11 @@ impl PkiCommands {
     }
 
     /// Returns the command that changes to the directory of easy-rsa.
-    pub(crate) fn enter(&self) -> String {
+    pub fn enter(&self) -> String {
         self.lines.first().cloned().unwrap_or_default()
     }
 
-    pub(crate) fn call(&self) -> &str {
+    pub fn call(&self) -> &str {
         &self.easy_rsa
     }
 
@@ -105,7 +105,7 @@ impl PkiCommands {
 
     /// Returns all lines, the last of which give the new CRL to `servers`. `own_crls` counts jeton's
     /// CRLs in a file.
-    pub(crate) fn finish(
+    pub fn finish(
         mut self,
         servers: &[VpnServer],
         own_crls: impl Fn(&Path) -> usize,

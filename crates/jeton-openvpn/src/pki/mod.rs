@@ -3,7 +3,8 @@
 //! `jeton setup`, the findings and `jeton user block` all use this search, so they see the same PKI.
 
 mod commands;
-pub(crate) mod reader;
+mod index;
+pub mod reader;
 #[cfg(test)]
 mod tests;
 mod trusted;
@@ -12,9 +13,10 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-pub(crate) use self::commands::PkiCommands;
+pub use self::commands::PkiCommands;
+pub use self::index::{PkiClient, PkiIndex};
 use self::trusted::TrustedCas;
-pub(crate) use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
+pub use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
 use crate::server::{Located, PemSource, VpnServer};
 use jeton_core::os::input;
 
@@ -37,7 +39,7 @@ const CA_FILES: [&str; 4] = ["ca.crt", "ca.pem", "ca-cert.pem", "cacert.pem"];
 const SUBDIRECTORIES_MAX: usize = 200;
 
 /// Returns the PKI whose `index.txt` lists the clients of `server`.
-pub(crate) fn find(server: &VpnServer) -> Option<PathBuf> {
+pub fn find(server: &VpnServer) -> Option<PathBuf> {
     let search = PkiSearch::new(server);
     // jeton does not open a `pkcs12` file, so only the place speaks for the PKI of its CA.
     let is_ca_hidden = server.ca.is_none() && server.pkcs12.is_some();
@@ -56,37 +58,37 @@ pub(crate) fn find(server: &VpnServer) -> Option<PathBuf> {
 }
 
 /// Returns the PKI near a `file` of the server, for a configuration that names no server.
-pub(crate) fn find_near(file: &Path) -> Option<PathBuf> {
+pub fn find_near(file: &Path) -> Option<PathBuf> {
     let directories = file.ancestors().skip(1).take(2).filter(|dir| !is_world_writable(dir));
     directories.flat_map(usual_places).find(|pki| pki.join("index.txt").is_file())
 }
 
 /// The search for the PKI of one server.
-pub(crate) struct PkiSearch<'a> {
+pub struct PkiSearch<'a> {
     server: &'a VpnServer,
     trusted: TrustedCas,
 }
 
 impl<'a> PkiSearch<'a> {
-    pub(crate) fn new(server: &'a VpnServer) -> Self {
+    pub fn new(server: &'a VpnServer) -> Self {
         Self { server, trusted: TrustedCas::read(server) }
     }
 
     /// Returns whether the server accepts the clients of `pki`; `None` if the certificates of either
     /// side cannot be read.
-    pub(crate) fn trusts(&self, pki: &Path) -> Option<bool> {
+    pub fn trusts(&self, pki: &Path) -> Option<bool> {
         self.trusted.accept_clients_of(&ca_certificate_file(pki))
     }
 
     /// Returns `true` if `pki` has the layout of easy-rsa 3, from which jeton can render profiles.
-    pub(crate) fn is_easy_rsa_3(&self, pki: &Path) -> bool {
+    pub fn is_easy_rsa_3(&self, pki: &Path) -> bool {
         pki.join("issued").is_dir()
             && (pki.join("index.txt").is_file() || self.server.trusts_only_fingerprints())
     }
 
     /// Returns the places where the PKI may be, the most likely first. The last is the file of `ca`
     /// itself, whose key may be beside it under the same name.
-    pub(crate) fn candidates(&self) -> impl Iterator<Item = PathBuf> {
+    pub fn candidates(&self) -> impl Iterator<Item = PathBuf> {
         let ca = named_file(self.server.ca.as_ref());
         let cert = named_file(self.server.cert.as_ref());
         let crl = self.server.crl_file().map(|file| follow_link(file));
@@ -126,7 +128,7 @@ impl<'a> PkiSearch<'a> {
 
     /// Returns a PKI of the server in a home directory. Any user can imitate a PKI there, so jeton
     /// only suggests the result to the administrator.
-    pub(crate) fn find_in_homes(&self) -> Option<PathBuf> {
+    pub fn find_in_homes(&self) -> Option<PathBuf> {
         std::iter::once(PathBuf::from("/root"))
             .chain(subdirectories(Path::new("/home")))
             .flat_map(|home| subdirectories(&home))
@@ -136,13 +138,13 @@ impl<'a> PkiSearch<'a> {
 }
 
 /// Returns the places below `dir` where installers and tutorials put a PKI, beginning with `dir`.
-pub(crate) fn usual_places(dir: &Path) -> Vec<PathBuf> {
+pub fn usual_places(dir: &Path) -> Vec<PathBuf> {
     PLACES.iter().map(|place| dir.join(place).components().collect()).collect()
 }
 
 /// Returns the directories in which the files of `server` may be. Leaves out a world-writable
 /// directory, into which any user could have put a file.
-pub(crate) fn server_directories(server: &VpnServer) -> Vec<PathBuf> {
+pub fn server_directories(server: &VpnServer) -> Vec<PathBuf> {
     let own = server.file.parent();
     let working = server.directory.as_path();
     let all = [own, Some(working), own.and_then(Path::parent), working.parent()];
@@ -156,12 +158,12 @@ pub(crate) fn server_directories(server: &VpnServer) -> Vec<PathBuf> {
     directories
 }
 
-pub(crate) fn is_world_writable(dir: &Path) -> bool {
+pub fn is_world_writable(dir: &Path) -> bool {
     fs::metadata(dir).is_ok_and(|dir| dir.mode() & 0o002 != 0)
 }
 
 /// Returns the file with the CA's certificate in `pki`. `pki` may also be that file itself.
-pub(crate) fn ca_certificate_file(pki: &Path) -> PathBuf {
+pub fn ca_certificate_file(pki: &Path) -> PathBuf {
     if pki.is_file() {
         return pki.to_owned();
     }
@@ -170,7 +172,7 @@ pub(crate) fn ca_certificate_file(pki: &Path) -> PathBuf {
 }
 
 /// Returns the file with the CA's key, which is in `private` or beside the certificate.
-pub(crate) fn ca_key_file(pki: &Path) -> Option<PathBuf> {
+pub fn ca_key_file(pki: &Path) -> Option<PathBuf> {
     let certificate = ca_certificate_file(pki);
     let mut stem = certificate.file_stem()?.to_str()?;
     if let Some(rest) = stem.strip_suffix("cert") {
@@ -201,7 +203,7 @@ fn named_file(source: Option<&Located<PemSource>>) -> Option<PathBuf> {
 }
 
 /// Returns the target of `path` if it is a symbolic link that leads to a file, and otherwise `path`.
-pub(crate) fn follow_link(path: &Path) -> PathBuf {
+pub fn follow_link(path: &Path) -> PathBuf {
     if path.is_symlink()
         && let Ok(target) = fs::canonicalize(path)
     {

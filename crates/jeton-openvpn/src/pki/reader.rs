@@ -15,7 +15,7 @@ use jeton_core::os::input;
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
 use jeton_core::token::UserName;
 use jeton_core::x509::{CLIENT_AUTH, Certificate};
-use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_core::x509::{PkiDevice, PkiSerial};
 
 use super::find;
 use super::trusted::{certificates_at, read_certificates};
@@ -27,16 +27,16 @@ const REFRESH: Duration = Duration::from_secs(60);
 
 /// Where to look for PKIs.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct PkiPlaces {
+pub struct PkiPlaces {
     /// The directories that the configuration names.
-    pub(crate) dirs: Vec<PathBuf>,
+    pub dirs: Vec<PathBuf>,
     /// The configuration files of the servers, beside which a PKI may be.
-    pub(crate) servers: Vec<PathBuf>,
+    pub servers: Vec<PathBuf>,
 }
 
 impl PkiPlaces {
     /// Returns the directories of the PKIs. A directory may appear twice.
-    pub(crate) fn find_all(&self) -> Vec<PathBuf> {
+    pub fn find_all(&self) -> Vec<PathBuf> {
         let servers = self.servers.iter().filter_map(|file| VpnServer::read(file).ok());
         self.dirs.iter().cloned().chain(servers.filter_map(|server| find(&server))).collect()
     }
@@ -44,7 +44,7 @@ impl PkiPlaces {
 
 /// Reads indexes, and keeps the result until a file changes.
 #[derive(Debug, Default)]
-pub(crate) struct PkiReader {
+pub struct PkiReader {
     places: PkiPlaces,
     watch: FileWatch,
     indexes: Arc<[PkiIndex]>,
@@ -54,7 +54,7 @@ pub(crate) struct PkiReader {
 
 impl PkiReader {
     /// Returns the index of each PKI. The result is the same `Arc` while nothing was read again.
-    pub(crate) fn read(&mut self, places: &PkiPlaces) -> Arc<[PkiIndex]> {
+    pub fn read(&mut self, places: &PkiPlaces) -> Arc<[PkiIndex]> {
         if self.places == *places && !self.watch.is_due(REFRESH) {
             return Arc::clone(&self.indexes);
         }

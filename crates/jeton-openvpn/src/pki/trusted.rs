@@ -44,14 +44,14 @@ impl TrustedCas {
 }
 
 /// Returns the files of the certificates that easy-rsa has issued in `pki`, and has not revoked.
-pub(crate) fn issued_files(pki: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+pub fn issued_files(pki: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let entries = fs::read_dir(pki.join("issued")).into_iter().flatten().flatten();
     let paths = entries.take(ISSUED_MAX).map(|entry| entry.path());
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "crt"))
 }
 
 /// Returns the certificates in the PEM file at `path`.
-pub(crate) fn read_certificates(path: &Path) -> Vec<Certificate> {
+pub fn read_certificates(path: &Path) -> Vec<Certificate> {
     // Opening a named pipe could block forever.
     if !path.is_file() {
         return Vec::new();
@@ -60,7 +60,7 @@ pub(crate) fn read_certificates(path: &Path) -> Vec<Certificate> {
 }
 
 /// Returns the certificates in the file or the inline block of a server's option.
-pub(crate) fn certificates_at(source: Option<&Located<PemSource>>) -> Vec<Certificate> {
+pub fn certificates_at(source: Option<&Located<PemSource>>) -> Vec<Certificate> {
     match source.map(|source| &source.value) {
         None => Vec::new(),
         Some(PemSource::File(path)) => read_certificates(path),
@@ -73,6 +73,6 @@ fn parse(pem: &[u8]) -> Vec<Certificate> {
 }
 
 /// Returns `true` if a certificate in `left` has the public key of a certificate in `right`.
-pub(crate) fn share_a_key(left: &[Certificate], right: &[Certificate]) -> bool {
+pub fn share_a_key(left: &[Certificate], right: &[Certificate]) -> bool {
     left.iter().any(|certificate| right.iter().any(|other| certificate.has_same_key(other)))
 }

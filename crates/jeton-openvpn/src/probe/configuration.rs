@@ -69,12 +69,12 @@ const MATERIALS: [&str; 8] =
 const REMOTES_MAX: usize = 16;
 
 /// What a handshake needs of a profile.
-pub(crate) struct Probe {
+pub struct Probe {
     lines: Zeroizing<String>,
-    pub(crate) remotes: Vec<ProbeRemote>,
+    pub remotes: Vec<ProbeRemote>,
     /// Whether users have a certificate that the probe cannot show.
-    pub(crate) lacks_certificate: bool,
-    pub(crate) asks_password: bool,
+    pub lacks_certificate: bool,
+    pub asks_password: bool,
     /// Whether only the gate is tested. The handshake has then passed once the server has shown its
     /// certificate, and the server gets neither a certificate nor a login.
     pub(super) is_for_gate: bool,
@@ -82,11 +82,11 @@ pub(crate) struct Probe {
 
 /// A `remote` of a profile.
 #[derive(Clone)]
-pub(crate) struct ProbeRemote {
-    pub(crate) host: String,
-    pub(crate) port: u16,
-    pub(crate) protocol: VpnProtocol,
-    pub(crate) family: Option<IpFamily>,
+pub struct ProbeRemote {
+    pub host: String,
+    pub port: u16,
+    pub protocol: VpnProtocol,
+    pub family: Option<IpFamily>,
     pub(crate) has_proxy: bool,
     /// What its `<connection>` adds, such as another TLS key.
     pub(super) lines: Zeroizing<String>,
@@ -94,13 +94,13 @@ pub(crate) struct ProbeRemote {
 
 impl Probe {
     /// Reads a profile that the administrator has named. Its files are relative to `path`.
-    pub(crate) fn from_file(text: &[u8], path: &Path) -> Result<Self, Failure> {
+    pub fn from_file(text: &[u8], path: &Path) -> Result<Self, Failure> {
         Self::new(parse(text, path)?, Some(durable::parent(path)))
     }
 
     /// Reads a profile that the service has made, which must have all keys and certificates inline.
     /// Otherwise the service could make root read any file and send it to any `remote`.
-    pub(crate) fn from_download(text: &[u8]) -> Result<Self, Failure> {
+    pub fn from_download(text: &[u8]) -> Result<Self, Failure> {
         Self::new(parse(text, Path::new("download"))?, None)
     }
 
@@ -133,7 +133,7 @@ impl Probe {
 
     /// Returns `true` if the profile has neither `ca` nor `peer-fingerprint`, so that the probe
     /// cannot verify a server.
-    pub(crate) fn lacks_trust(&self) -> bool {
+    pub fn lacks_trust(&self) -> bool {
         let is_trust = |line: &str| line == "<ca>" || line.contains("peer-fingerprint");
         !self.lines.lines().any(is_trust)
     }

@@ -45,7 +45,7 @@ const LOG_LEN_MAX: u64 = 1 << 20;
 
 /// How a handshake ended.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Handshake {
+pub enum Handshake {
     /// Each side accepted the other, after this time.
     Passed(Duration),
     /// The name of the server has no address.
@@ -67,7 +67,7 @@ pub(crate) enum Handshake {
 }
 
 impl Handshake {
-    pub(crate) const fn has_passed(&self) -> bool {
+    pub const fn has_passed(&self) -> bool {
         matches!(self, Self::Passed(_))
     }
 }
@@ -131,7 +131,7 @@ pub(super) fn shake(
 }
 
 /// Returns the path of `openvpn`, if it is installed.
-pub(crate) fn program() -> Option<PathBuf> {
+pub fn program() -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
     let places = env::split_paths(&path).chain(PLACES.map(PathBuf::from));
     places

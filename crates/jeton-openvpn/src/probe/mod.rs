@@ -6,10 +6,13 @@
 
 mod configuration;
 mod handshake;
+mod outcome;
 mod relay;
-pub(crate) mod routes;
-pub(crate) mod trial;
+pub mod routes;
+pub mod trial;
 
-pub(crate) use configuration::Probe;
-pub(crate) use handshake::Handshake;
-pub(crate) use handshake::program as openvpn_program;
+pub use configuration::Probe;
+pub use handshake::Handshake;
+pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
+
+pub use handshake::program as openvpn_program;

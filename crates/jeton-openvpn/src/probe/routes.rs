@@ -11,7 +11,7 @@ use crate::server::{IpFamily, VpnListener, VpnServer};
 
 /// How long a server may be silent. A client repeats a lost packet after two seconds, and PAM
 /// delays the answer to a wrong password by up to three.
-pub(crate) const SILENCE: Duration = Duration::from_secs(4);
+pub const SILENCE: Duration = Duration::from_secs(4);
 
 /// How long a server must ignore a revoked profile, both before the control is tried and after the
 /// control has passed.
@@ -28,25 +28,25 @@ const ADDRESSES_MAX: usize = 4;
 
 /// One route to a server.
 #[derive(Clone)]
-pub(crate) struct VpnRoute<'a> {
+pub struct VpnRoute<'a> {
     /// The server that listens there, by its configuration.
-    pub(crate) server: Option<&'a VpnServer>,
+    pub server: Option<&'a VpnServer>,
     /// Whether the profile has this `remote`.
-    pub(crate) is_in_profile: bool,
-    pub(crate) remote: ProbeRemote,
+    pub is_in_profile: bool,
+    pub remote: ProbeRemote,
     /// Tried if nothing listens at the host of `remote`.
     other_host: Option<&'static str>,
 }
 
 /// A handshake, and where it ended.
-pub(crate) struct RouteAttempt {
+pub struct RouteAttempt {
     /// `None` if no address was tried.
-    pub(crate) locality: Option<Locality>,
-    pub(crate) handshake: Handshake,
+    pub locality: Option<Locality>,
+    pub handshake: Handshake,
 }
 
 /// Returns each route once: first the listeners of `servers`, then the other `remote` lines.
-pub(crate) fn all<'a>(servers: &'a [VpnServer], probe: &Probe) -> Vec<VpnRoute<'a>> {
+pub fn all<'a>(servers: &'a [VpnServer], probe: &Probe) -> Vec<VpnRoute<'a>> {
     let mut routes = Vec::new();
     for server in servers {
         routes.extend(server.listeners.iter().map(|listener| direct(server, listener, probe)));
@@ -125,7 +125,7 @@ fn address_family(address: &str) -> IpFamily {
 
 impl VpnRoute<'_> {
     /// Returns the name of the route in reports: `server.conf (udp 127.0.0.1 1194)`.
-    pub(crate) fn label(&self) -> String {
+    pub fn label(&self) -> String {
         let ProbeRemote { host, port, protocol, .. } = &self.remote;
         match self.server {
             Some(server) => format!("{} ({protocol} {host} {port})", server.name()),
@@ -157,7 +157,7 @@ impl VpnRoute<'_> {
 
     /// Shakes hands at the first of its addresses where something listens. `silence` returns how
     /// long to wait at an address, and the wait goes on until `may_give_up`.
-    pub(crate) fn attempt(
+    pub fn attempt(
         &self,
         probe: &Probe,
         silence: impl Fn(Locality) -> Duration,
@@ -189,7 +189,7 @@ impl VpnRoute<'_> {
     ///
     /// The first client keeps listening during the second handshake, so that a server that only
     /// stalls does not seem to refuse.
-    pub(crate) fn attempt_with_control(
+    pub fn attempt_with_control(
         &self,
         revoked: &Probe,
         control: &Probe,
@@ -213,14 +213,14 @@ impl VpnRoute<'_> {
 }
 
 /// The handshakes of a revoked profile and of a valid profile on one route.
-pub(crate) struct ControlledAttempt {
-    pub(crate) revoked: RouteAttempt,
-    pub(crate) control: Handshake,
+pub struct ControlledAttempt {
+    pub revoked: RouteAttempt,
+    pub control: Handshake,
 }
 
 /// What a server does with a revoked profile.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum RevocationProof {
+pub enum RevocationProof {
     Accepted,
     /// The server refused the revoked profile, and accepted the control.
     Refused,
@@ -231,7 +231,7 @@ pub(crate) enum RevocationProof {
 }
 
 impl ControlledAttempt {
-    pub(crate) fn proof(&self) -> RevocationProof {
+    pub fn proof(&self) -> RevocationProof {
         match self.revoked.handshake {
             Handshake::Passed(_) => RevocationProof::Accepted,
             Handshake::Silent | Handshake::Dropped | Handshake::Refused(_) => {
@@ -251,7 +251,7 @@ impl ControlledAttempt {
 }
 
 /// Waits until `is_done`, for at most `time`.
-pub(crate) fn wait(time: Duration, is_done: impl Fn() -> bool) {
+pub fn wait(time: Duration, is_done: impl Fn() -> bool) {
     let began = Instant::now();
     while !is_done() && began.elapsed() < time {
         thread::sleep(POLL);
@@ -259,7 +259,7 @@ pub(crate) fn wait(time: Duration, is_done: impl Fn() -> bool) {
 }
 
 /// Returns the addresses of `host`; none if that takes too long.
-pub(crate) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
+pub fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
     let (sender, receiver) = mpsc::channel();
     let host = host.to_owned();
     // The system's resolver has no deadline, so the thread may be left behind.
@@ -269,7 +269,7 @@ pub(crate) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
 
 /// Where an address is, as seen from this machine.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Locality {
+pub enum Locality {
     Loopback,
     /// Another address of this machine.
     ThisMachine,
@@ -289,7 +289,7 @@ impl Locality {
 }
 
 /// Calls `work` for all `items` at once, and returns the results in their order.
-pub(crate) fn at_once<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub fn at_once<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     thread::scope(|scope| {
         let threads: Vec<_> = items.iter().map(|item| scope.spawn(|| work(item))).collect();
         threads.into_iter().map(joined).collect()

@@ -40,7 +40,7 @@ struct Trial<'a> {
 }
 
 /// Tries `profiles` with the server at `location`.
-pub(crate) fn run(
+pub fn run(
     profiles: &ProbeProfiles,
     location: &ServerLocation,
     server: Option<&VpnServer>,

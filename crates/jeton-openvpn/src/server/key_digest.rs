@@ -5,7 +5,7 @@ use sha2::{Digest as _, Sha256};
 
 /// Returns a digest of the first key of OpenVPN in `text`, which is the same in a file and in an
 /// inline block, whatever the comments, indentation and line ends. `None` if there is no such key.
-pub(crate) fn key_digest(text: &str) -> Option<String> {
+pub fn key_digest(text: &str) -> Option<String> {
     let mut lines = text.lines().map(str::trim);
     let is_hex = lines.find(|line| line.starts_with("-----BEGIN OpenVPN "))?.contains("Static");
     let mut hash = Sha256::new_with_prefix("jeton control channel key\n");

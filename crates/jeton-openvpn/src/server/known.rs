@@ -1,4 +1,7 @@
 //! Which options OpenVPN has, and which of them jeton reads. Pure.
+//!
+//! An option that OpenVPN 2.6 and 2.7 do not know is noted and skipped: older and patched versions
+//! have others, and run.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;

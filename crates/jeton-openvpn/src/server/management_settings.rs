@@ -11,7 +11,7 @@ use super::value::{
 
 /// One entry of `openvpn.management`; `None` stands for the server's own socket.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct ManagementChoice(Option<ManagementAddress>);
+pub struct ManagementChoice(Option<ManagementAddress>);
 
 impl FromStr for ManagementChoice {
     type Err = &'static str;
@@ -41,14 +41,14 @@ impl FromStr for ManagementChoice {
 
 /// The sockets to use, each with the configuration of its server.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct ManagementSettings {
+pub struct ManagementSettings {
     sockets: Vec<(PathBuf, ManagementChoice)>,
     password_file: Option<PathBuf>,
 }
 
 impl ManagementSettings {
     /// Pairs `servers` and `sockets` in their order.
-    pub(crate) fn new(
+    pub fn new(
         servers: &[PathBuf],
         sockets: Vec<ManagementChoice>,
         password_file: Option<PathBuf>,
@@ -62,7 +62,7 @@ impl ManagementSettings {
     }
 
     /// Returns `server` with the socket that the settings name for it.
-    pub(crate) fn apply_to(&self, mut server: VpnServer) -> VpnServer {
+    pub fn apply_to(&self, mut server: VpnServer) -> VpnServer {
         let is_own =
             |file: &PathBuf| std::path::absolute(file).is_ok_and(|file| file == server.file);
         let named = self.sockets.iter().find(|(file, _)| is_own(file));

@@ -2,18 +2,19 @@
 //!
 //! [`VpnServer::read`] is the only reader. `profile::server` splits the files into options, through
 //! `config` and `cd`. `options.txt` says what each option bears on, and `read`, `transport`,
-//! `admission` and `paths` say what it means. The result is plain data without secrets (`value`),
+//! `client_checks` and `paths` say what it means. The result is plain data without secrets (`value`),
 //! so root can publish it for a node that may not read the files. `running` adds what the
 //! process of the server shows.
 
-mod admission;
 mod argument;
-pub(crate) mod fuzzing;
+mod client_checks;
+mod fault;
+pub mod fuzzing;
 mod key_digest;
 mod known;
 mod management_settings;
 mod paths;
-pub(crate) mod process;
+pub mod process;
 mod queries;
 mod read;
 mod running;
@@ -23,17 +24,18 @@ mod transport;
 mod tunnel_names;
 mod value;
 
-pub(crate) use key_digest::key_digest;
-pub(crate) use management_settings::{ManagementChoice, ManagementSettings};
-pub(crate) use running::IMAGE_SETTINGS;
-pub(crate) use transport::{
-    DEFAULT_MTU, DEFAULT_PORT, compresses, offered_ciphers, parse_version, port_number,
-};
-pub(crate) use tunnel_names::{TunnelName, TunnelNames};
-pub(crate) use value::{
-    Compression, ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, Located,
-    ManagementAddress, PemSource, VpnListener, VpnProtocol, VpnServer,
+pub use fault::{ServerFault, ServerFaultKind};
+pub use key_digest::key_digest;
+pub use management_settings::{ManagementChoice, ManagementSettings};
+pub use running::IMAGE_SETTINGS;
+pub use transport::{DEFAULT_MTU, port_number};
+pub(crate) use transport::{DEFAULT_PORT, compresses, offered_ciphers, parse_version};
+pub use tunnel_names::{TunnelName, TunnelNames};
+pub(crate) use value::{Compression, Located};
+pub use value::{
+    ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, ManagementAddress,
+    PemSource, VpnListener, VpnProtocol, VpnServer,
 };
 
-pub(crate) use jeton_core::profile::server::option_list::ServerError;
-pub(crate) use jeton_core::profile::server::syntax::ConfigLine;
+pub use jeton_core::profile::server::option_list::ServerError;
+pub use jeton_core::profile::server::syntax::ConfigLine;

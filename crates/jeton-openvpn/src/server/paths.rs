@@ -108,13 +108,13 @@ fn missing_certificates(server: &VpnServer) -> Option<[&Path; 2]> {
 
 impl VpnServer {
     /// Returns `true` if this machine has neither the `ca` nor the `cert` file of the server.
-    pub(crate) fn lacks_certificate_files(&self) -> bool {
+    pub fn lacks_certificate_files(&self) -> bool {
         missing_certificates(self).is_some()
     }
 
     /// Fails if jeton must not write the server's file at `path`: the file exists only in the
     /// server's container, or the container has since put a link there that leaves its volume.
-    pub(crate) fn check_reach(&self, path: &Path) -> Result<(), Failure> {
+    pub fn check_reach(&self, path: &Path) -> Result<(), Failure> {
         if let Some(inside) = path_in_container(path) {
             return Err(Failure::say(
                 format!(

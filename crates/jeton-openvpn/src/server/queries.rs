@@ -10,24 +10,24 @@ use super::value::{
 
 impl VpnServer {
     /// Returns the name of the server's file, such as `server.conf`.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         self.file.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
     /// Returns `true` if the server was running in a container when it was read.
-    pub(crate) const fn runs_in_container(&self) -> bool {
+    pub const fn runs_in_container(&self) -> bool {
         self.mounted_at.is_some() && self.process.is_some()
     }
 
     /// Returns `true` if the server listens on this TCP port.
-    pub(crate) fn has_tcp_port(&self, port: u16) -> bool {
+    pub fn has_tcp_port(&self, port: u16) -> bool {
         self.listeners
             .iter()
             .any(|listener| listener.protocol == VpnProtocol::Tcp && listener.public_port() == port)
     }
 
     /// Returns `true` if the server has no CA, and lists the fingerprints of its clients instead.
-    pub(crate) const fn trusts_only_fingerprints(&self) -> bool {
+    pub const fn trusts_only_fingerprints(&self) -> bool {
         self.ca.is_none() && self.ca_directory.is_none() && self.peer.fingerprints.is_some()
     }
 
@@ -41,7 +41,7 @@ impl VpnServer {
 
     /// Returns the path by which a line of the configuration names the new `file` in the server's
     /// directory. Returns `None` unless the server is known to see such a file.
-    pub(crate) fn name_for(&self, file: &str) -> Option<PathBuf> {
+    pub fn name_for(&self, file: &str) -> Option<PathBuf> {
         match &self.directory_name {
             DirectoryName::Unknown => None,
             DirectoryName::Absolute(dir) if self.chroot.is_none() => Some(dir.join(file)),
@@ -50,7 +50,7 @@ impl VpnServer {
     }
 
     /// Returns the file of `crl-verify FILE`.
-    pub(crate) fn crl_file(&self) -> Option<&PathBuf> {
+    pub fn crl_file(&self) -> Option<&PathBuf> {
         match &self.crl.as_ref()?.value {
             CrlVerify::File(file) => Some(file),
             CrlVerify::Directory(_) | CrlVerify::Inline(_) => None,
@@ -58,13 +58,13 @@ impl VpnServer {
     }
 
     /// Returns the control channel key of this kind.
-    pub(crate) fn control_key(&self, kind: ControlChannelKind) -> Option<&ControlChannelKey> {
+    pub fn control_key(&self, kind: ControlChannelKind) -> Option<&ControlChannelKey> {
         self.control_keys.iter().find(|key| key.kind == kind)
     }
 
     /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
     /// `gate` in its path, and `script-security` allows that.
-    pub(crate) fn asks_gate(&self) -> bool {
+    pub fn asks_gate(&self) -> bool {
         let is_gate = |words: &[String]| match words {
             [_, second, ..] => second == "gate",
             [script] => script.contains("jeton") && script.contains("gate"),
@@ -75,7 +75,7 @@ impl VpnServer {
     }
 
     /// Returns what `profiles.passwords` should be. An unknown plugin counts as checking passwords.
-    pub(crate) const fn passwords(&self) -> Passwords {
+    pub const fn passwords(&self) -> Passwords {
         let login = &self.login;
         if login.checker.is_none() && login.unknown_plugin.is_none() {
             Passwords::None

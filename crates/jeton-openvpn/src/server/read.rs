@@ -3,10 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use jeton_core::failure::Failure;
 use jeton_core::os::input;
-use jeton_core::profile::ProfileError;
-use jeton_core::profile::server::option_list::{OptionList, ServerError};
+use jeton_core::profile::server::option_list::OptionList;
 use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine, key_direction};
 use zeroize::Zeroizing;
 
@@ -95,10 +93,10 @@ pub(super) fn interpret(
         chroot: paths.last_at_start("chroot")?,
         tmp_dir: paths.last_while_running("tmp-dir")?,
         management: map_last(list, "management", |line| management(line, list, &paths))?,
-        gate: admission::gate(list),
-        login: admission::login(list)?,
-        peer: admission::peer(list)?,
-        name_rules: admission::name_rules(list),
+        gate: client_checks::gate(list),
+        login: client_checks::login(list)?,
+        peer: client_checks::peer(list)?,
+        name_rules: client_checks::name_rules(list),
         duplicate_cn: line(list, "duplicate-cn"),
         client_config_dir: paths.last_while_running("client-config-dir")?,
         ccd_exclusive: line(list, "ccd-exclusive"),
@@ -252,33 +250,4 @@ fn management(
         client_group: text(list, "management-client-group").map(|group| group.value),
     };
     Ok(located(option, interface))
-}
-
-impl ServerError {
-    /// Returns `true` if this user may not read one of the files.
-    pub(crate) fn is_permission_denied(&self) -> bool {
-        let (Self::File(error) | Self::Include { source: error, .. }) = self else { return false };
-        matches!(error, ProfileError::Io { source, .. }
-            if source.kind() == io::ErrorKind::PermissionDenied)
-    }
-}
-
-impl From<ServerError> for Failure {
-    fn from(error: ServerError) -> Self {
-        let hint = match &error {
-            ServerError::File(_) | ServerError::Include { .. } if error.is_permission_denied() => {
-                "run this as root, or as the user of the server"
-            }
-            ServerError::File(_) | ServerError::NotAServer(_) => {
-                "name the file that the server is started with, such as \
-                 /etc/openvpn/server/server.conf"
-            }
-            ServerError::Include { .. } => {
-                "correct that line; if the server starts in another directory, name that with `cd` \
-                 above it"
-            }
-            ServerError::Line(_) => "correct that line",
-        };
-        Self::new(&error, hint)
-    }
 }

@@ -14,7 +14,7 @@ use super::read::interpret;
 use super::value::{DirectoryName, VpnServer};
 
 /// The image kylemanna/openvpn keeps its settings in this file, beside the configuration.
-pub(crate) const IMAGE_SETTINGS: &str = "ovpn_env.sh";
+pub const IMAGE_SETTINGS: &str = "ovpn_env.sh";
 
 /// The options that this image puts on the command line if their files exist. Source: `ovpn_run`.
 const IMAGE_OPTIONS: [(&str, &str); 2] = [("client-config-dir", "ccd"), ("crl-verify", "crl.pem")];
@@ -22,16 +22,13 @@ const IMAGE_OPTIONS: [(&str, &str); 2] = [("client-config-dir", "ccd"), ("crl-ve
 impl VpnServer {
     /// Reads the server that is started with the file at `path`. If the server runs on this
     /// machine, its command line and its mounts apply.
-    pub(crate) fn read(path: &Path) -> Result<Self, ServerError> {
+    pub fn read(path: &Path) -> Result<Self, ServerError> {
         Self::read_noting(path, |_| {})
     }
 
     /// Reads the server as [`read`](Self::read) does, and passes each file to `note` before opening
     /// it. The result, even an error, holds until one of these files changes or the server restarts.
-    pub(crate) fn read_noting(
-        path: &Path,
-        mut note: impl FnMut(&Path),
-    ) -> Result<Self, ServerError> {
+    pub fn read_noting(path: &Path, mut note: impl FnMut(&Path)) -> Result<Self, ServerError> {
         let stopped = read_stopped(path, &mut note);
         let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
         let blank = Self { file, ..Self::default() };
@@ -51,7 +48,7 @@ impl VpnServer {
 
 impl ServerProcess {
     /// Returns the process that runs with the file of `server` now, if this user can see it.
-    pub(crate) fn find(server: &VpnServer) -> Option<Self> {
+    pub fn find(server: &VpnServer) -> Option<Self> {
         find_launch(server).map(|launch| launch.process)
     }
 }

@@ -15,7 +15,7 @@ use super::value::{
 pub(crate) const DEFAULT_PORT: u16 = 1194;
 
 /// The default of `tun-mtu`.
-pub(crate) const DEFAULT_MTU: u32 = 1500;
+pub const DEFAULT_MTU: u32 = 1500;
 
 /// The default of `data-ciphers`.
 const DEFAULT_CIPHERS: [&str; 3] = ["AES-256-GCM", "AES-128-GCM", "CHACHA20-POLY1305"];
@@ -78,7 +78,7 @@ pub(super) fn port(option: &ConfigOption, index: usize) -> Result<u16, RefusedLi
 }
 
 /// Returns the port that a number or a name in `/etc/services` stands for.
-pub(crate) fn port_number(name: &str) -> Option<u16> {
+pub fn port_number(name: &str) -> Option<u16> {
     if let Ok(number) = name.parse() {
         return Some(number);
     }
@@ -137,7 +137,7 @@ pub(crate) fn offered_ciphers(
 
 impl VpnServer {
     /// Returns the ciphers that the server offers for the data channel; see [`offered_ciphers`].
-    pub(crate) fn data_ciphers(&self) -> Vec<String> {
+    pub fn data_ciphers(&self) -> Vec<String> {
         let Negotiation { data_ciphers, cipher, compat_mode, .. } = &self.negotiation;
         let listed = data_ciphers.as_ref().map(|list| list.value.join(":"));
         let cipher = cipher.as_ref().map(|cipher| cipher.value.as_str());
@@ -159,7 +159,7 @@ impl Compression {
 
 impl Negotiation {
     /// Returns the line with which a client frames packets as the server does.
-    pub(crate) fn compression_line(&self) -> Option<String> {
+    pub fn compression_line(&self) -> Option<String> {
         Some(match self.compression.as_ref()?.value.words()? {
             (option, Some(argument)) => format!("{option} {argument}"),
             (option, None) => option.to_owned(),

@@ -8,7 +8,7 @@ use super::value::VpnServer;
 
 /// How a server names its tunnels.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(crate) enum TunnelNames {
+pub enum TunnelNames {
     #[default]
     CommonName,
     /// `x509-username-field` with `serialNumber`, and perhaps `CN`: `alice_0x4F3C2A10...`.
@@ -21,15 +21,15 @@ pub(crate) enum TunnelNames {
 
 /// What the name of a tunnel says about its certificate.
 #[derive(Debug, Eq, PartialEq)]
-pub(crate) struct TunnelName<'a> {
+pub struct TunnelName<'a> {
     /// The name without the serial number. It may be empty.
-    pub(crate) text: &'a str,
+    pub text: &'a str,
     /// In hexadecimal digits.
-    pub(crate) serial: Option<&'a str>,
+    pub serial: Option<&'a str>,
 }
 
 impl TunnelNames {
-    pub(crate) fn new(server: &VpnServer) -> Self {
+    pub fn new(server: &VpnServer) -> Self {
         if server.login.username_as_common_name.is_some() {
             return Self::Login;
         }
@@ -43,7 +43,7 @@ impl TunnelNames {
     }
 
     /// Takes the serial number out of a `listed` name.
-    pub(crate) fn split(self, listed: &str) -> TunnelName<'_> {
+    pub fn split(self, listed: &str) -> TunnelName<'_> {
         if matches!(self, Self::WithSerial | Self::OtherFields) {
             let at_end = listed.rsplit_once('_').unwrap_or(("", listed));
             let at_start = listed.split_once('_').map(|(serial, text)| (text, serial));
@@ -60,7 +60,7 @@ impl TunnelNames {
 
     /// Returns `true` if the `listed` name stands for `user`. The name of a single device, such as
     /// `alice.4f3c2a10`, does not count.
-    pub(crate) fn is_user(self, listed: &str, user: &str) -> bool {
+    pub fn is_user(self, listed: &str, user: &str) -> bool {
         let text = self.split(listed).text;
         match self {
             Self::CommonName | Self::WithSerial => text == user,
@@ -72,7 +72,7 @@ impl TunnelNames {
     }
 
     /// Returns why the `listed` name may be that of any user, or `None` if it shows its user.
-    pub(crate) fn doubt(self, listed: &str) -> Option<&'static str> {
+    pub fn doubt(self, listed: &str) -> Option<&'static str> {
         match self {
             Self::CommonName => None,
             Self::Login if listed == UserName::doctor().as_str() => None,

@@ -15,51 +15,51 @@ use super::process::ProcessId;
 
 /// One instance of OpenVPN. It has no secret.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct VpnServer {
+pub struct VpnServer {
     /// The file that the server is started with.
-    pub(crate) file: PathBuf,
+    pub file: PathBuf,
     /// That file, then all that it includes.
-    pub(crate) files: Vec<PathBuf>,
+    pub files: Vec<PathBuf>,
     /// The working directory, after the last `cd`.
-    pub(crate) directory: PathBuf,
+    pub directory: PathBuf,
     /// For a server in a container: the path that the directory of `file` has in there.
-    pub(crate) mounted_at: Option<PathBuf>,
+    pub mounted_at: Option<PathBuf>,
     /// Whether the server is in a container that has, or may have, a network of its own.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_own_network: bool,
+    pub has_own_network: bool,
     /// The process whose command line and mounts went into this value.
     #[serde(skip)]
-    pub(crate) process: Option<ProcessId>,
+    pub process: Option<ProcessId>,
     /// See [`VpnServer::name_for`].
     #[serde(skip)]
     pub(crate) directory_name: DirectoryName,
     /// Whether the CRL file is mounted by itself, so that the server would not see a new file.
     #[serde(skip)]
-    pub(crate) is_crl_mounted: bool,
+    pub is_crl_mounted: bool,
     /// The lines with options that neither 2.6 nor 2.7 has. These versions do not start with them.
-    pub(crate) unknown_options: Vec<ConfigLine>,
+    pub unknown_options: Vec<ConfigLine>,
     /// The sockets of the server: at least one, and several only in 2.7.
-    pub(crate) listeners: Vec<VpnListener>,
+    pub listeners: Vec<VpnListener>,
     /// From `dev-type`, or else from the name in `dev`.
-    pub(crate) device: Option<Located<DeviceType>>,
+    pub device: Option<Located<DeviceType>>,
     /// Ciphers and the like.
-    pub(crate) negotiation: Negotiation,
+    pub negotiation: Negotiation,
     /// `tls-auth`, `tls-crypt` and `tls-crypt-v2`. A server may have the last beside one of the
     /// others, and then takes clients with either. `tls-crypt-v2` comes first.
-    pub(crate) control_keys: Vec<ControlChannelKey>,
+    pub control_keys: Vec<ControlChannelKey>,
     /// `ca`.
-    pub(crate) ca: Option<Located<PemSource>>,
+    pub ca: Option<Located<PemSource>>,
     /// `capath`.
-    pub(crate) ca_directory: Option<Located<PathBuf>>,
+    pub ca_directory: Option<Located<PathBuf>>,
     /// `cert`.
-    pub(crate) cert: Option<Located<PemSource>>,
+    pub cert: Option<Located<PemSource>>,
     /// `extra-certs`.
-    pub(crate) extra_certs: Option<Located<PemSource>>,
+    pub extra_certs: Option<Located<PemSource>>,
     /// `pkcs12`, which has the server's certificate and, without `ca`, the CAs. jeton does
     /// not look into it.
-    pub(crate) pkcs12: Option<ConfigLine>,
+    pub pkcs12: Option<ConfigLine>,
     /// `crl-verify`.
-    pub(crate) crl: Option<Located<CrlVerify>>,
+    pub crl: Option<Located<CrlVerify>>,
     /// The `crl-verify` lines above the last. OpenVPN ignores them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) overridden_crls: Vec<Located<CrlVerify>>,
@@ -68,52 +68,52 @@ pub(crate) struct VpnServer {
     pub(crate) crl_is_relative: bool,
     /// The files with a private key, a passphrase or a password of the server, inline ones too. The
     /// key of the control channel does not count: clients have it.
-    pub(crate) secret_files: Vec<PathBuf>,
+    pub secret_files: Vec<PathBuf>,
     /// `user`: a name.
-    pub(crate) user: Option<Located<String>>,
+    pub user: Option<Located<String>>,
     /// `group`: a name.
-    pub(crate) group: Option<Located<String>>,
+    pub group: Option<Located<String>>,
     /// `chroot`.
-    pub(crate) chroot: Option<Located<PathBuf>>,
+    pub chroot: Option<Located<PathBuf>>,
     /// `tmp-dir`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) tmp_dir: Option<Located<PathBuf>>,
+    pub tmp_dir: Option<Located<PathBuf>>,
     /// `management`.
-    pub(crate) management: Option<Located<ManagementInterface>>,
+    pub management: Option<Located<ManagementInterface>>,
     /// The lines through which the server asks `jeton gate`.
-    pub(crate) gate: GateLines,
+    pub gate: GateLines,
     /// What the server asks of a login.
-    pub(crate) login: LoginRules,
+    pub login: LoginRules,
     /// What the server asks of a client's certificate, besides a chain to `ca`.
-    pub(crate) peer: PeerChecks,
+    pub peer: PeerChecks,
     /// Every option that may depend on the common name, except `duplicate-cn`.
-    pub(crate) name_rules: Vec<NameRule>,
+    pub name_rules: Vec<NameRule>,
     /// `duplicate-cn`.
-    pub(crate) duplicate_cn: Option<ConfigLine>,
+    pub duplicate_cn: Option<ConfigLine>,
     /// `client-config-dir`.
     pub(crate) client_config_dir: Option<Located<PathBuf>>,
     /// `ccd-exclusive`.
     pub(crate) ccd_exclusive: Option<ConfigLine>,
     /// `ifconfig-pool-persist`, which has an address for each common name.
-    pub(crate) pool_file: Option<Located<PathBuf>>,
+    pub pool_file: Option<Located<PathBuf>>,
     /// `status`, or else the file that the systemd unit of this configuration names.
-    pub(crate) status: Option<StatusOutput>,
+    pub status: Option<StatusOutput>,
     /// `port-share`: the host and the port that get all other connections.
-    pub(crate) port_share: Option<Located<(String, String)>>,
+    pub port_share: Option<Located<(String, String)>>,
     /// The third argument of `port-share`: where the server writes each client's address.
-    pub(crate) port_share_dir: Option<PathBuf>,
+    pub port_share_dir: Option<PathBuf>,
     /// `writepid`, or else the file that the systemd unit of this configuration names.
     pub(crate) pid_file: Option<PathBuf>,
     /// The upper bound of `reneg-sec`, in seconds; 0 if the server never renegotiates.
-    pub(crate) reneg_seconds: u32,
+    pub reneg_seconds: u32,
     /// `tran-window`, in seconds.
-    pub(crate) transition_seconds: u32,
+    pub transition_seconds: u32,
     /// `hand-window`, in seconds.
     pub(crate) handshake_seconds: u32,
     /// `max-clients`.
-    pub(crate) max_clients: Option<Located<u32>>,
+    pub max_clients: Option<Located<u32>>,
     /// Whether the server accepts many clients (`mode server`), and not one peer (only `tls-server`).
-    pub(crate) is_multi_client: bool,
+    pub is_multi_client: bool,
 }
 
 /// How a line of the configuration can name [`VpnServer::directory`].
@@ -129,26 +129,26 @@ pub(crate) enum DirectoryName {
 
 /// A value, and the line that decides it.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Located<T> {
-    pub(crate) value: T,
-    pub(crate) place: ConfigLine,
+pub struct Located<T> {
+    pub value: T,
+    pub place: ConfigLine,
 }
 
 /// A socket on which the server takes clients.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct VpnListener {
+pub struct VpnListener {
     /// The address or name in `local`; `None` for all addresses.
-    pub(crate) local: Option<String>,
+    pub local: Option<String>,
     /// 0 if the system chooses one.
-    pub(crate) port: u16,
+    pub port: u16,
     /// The port of this machine that leads to `port` of the server's container, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) published_port: Option<u16>,
-    pub(crate) protocol: VpnProtocol,
+    pub published_port: Option<u16>,
+    pub protocol: VpnProtocol,
     /// The `4` or `6` of `proto`.
-    pub(crate) family: Option<IpFamily>,
+    pub family: Option<IpFamily>,
     /// `bind ipv6only`: a socket for IPv6 takes no clients over IPv4.
-    pub(crate) is_ipv6_only: bool,
+    pub is_ipv6_only: bool,
     /// The line that sets the port; `None` for the default.
     pub(crate) port_place: Option<ConfigLine>,
     /// The line that sets the protocol; `None` for the default.
@@ -157,12 +157,12 @@ pub(crate) struct VpnListener {
 
 impl VpnListener {
     /// Returns the port that clients connect to.
-    pub(crate) fn public_port(&self) -> u16 {
+    pub fn public_port(&self) -> u16 {
         self.published_port.unwrap_or(self.port)
     }
 
     /// Returns the address in `local`; `None` for a name, or if there is no such line.
-    pub(crate) fn local_address(&self) -> Option<IpAddr> {
+    pub fn local_address(&self) -> Option<IpAddr> {
         self.local.as_ref()?.parse().ok()
     }
 }
@@ -170,14 +170,14 @@ impl VpnListener {
 /// A transport protocol. It displays as `udp` or `tcp`.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum VpnProtocol {
+pub enum VpnProtocol {
     Udp,
     Tcp,
 }
 
 impl VpnProtocol {
     /// Parses a protocol as OpenVPN spells it, such as `tcp6-server`.
-    pub(crate) fn parse(name: &str) -> Option<(Self, Option<IpFamily>)> {
+    pub fn parse(name: &str) -> Option<(Self, Option<IpFamily>)> {
         let (protocol, rest) = match name.split_at_checked(3)? {
             ("udp", rest) => (Self::Udp, rest),
             ("tcp", rest) => {
@@ -206,7 +206,7 @@ impl fmt::Display for VpnProtocol {
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum IpFamily {
+pub enum IpFamily {
     V4,
     V6,
 }
@@ -214,7 +214,7 @@ pub(crate) enum IpFamily {
 /// The type of a network device. It displays as `tun`, `tap` or `null`.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum DeviceType {
+pub enum DeviceType {
     Tun,
     Tap,
     Null,
@@ -222,7 +222,7 @@ pub(crate) enum DeviceType {
 
 impl DeviceType {
     /// Returns the type that the name of a device begins with, as in `tun0`.
-    pub(crate) fn from_name(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         [Self::Tun, Self::Tap, Self::Null]
             .into_iter()
             .find(|one| name.starts_with(&one.to_string()))
@@ -241,19 +241,19 @@ impl fmt::Display for DeviceType {
 
 /// What client and server must agree on. Names are spelled as in the configuration.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Negotiation {
+pub struct Negotiation {
     /// `data-ciphers` or `ncp-ciphers`; see [`VpnServer::data_ciphers`].
-    pub(crate) data_ciphers: Option<Located<Vec<String>>>,
+    pub data_ciphers: Option<Located<Vec<String>>>,
     /// `data-ciphers-fallback`.
     pub(crate) fallback_cipher: Option<Located<String>>,
     /// `cipher`, which 2.6 does not offer to clients.
-    pub(crate) cipher: Option<Located<String>>,
+    pub cipher: Option<Located<String>>,
     /// `compat-mode`: major and minor version.
     pub(crate) compat_mode: Option<(u32, u32)>,
     /// `auth`; the default is SHA1. It matters with `tls-auth`, and with ciphers that are not AEAD.
-    pub(crate) auth: Option<Located<String>>,
+    pub auth: Option<Located<String>>,
     /// `tls-groups`. With OpenSSL 3, OpenVPN ignores `ecdh-curve`.
-    pub(crate) groups: Option<Located<Vec<String>>>,
+    pub groups: Option<Located<Vec<String>>>,
     /// `tls-version-min`, as the minor version: 2 for TLS 1.2, which is the default.
     pub(crate) tls_min: Option<Located<u8>>,
     /// `tls-version-max`, as the minor version.
@@ -263,17 +263,17 @@ pub(crate) struct Negotiation {
     /// `tls-ciphersuites`, for TLS 1.3.
     pub(crate) tls_suites: Option<Located<Vec<String>>>,
     /// `tls-cert-profile`.
-    pub(crate) cert_profile: Option<Located<String>>,
+    pub cert_profile: Option<Located<String>>,
     /// `comp-lzo` or `compress`, whichever is later.
     pub(crate) compression: Option<Located<Compression>>,
     /// The last `comp-lzo` or `compress` that it pushes, which replaces the line of a client.
-    pub(crate) pushed_compression: Option<String>,
+    pub pushed_compression: Option<String>,
     /// `opt-verify` of 2.6: it refuses a client whose options differ from its own.
     pub(crate) verifies_options: bool,
     /// `fragment`, which both sides must have or lack.
-    pub(crate) fragment: Option<Located<u32>>,
+    pub fragment: Option<Located<u32>>,
     /// `tun-mtu`.
-    pub(crate) tun_mtu: Option<Located<u32>>,
+    pub tun_mtu: Option<Located<u32>>,
 }
 
 /// How packets are framed for compression.
@@ -290,22 +290,22 @@ pub(crate) enum Compression {
 
 /// A key that protects the control channel.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ControlChannelKey {
-    pub(crate) kind: ControlChannelKind,
+pub struct ControlChannelKey {
+    pub kind: ControlChannelKind,
     /// The server's direction of a `tls-auth` key, 0 or 1. Clients need the other one, or none if
     /// the server has none.
-    pub(crate) direction: Option<u8>,
+    pub direction: Option<u8>,
     /// The file that has the key: for an inline key, the configuration's file with the block.
-    pub(crate) file: PathBuf,
+    pub file: PathBuf,
     /// Only for an inline key: its [`key_digest`](super::key_digest()).
-    pub(crate) inline_digest: Option<String>,
-    pub(crate) place: ConfigLine,
+    pub inline_digest: Option<String>,
+    pub place: ConfigLine,
 }
 
 /// The kind of a control channel key. It displays as the name of its option.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum ControlChannelKind {
+pub enum ControlChannelKind {
     Auth,
     Crypt,
     CryptV2,
@@ -313,10 +313,10 @@ pub(crate) enum ControlChannelKind {
 
 impl ControlChannelKind {
     /// All kinds, with the preferred kind first.
-    pub(crate) const ALL: [Self; 3] = [Self::CryptV2, Self::Crypt, Self::Auth];
+    pub const ALL: [Self; 3] = [Self::CryptV2, Self::Crypt, Self::Auth];
 
     /// Returns the name of OpenVPN's option.
-    pub(crate) const fn option(self) -> &'static str {
+    pub const fn option(self) -> &'static str {
         match self {
             Self::Auth => "tls-auth",
             Self::Crypt => "tls-crypt",
@@ -325,7 +325,7 @@ impl ControlChannelKind {
     }
 
     /// Returns the setting in `[profiles]` that names the server's key.
-    pub(crate) const fn setting(self) -> &'static str {
+    pub const fn setting(self) -> &'static str {
         match self {
             Self::Auth => "tls_auth",
             Self::Crypt => "tls_crypt",
@@ -343,7 +343,7 @@ impl fmt::Display for ControlChannelKind {
 /// Where certificates are.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum PemSource {
+pub enum PemSource {
     /// A file, which may also contain a private key.
     File(PathBuf),
     /// The certificates and CRLs of an inline block, and no other text.
@@ -352,7 +352,7 @@ pub(crate) enum PemSource {
 
 impl PemSource {
     /// Returns the file; `None` for an inline block.
-    pub(crate) fn file(&self) -> Option<&Path> {
+    pub fn file(&self) -> Option<&Path> {
         match self {
             Self::File(path) => Some(path),
             Self::Inline(_) => None,
@@ -363,7 +363,7 @@ impl PemSource {
 /// What `crl-verify` names.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum CrlVerify {
+pub enum CrlVerify {
     /// A file of CRLs, which the server reads again when it changes.
     File(PathBuf),
     /// A directory with a file for each revoked serial number, named in decimal.
@@ -374,19 +374,19 @@ pub(crate) enum CrlVerify {
 
 /// The management interface.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ManagementInterface {
-    pub(crate) address: ManagementAddress,
+pub struct ManagementInterface {
+    pub address: ManagementAddress,
     /// [`VpnServer::management_password`] reads the password.
-    pub(crate) password: Option<ManagementPassword>,
+    pub password: Option<ManagementPassword>,
     /// `management-client`: the server connects to the address, and does not listen on it.
-    pub(crate) connects_out: bool,
+    pub connects_out: bool,
     /// Whether another program has to stay connected (`management-client-auth`, `management-hold`,
     /// `management-external-key`), or leaving signals the server (`management-signal`). The server
     /// talks to one program at a time.
-    pub(crate) is_reserved: bool,
+    pub is_reserved: bool,
     /// Whether jeton's settings name this interface. Its address is then one of this machine.
     #[serde(skip)]
-    pub(crate) is_from_settings: bool,
+    pub is_from_settings: bool,
     /// `management-client-user`.
     pub(crate) client_user: Option<String>,
     /// `management-client-group`.
@@ -395,7 +395,7 @@ pub(crate) struct ManagementInterface {
 
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum ManagementAddress {
+pub enum ManagementAddress {
     Unix(PathBuf),
     /// The host may be `tunnel`, for the server's address in the VPN.
     Tcp {
@@ -407,7 +407,7 @@ pub(crate) enum ManagementAddress {
 /// Where the password of the management interface is.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum ManagementPassword {
+pub enum ManagementPassword {
     /// In the first line of this file.
     File(PathBuf),
     /// The password was typed when the server started.
@@ -416,34 +416,34 @@ pub(crate) enum ManagementPassword {
 
 /// The options that the gate needs.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct GateLines {
+pub struct GateLines {
     /// `tls-crypt-v2-verify`, split into words. If the second word is not `gate`, only the program
     /// is kept: the arguments of other programs may be secrets. See [`VpnServer::asks_gate`].
-    pub(crate) command: Option<Located<Vec<String>>>,
+    pub command: Option<Located<Vec<String>>>,
     /// `script-security`; the default is 1, and the gate needs 2.
-    pub(crate) script_security: Option<Located<u32>>,
+    pub script_security: Option<Located<u32>>,
     /// `tls-crypt-v2-max-age` of 2.7, in days.
     pub(crate) max_age_days: Option<Located<u32>>,
 }
 
 /// What the server asks of a login. See [`VpnServer::passwords`].
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct LoginRules {
+pub struct LoginRules {
     /// `auth-user-pass-verify`, `management-client-auth`, or a plugin that is known to check
     /// passwords; the value is the option's name.
-    pub(crate) checker: Option<Located<String>>,
+    pub checker: Option<Located<String>>,
     /// A plugin of which jeton does not know whether it checks passwords; the value is its file
     /// name.
-    pub(crate) unknown_plugin: Option<Located<String>>,
+    pub unknown_plugin: Option<Located<String>>,
     /// A plugin that expects the answer to a `static-challenge` beside the password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) one_time_code: Option<ConfigLine>,
     /// `auth-user-pass-optional`.
-    pub(crate) password_optional: Option<ConfigLine>,
+    pub password_optional: Option<ConfigLine>,
     /// `verify-client-cert none` or `optional`.
     pub(crate) certificate_optional: Option<ConfigLine>,
     /// `verify-client-cert none`: the server asks for no certificate, so no CRL applies.
-    pub(crate) ignores_certificates: bool,
+    pub ignores_certificates: bool,
     /// `username-as-common-name`.
     pub(crate) username_as_common_name: Option<ConfigLine>,
     /// `auth-gen-token`.
@@ -452,41 +452,41 @@ pub(crate) struct LoginRules {
 
 /// What the server asks of a client's certificate.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct PeerChecks {
+pub struct PeerChecks {
     /// `peer-fingerprint`: SHA-256 in upper case with colons. The place is the first line.
-    pub(crate) fingerprints: Option<Located<Vec<String>>>,
+    pub fingerprints: Option<Located<Vec<String>>>,
     /// `verify-hash`: the fingerprints, of which the certificate just above the client's must have
     /// one; SHA-1 or SHA-256, spelled as above.
-    pub(crate) issuer_fingerprints: Option<Located<Vec<String>>>,
+    pub issuer_fingerprints: Option<Located<Vec<String>>>,
     /// `verify-x509-name`: the name, and `subject`, `name` or `name-prefix`.
-    pub(crate) x509_name: Option<Located<(String, String)>>,
+    pub x509_name: Option<Located<(String, String)>>,
     /// `x509-username-field`, unless it is just `CN`: the fields that make the common name.
-    pub(crate) username_fields: Option<Located<Vec<String>>>,
+    pub username_fields: Option<Located<Vec<String>>>,
     /// `remote-cert-eku`, or what `remote-cert-tls` stands for: `TLS Web Client Authentication`.
-    pub(crate) extended_key_usage: Option<Located<String>>,
+    pub extended_key_usage: Option<Located<String>>,
     /// `remote-cert-ku`: the certificate must have all bits of one of them. It is empty if any key
     /// usage will do, as with `remote-cert-tls`.
-    pub(crate) key_usage: Option<Located<Vec<u32>>>,
+    pub key_usage: Option<Located<Vec<u32>>>,
     /// `ns-cert-type`: `client` or `server`.
     pub(crate) ns_cert_type: Option<Located<String>>,
     /// `tls-verify`: a script decides, too.
-    pub(crate) script: Option<ConfigLine>,
+    pub script: Option<ConfigLine>,
 }
 
 /// An option that may depend on the common name.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct NameRule {
+pub struct NameRule {
     /// Such as `client-config-dir`.
-    pub(crate) option: String,
+    pub option: String,
     /// For a script that has to admit each client: its program, as the line spells it.
-    pub(crate) program: Option<String>,
-    pub(crate) place: ConfigLine,
+    pub program: Option<String>,
+    pub place: ConfigLine,
 }
 
 /// The file in which the server lists its clients.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct StatusOutput {
-    pub(crate) file: PathBuf,
+pub struct StatusOutput {
+    pub file: PathBuf,
     /// `None` if the systemd unit names the file; a server that is started otherwise has none.
-    pub(crate) place: Option<ConfigLine>,
+    pub place: Option<ConfigLine>,
 }

@@ -137,7 +137,7 @@ fn check_chain(pair: &Pairing<'_>, start: &Certificate) -> Vec<VpnFinding> {
 fn unknown_ca(pair: &Pairing<'_>, last: &Certificate) -> VpnFinding {
     if let Some(closed) = &pair.side.inspection.closed_ca_file {
         let cause = format!("the server's user cannot open {}", closed.display());
-        return not_trusted(cause, access::open_up(pair.server, closed));
+        return not_trusted(cause, permissions::open_up(pair.server, closed));
     }
 
     let file = match pair.server.ca.as_ref().map(|ca| &ca.value) {

@@ -18,24 +18,24 @@ pub(super) const OWN_ENTRY: &str = "/proc/thread-self";
 
 /// Identifies a process, even if its number is used again. A later process is greater.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct ProcessId {
+pub struct ProcessId {
     start_ticks: i64,
-    pub(crate) pid: u32,
+    pub pid: u32,
 }
 
 impl ProcessId {
     /// Returns the process, unless it has exited.
-    pub(crate) fn running(self) -> Option<ServerProcess> {
+    pub fn running(self) -> Option<ServerProcess> {
         ServerProcess::open(self.pid).filter(|process| process.id == self)
     }
 }
 
 /// A running process.
-pub(crate) struct ServerProcess {
+pub struct ServerProcess {
     id: ProcessId,
     parent: u32,
     /// Its directory in `/proc`.
-    pub(crate) entry: PathBuf,
+    pub entry: PathBuf,
     /// When it started, in milliseconds since 1970.
     pub(crate) started_ms: i64,
 }
@@ -85,7 +85,7 @@ impl ServerProcess {
         file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(program))
     }
 
-    pub(crate) const fn id(&self) -> ProcessId {
+    pub const fn id(&self) -> ProcessId {
         self.id
     }
 
@@ -95,20 +95,20 @@ impl ServerProcess {
     }
 
     /// Returns the names of the options on the command line.
-    pub(crate) fn option_names(&self) -> Vec<String> {
+    pub fn option_names(&self) -> Vec<String> {
         let arguments = self.arguments();
         arguments.iter().filter_map(|word| word.strip_prefix("--")).map(str::to_owned).collect()
     }
 
     /// Returns a variable of the environment with which the process was started.
-    pub(crate) fn variable(&self, name: &str) -> Option<String> {
+    pub fn variable(&self, name: &str) -> Option<String> {
         let environment = Zeroizing::new(read(&self.entry, "environ"));
         let mut variables = environment.split('\0').filter_map(|entry| entry.split_once('='));
         variables.find(|(key, _)| *key == name).map(|(_, value)| value.to_owned())
     }
 
     /// Returns the real user id, as this machine numbers its users.
-    pub(crate) fn user(&self) -> Option<u32> {
+    pub fn user(&self) -> Option<u32> {
         let status = read(&self.entry, "status");
         let ids = status.lines().find_map(|line| line.strip_prefix("Uid:"))?;
         ids.split_whitespace().next()?.parse().ok()
@@ -116,14 +116,14 @@ impl ServerProcess {
 
     /// Returns `true` if the process is known to be in another namespace of this `kind` than the
     /// calling thread.
-    pub(crate) fn has_own_namespace(&self, kind: &str) -> bool {
+    pub fn has_own_namespace(&self, kind: &str) -> bool {
         let namespace = |entry: &Path| fs::read_link(entry.join("ns").join(kind)).ok();
         namespace(&self.entry).is_some_and(|its| Some(its) != namespace(Path::new(OWN_ENTRY)))
     }
 
     /// Returns a path that leads to what the process sees at the absolute `path`. A symbolic link
     /// in `path` may lead out of the process's root, so use the result only for metadata.
-    pub(crate) fn resolve(&self, path: &Path) -> PathBuf {
+    pub fn resolve(&self, path: &Path) -> PathBuf {
         self.entry.join("root").join(path.strip_prefix("/").unwrap_or(path))
     }
 

@@ -142,17 +142,17 @@ fn is_trusted(process: &ServerProcess, wanted: &WantedServer<'_>) -> bool {
 }
 
 /// The configuration of an OpenVPN process in a container.
-pub(crate) struct ContainerConfig {
-    pub(crate) pid: u32,
+pub struct ContainerConfig {
+    pub pid: u32,
     /// Where this machine reads the file.
-    pub(crate) file: PathBuf,
+    pub file: PathBuf,
     /// The path in the container, if the file is on no volume.
-    pub(crate) only_inside: Option<PathBuf>,
+    pub only_inside: Option<PathBuf>,
 }
 
 /// Returns the configurations of all OpenVPN processes that see them at another path than this
 /// machine. Any user can imitate such a process, so the result serves only as a suggestion.
-pub(crate) fn container_configs() -> Vec<ContainerConfig> {
+pub fn container_configs() -> Vec<ContainerConfig> {
     let config = |process: &ServerProcess| {
         let command = OpenVpnCommand::parse(&process.arguments())?;
         let inside = start_directories(process, &command).first()?.join(&command.config);

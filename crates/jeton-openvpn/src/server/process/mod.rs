@@ -10,6 +10,9 @@ mod mounts;
 mod network;
 mod view;
 
-pub(crate) use entry::{ProcessId, ServerProcess};
-pub(crate) use launch::{ServerLaunch, WantedServer, container_configs};
-pub(crate) use view::{FileView, path_in_container};
+pub(crate) use entry::ProcessId;
+pub use entry::ServerProcess;
+pub use launch::container_configs;
+pub(crate) use launch::{ServerLaunch, WantedServer};
+pub(crate) use view::FileView;
+pub use view::path_in_container;

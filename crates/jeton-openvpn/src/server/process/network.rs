@@ -24,13 +24,13 @@ impl ServerProcess {
     }
 
     /// Returns the IPv4 addresses in the network of the process, without loopback.
-    pub(crate) fn addresses(&self) -> Vec<Ipv4Addr> {
+    pub fn addresses(&self) -> Vec<Ipv4Addr> {
         local_addresses(&read(&self.entry, "net/fib_trie"))
     }
 
     /// Returns the port of this machine that Docker's proxy forwards to `port` of the process. Of
     /// several ports, `port` itself wins.
-    pub(crate) fn published_port(&self, protocol: &str, port: u16) -> Option<u16> {
+    pub fn published_port(&self, protocol: &str, port: u16) -> Option<u16> {
         let addresses = self.addresses();
         let proxies = Self::all("docker-proxy").into_iter().filter(|proxy| proxy.user() == Some(0));
         proxies

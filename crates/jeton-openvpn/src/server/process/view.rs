@@ -25,7 +25,7 @@ pub(crate) struct FileView {
 }
 
 /// Returns the path as its process sees it, if `path` is below `/proc/PID/root`.
-pub(crate) fn path_in_container(path: &Path) -> Option<PathBuf> {
+pub fn path_in_container(path: &Path) -> Option<PathBuf> {
     let mut below = path.strip_prefix("/proc").ok()?.components();
     below.next();
     Some(Path::new("/").join(below.as_path().strip_prefix("root").ok()?))

@@ -1,0 +1,30 @@
+//! The certificates that the index of a PKI lists. Root publishes them for the service. Pure.
+
+use std::path::PathBuf;
+
+use jeton_core::token::UnixSeconds;
+use jeton_core::x509::{PkiDevice, PkiSerial};
+use serde::{Deserialize, Serialize};
+
+/// The certificates in the `index.txt` of a PKI.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct PkiIndex {
+    pub dir: PathBuf,
+    pub clients: Vec<PkiClient>,
+    /// The certificates of servers and CAs.
+    pub others: Vec<PkiSerial>,
+    /// The common names of these certificates.
+    #[serde(default)]
+    pub other_names: Vec<String>,
+    /// The common names of valid client certificates that are not possible as user names.
+    pub odd_names: Vec<String>,
+    /// Why `clients` may be incomplete or out of date.
+    pub doubt: Option<String>,
+}
+
+/// A client certificate in the index of a PKI.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct PkiClient {
+    pub certificate: PkiDevice,
+    pub revoked_at: Option<UnixSeconds>,
+}
