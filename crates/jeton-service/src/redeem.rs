@@ -4,57 +4,59 @@
 //! that order. A use is spent only after all other checks have passed. A counted profile is delivered
 //! only for a [`Grant`](jeton_ledger::Grant). This module does not know HTTP: a request is an
 //! [`Attempt`].
+//!
+//! [`KeyStore`] has the trusted keys and [`ProfileStore`] the profiles. Both save work with a [`cache`].
 
+pub mod cache;
 mod checks;
+#[cfg(test)]
+pub(crate) mod fake_profiles;
 mod key_dates;
+mod keys;
 mod new_device;
+mod profile_facts;
+mod profiles;
 mod refusal;
-mod stops;
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
-
-use self::checks::{check_standing, check_time_and_network, profile_end};
+use self::cache::CacheSizes;
+use self::checks::{check_standing, check_stops, check_time_and_network, profile_end};
 use self::key_dates::KeyDates;
+pub use self::keys::KeyStore;
 use self::new_device::NewDevice;
+pub use self::profiles::ProfileStore;
 pub use self::refusal::Refusal;
-pub(crate) use self::stops::{NameAdmission, Stops};
 use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::{
     IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers,
 };
-use crate::redeem::cache::{CacheSizes, FactsReader, Lookups, RenderedProfiles, VerifiedTokens};
 use jeton_core::keyring::Keyring;
-use jeton_core::profile::{
-    AuthorityId, Download, DownloadName, Passwords, Profile, ProfileError, ProfileSource, UseNumber,
-};
+use jeton_core::profile::{AuthorityId, Download, DownloadName, Profile, ProfileSource, UseNumber};
 use jeton_core::token::{
-    Claims, KeyPurpose, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName,
-    VerifiedToken, VerifyError,
+    Claims, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken,
 };
 use jeton_ledger::{
-    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, ProfileBasis,
-    RequestId, Spend, TokenRecord,
+    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId, Spend,
+    TokenRecord,
 };
 
 /// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.
 /// Looking at them takes a system call for each.
 const FILES_AGE_MAX: Duration = Duration::from_millis(500);
 
-/// Redeems tokens: the keys, profiles and ledger that a decision needs.
+/// Redeems tokens. It shares its parts with the rest of the service.
 #[derive(Debug)]
 pub struct Redeemer {
-    keys: ArcSwap<Keyring>,
-    tokens: VerifiedTokens,
-    profiles: ArcSwap<RenderedProfiles>,
-    stops: ArcSwap<Stops>,
+    /// Verifies the tokens.
+    pub keys: Arc<KeyStore>,
+    /// Has the profiles that are delivered.
+    pub profiles: Arc<ProfileStore>,
+    /// Issues the certificates of downloads.
+    pub issuing: Arc<Issuing>,
     ledger: Arc<dyn Ledger>,
-    issuing: Issuing,
-    sizes: CacheSizes,
-    facts_reader: Option<FactsReader>,
 }
 
 /// One attempt to redeem a token.
@@ -135,14 +137,10 @@ impl Redeemer {
         sizes: CacheSizes,
     ) -> Self {
         Self {
-            keys: ArcSwap::from_pointee(keys),
-            tokens: VerifiedTokens::new(sizes),
-            profiles: ArcSwap::from_pointee(RenderedProfiles::new(profiles, sizes)),
-            stops: ArcSwap::default(),
-            issuing: Issuing::new(Arc::clone(&ledger), Arc::new(NoPeers)),
+            keys: Arc::new(KeyStore::new(keys, sizes)),
+            profiles: Arc::new(ProfileStore::new(profiles, Arc::clone(&ledger), sizes)),
+            issuing: Arc::new(Issuing::new(Arc::clone(&ledger), Arc::new(NoPeers))),
             ledger,
-            sizes,
-            facts_reader: None,
         }
     }
 
@@ -150,104 +148,7 @@ impl Redeemer {
     /// have the key of the certificate authority.
     #[must_use]
     pub fn with_peers(self, peers: Arc<dyn IssuingPeers>) -> Self {
-        Self { issuing: Issuing::new(Arc::clone(&self.ledger), peers), ..self }
-    }
-
-    /// Returns a redeemer that records what the profile of each device depends on.
-    pub(crate) fn with_facts_reader(self, reader: FactsReader) -> Self {
-        Self { facts_reader: Some(reader), ..self }
-    }
-
-    /// Returns what issues the certificates of downloads.
-    #[must_use]
-    pub const fn issuing(&self) -> &Issuing {
-        &self.issuing
-    }
-
-    /// Replaces the trusted keys.
-    pub fn replace_keys(&self, keys: Keyring) {
-        self.keys.store(Arc::new(keys));
-    }
-
-    /// Returns the trusted keys.
-    #[must_use]
-    pub fn keys(&self) -> Arc<Keyring> {
-        self.keys.load_full()
-    }
-
-    /// Returns `true` if any key is trusted for `purpose`.
-    #[must_use]
-    pub fn trusts_keys_for(&self, purpose: KeyPurpose) -> bool {
-        self.keys.load().has(purpose)
-    }
-
-    /// Returns the lookups in the cache of verified tokens, since the start.
-    #[must_use]
-    pub fn verify_cache_lookups(&self) -> Lookups {
-        self.tokens.lookups()
-    }
-
-    /// Replaces the source of profiles.
-    pub fn replace_profiles(&self, profiles: Box<dyn ProfileSource>) {
-        self.profiles.store(Arc::new(RenderedProfiles::new(profiles, self.sizes)));
-    }
-
-    /// Refuses these profiles from now on.
-    pub(crate) fn replace_stops(&self, stops: Stops) {
-        self.stops.store(Arc::new(stops));
-    }
-
-    /// Calls `read` with the source of profiles, past the cache.
-    pub(crate) fn with_source<T>(&self, read: impl FnOnce(&dyn ProfileSource) -> T) -> T {
-        read(self.profiles.load_full().source.as_ref())
-    }
-
-    /// Returns the users that have profiles, sorted.
-    ///
-    /// # Errors
-    ///
-    /// [`ProfileError`] if the source cannot be read.
-    pub fn users(&self) -> Result<Vec<UserName>, ProfileError> {
-        self.profiles.load().source.users()
-    }
-
-    /// Returns `true` if every user can have a profile.
-    #[must_use]
-    pub fn serves_any_user(&self) -> bool {
-        self.profiles.load().source.serves_any_user()
-    }
-
-    /// Returns whether the VPN server asks for passwords.
-    #[must_use]
-    pub fn passwords(&self) -> Passwords {
-        self.profiles.load().source.passwords()
-    }
-
-    /// Loads the profile of `kind` for `user`, as a download now would.
-    ///
-    /// # Errors
-    ///
-    /// [`ProfileError`] if there is none to deliver.
-    pub fn load_profile(
-        &self,
-        user: &UserName,
-        kind: ProfileKind,
-    ) -> Result<Profile, ProfileError> {
-        Ok(self.profiles.load().load(user, kind, self.now(), Duration::ZERO)?.profile.clone())
-    }
-
-    /// Returns what the profile of a download would depend on now, if there is such a profile.
-    #[must_use]
-    pub fn profile_basis(&self, user: &UserName, kind: ProfileKind) -> Option<Arc<ProfileBasis>> {
-        let profiles = self.profiles.load();
-        let rendered = profiles.load(user, kind, self.now(), Duration::ZERO).ok()?;
-        Some(profiles.facts(&rendered, self.facts_reader?).basis)
-    }
-
-    /// Returns `true` if one download can be ended without the others.
-    #[must_use]
-    pub fn has_download_keys(&self) -> bool {
-        self.profiles.load().source.has_download_keys()
+        Self { issuing: Arc::new(Issuing::new(Arc::clone(&self.ledger), peers)), ..self }
     }
 
     /// Redeems a token, or decides without spending a use.
@@ -257,17 +158,18 @@ impl Redeemer {
     /// [`RefusedAttempt`] with the first check that fails. A refusal spends no use, except that
     /// [`Refusal::OutcomeUnknown`] may have spent one.
     pub async fn redeem(&self, attempt: Attempt<'_>) -> Result<Delivery, RefusedAttempt> {
-        let keys = self.keys.load();
+        let keys = self.keys.keyring.load();
         // Most links are good for one use, and would only crowd the cache after it.
         let comes_again =
             |claims: &Claims| attempt.intent == Intent::Look || claims.uses != UseLimit::ONCE;
         let token = self
+            .keys
             .tokens
             .verify(attempt.token, &keys, comes_again)
             .map_err(|error| RefusedAttempt { refusal: error.into(), token: None })?;
         let decision = self.decide(attempt, &token).await;
         if let Err(Refusal::Revoked | Refusal::UsedUp) = decision {
-            self.tokens.mark_dead(attempt.token, &keys, &token);
+            self.keys.tokens.mark_dead(attempt.token, &keys, &token);
         }
         decision.map_err(|refusal| RefusedAttempt { refusal, token: Some(token) })
     }
@@ -301,10 +203,10 @@ impl Redeemer {
 
         // A use is spent only for files that were just looked at.
         let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
-        let profiles = self.profiles.load_full();
+        let profiles = self.profiles.rendered.load_full();
         let rendered = profiles.load(&claims.user, kind, now, max_age)?;
         let profile = &rendered.profile;
-        self.stops.load().check(&claims.user, kind)?;
+        check_stops(&self.profiles.stops.load(), &claims.user, kind)?;
 
         let dates =
             profile.has_download_keys().then(|| self.dates_of_keys(token, now)).transpose()?;
@@ -315,14 +217,7 @@ impl Redeemer {
             return Err(Refusal::NotSigned);
         }
 
-        let device = || {
-            NewDevice::new(
-                attempt.platform,
-                kind,
-                claims,
-                self.facts_reader.map(|read| profiles.facts(&rendered, read)),
-            )
-        };
+        let device = || NewDevice::new(attempt.platform, kind, claims, profiles.facts(&rendered));
         let spent = match attempt.intent {
             Intent::Look => Spent::next(standing.used, uses_left, certificate.is_some()),
             Intent::Spend(id) if let Some((issuer, until)) = certificate => {
@@ -373,22 +268,6 @@ impl Redeemer {
         let doubt = time.latest.get().saturating_sub(time.earliest.get());
         let lag = status.staleness.seconds().saturating_add(doubt);
         Ok(KeyDates { issued_at: token.claims().issued_at, now, lag })
-    }
-
-    /// Verifies a token. The signature of a cached token is not checked again.
-    ///
-    /// # Errors
-    ///
-    /// As [`token::verify`](jeton_core::token::verify()).
-    pub fn verify(&self, text: &str) -> Result<Arc<VerifiedToken>, VerifyError> {
-        self.tokens.verify(text, &self.keys.load(), |_| true)
-    }
-
-    /// Returns the time for all decisions: the latest that it may be. Setting a clock back
-    /// therefore revives nothing.
-    #[must_use]
-    pub fn now(&self) -> UnixSeconds {
-        self.ledger.time().latest
     }
 
     /// Spends one use of a token, if its uses are counted.
@@ -477,7 +356,7 @@ impl Spent {
 /// Answers another member of the ledger. The token in its question is verified here, too.
 impl IssuingPeers for Redeemer {
     fn ask(&self, _to: Option<NodeId>, question: IssuingQuestion) -> IssuingReply<'_> {
-        Box::pin(async move { Ok(self.issuing.answer(question, &self.keys()).await) })
+        Box::pin(async move { Ok(self.issuing.answer(question, &self.keys.keyring()).await) })
     }
 }
 
@@ -495,6 +374,7 @@ mod tests {
         LedgerError, ListedToken, OutcomeUnknown, Revocation, StateFilter, TokenQuery, Unavailable,
     };
 
+    use super::cache::Lookups;
     use super::*;
     use crate::redeem::fake_profiles::FakeProfiles;
 
@@ -581,7 +461,7 @@ mod tests {
     #[test]
     fn a_download_is_dated_before_each_revocation_that_its_node_may_lack() {
         let world = world();
-        let token = world.redeemer.verify(&text(&claims(1))).unwrap();
+        let token = world.redeemer.keys.verify(&text(&claims(1))).unwrap();
         let date = |now| {
             world.redeemer.dates_of_keys(&token, UnixSeconds::new(now)).unwrap().date(None).get()
         };
@@ -655,7 +535,7 @@ mod tests {
         let token = text(&Claims { uses: UseLimit::ONCE, ..claims(1) });
         let begun = Intent::Spend(RequestId([1; 16]).repeatable(UnixSeconds::new(NOW)));
         for (key, is_delivered) in [("old", true), ("old", true), ("renewed", false)] {
-            world.redeemer.replace_profiles(Box::new(FakeProfiles { key, ..Default::default() }));
+            world.redeemer.profiles.replace(Box::new(FakeProfiles { key, ..Default::default() }));
             assert_eq!(world.attempt(&token, begun).await.is_ok(), is_delivered, "{key}");
         }
     }
@@ -707,7 +587,7 @@ mod tests {
         let (world, file) = (world(), tempfile::NamedTempFile::new().unwrap());
         let profiles = FakeProfiles { files: vec![file.path().into()], ..FakeProfiles::default() };
         let loads = Arc::clone(&profiles.loads);
-        world.redeemer.replace_profiles(Box::new(profiles));
+        world.redeemer.profiles.replace(Box::new(profiles));
         let token = text(&claims(1));
         for (content, expected) in [("old", 1), ("renewed", 2)] {
             std::fs::write(file.path(), content).unwrap();
@@ -773,7 +653,7 @@ mod tests {
         for purpose in [None, Some(KeyPurpose::Admin)] {
             let trusted = purpose.map(|purpose| TrustedKey { purpose, key: signer });
             let keys = trusted.map(|trusted| ("moved".into(), trusted));
-            world.redeemer.replace_keys(Keyring::new(keys).unwrap());
+            world.redeemer.keys.replace(Keyring::new(keys).unwrap());
             assert!(matches!(world.refusal(&other).await, Refusal::Unverified(_)), "{purpose:?}");
         }
     }
@@ -850,21 +730,19 @@ mod tests {
         for _ in 0..3 {
             assert!(matches!(world.refusal(&used).await, Refusal::UsedUp));
         }
-        assert_eq!(world.redeemer.verify_cache_lookups(), Lookups { hits: 2, misses: 2 });
+        assert_eq!(world.redeemer.keys.cache_lookups(), Lookups { hits: 2, misses: 2 });
         assert!(world.attempt(&seen, Intent::Look).await.is_ok());
         assert!(world.spend(&seen).await.is_ok());
-        assert_eq!(world.redeemer.verify_cache_lookups(), Lookups { hits: 3, misses: 3 });
+        assert_eq!(world.redeemer.keys.cache_lookups(), Lookups { hits: 3, misses: 3 });
     }
 
     #[actix_web::test]
     async fn decides_the_same_without_caches() {
         let mut world = world();
         let sizes = CacheSizes { verified_tokens: 0, dead_tokens: 0, profiles: 0 };
-        world.redeemer.tokens = VerifiedTokens::new(sizes);
-        world
-            .redeemer
-            .profiles
-            .store(Arc::new(RenderedProfiles::new(Box::new(FakeProfiles::default()), sizes)));
+        let keys = Keyring::clone(&world.redeemer.keys.keyring());
+        let profiles = Box::new(FakeProfiles::default());
+        world.redeemer = Redeemer::new(keys, profiles, world.ledger.clone(), sizes);
         let token = text(&claims(1));
         assert_eq!(world.spend(&token).await.unwrap().uses_left, Some(1));
         assert_eq!(world.spend(&token).await.unwrap().uses_left, Some(0));

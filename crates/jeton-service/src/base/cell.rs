@@ -7,7 +7,7 @@ use std::borrow::Cow;
 const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
 /// Returns a cell that a spreadsheet shows as it is: a formula gets an apostrophe.
-pub(crate) fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
+pub fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
     if is_formula(&cell) { format!("'{cell}").into() } else { cell }
 }
 

@@ -19,7 +19,7 @@ use crate::base::api::enforcement::{
 
 /// How often to check whether another program has changed a file. Most fronts also fetch the
 /// desired state this often.
-pub(crate) const CHECK_EVERY: Duration = Duration::from_millis(200);
+pub const CHECK_EVERY: Duration = Duration::from_millis(200);
 
 /// How long to wait before a request to a node or a management socket is repeated.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -30,21 +30,21 @@ const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// The paths that enforcement needs. They come from the command line or from `jeton.toml`, never
 /// from the answer of a node.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct EnforcementSettings {
+pub struct EnforcementSettings {
     /// The certificate of jeton's CA, if each device has a certificate.
-    pub(crate) ca_cert: Option<PathBuf>,
+    pub ca_cert: Option<PathBuf>,
     /// The configuration files of all VPN servers on this machine. They may share a CRL file.
-    pub(crate) servers: Vec<PathBuf>,
+    pub servers: Vec<PathBuf>,
     /// The file to which a node on this machine writes the gate's rules: `gate.rules`.
-    pub(crate) node_rules: Option<PathBuf>,
+    pub node_rules: Option<PathBuf>,
     /// Whether the node is on another machine. Such a node adopts no rules, which are unsigned.
-    pub(crate) is_remote: bool,
+    pub is_remote: bool,
     /// The management sockets to use in place of the servers' own.
-    pub(crate) management: ManagementSettings,
+    pub management: ManagementSettings,
 }
 
 /// Where the desired state comes from, and where the reports go.
-pub(crate) trait StateSource: Sync {
+pub trait StateSource: Sync {
     /// Returns the current settings.
     fn settings(&self) -> EnforcementSettings;
 
@@ -69,7 +69,7 @@ pub(crate) trait StateSource: Sync {
 
 /// What a source did with a report.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum ReportDelivery {
+pub enum ReportDelivery {
     Done,
     /// The loop is to offer the report again in a second.
     Postponed,
@@ -85,7 +85,7 @@ impl From<Option<RevocationPosition>> for ReportDelivery {
 }
 
 /// What the loop keeps current: a whole VPN server, or one file.
-pub(crate) trait EnforcementTarget: Send {
+pub trait EnforcementTarget: Send {
     /// Returns the name in reports.
     fn name(&self) -> String;
 
@@ -111,7 +111,7 @@ pub(crate) trait EnforcementTarget: Send {
 }
 
 /// Keeps one target current.
-pub(crate) struct EnforcementLoop<'a, S, T> {
+pub struct EnforcementLoop<'a, S, T> {
     source: &'a S,
     /// Shared with the thread that restores the files.
     target: Arc<Mutex<T>>,
@@ -124,7 +124,7 @@ pub(crate) struct EnforcementLoop<'a, S, T> {
 }
 
 impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
-    pub(crate) fn new(source: &'a S, target: T) -> Self {
+    pub fn new(source: &'a S, target: T) -> Self {
         Self {
             source,
             target: Arc::new(Mutex::new(target)),
@@ -137,7 +137,7 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
 
     /// Runs a round after each `interval` until `stop` is canceled, and passes each result to
     /// `observe`. A second thread restores the files, because a node may take long to answer.
-    pub(crate) fn run(
+    pub fn run(
         mut self,
         interval: Duration,
         stop: &CancellationToken,
@@ -162,7 +162,7 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
 
     /// Fetches the desired state, applies it, and returns what is in effect. Fails if the source
     /// does; a fault of the target is part of the report.
-    pub(crate) fn round(&mut self) -> Result<EnforcementReport, Failure> {
+    pub fn round(&mut self) -> Result<EnforcementReport, Failure> {
         let desired = self.fetch()?;
 
         let mut target = self.target.lock();

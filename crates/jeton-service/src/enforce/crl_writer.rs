@@ -49,7 +49,7 @@ const ALARM_S: u64 = 3_600;
 
 /// Writes one CRL file, and beside it a copy of its CRLs that no installer overwrites.
 #[derive(Debug)]
-pub(crate) struct CrlWriter {
+pub struct CrlWriter {
     file: SharedFile,
     settings: EnforcementSettings,
     /// The files as they were before the last update.
@@ -123,7 +123,7 @@ impl EnforcementTarget for CrlWriter {
 }
 
 impl CrlWriter {
-    pub(crate) fn new(path: PathBuf) -> Self {
+    pub fn new(path: PathBuf) -> Self {
         Self {
             file: SharedFile::new(path),
             settings: EnforcementSettings::default(),

@@ -58,7 +58,7 @@ pub(super) fn canonical_name(path: &Path) -> Option<PathBuf> {
 
 /// Opens a regular file that another user may have replaced. Never waits, and follows only links
 /// that root or this user control.
-pub(crate) fn open_untrusted(path: &Path) -> io::Result<File> {
+pub fn open_untrusted(path: &Path) -> io::Result<File> {
     input::open_regular(&resolved(path))
 }
 

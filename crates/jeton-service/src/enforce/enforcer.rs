@@ -28,7 +28,7 @@ use crate::base::api::probe::ServerIdentity;
 
 /// Enforces revocations at one server.
 #[derive(Debug)]
-pub(crate) struct Enforcer {
+pub struct Enforcer {
     name: String,
     settings: EnforcementSettings,
     watch: ServerWatch,
@@ -49,7 +49,7 @@ pub(crate) struct Enforcer {
 
 /// Returns the names under which the servers with these configuration files report: the name of each
 /// file, or its whole path if two files have the same name.
-pub(crate) fn instance_names(files: &[PathBuf]) -> Vec<String> {
+pub fn instance_names(files: &[PathBuf]) -> Vec<String> {
     let name = |file: &PathBuf| {
         let namesakes = files.iter().filter(|other| other.file_name() == file.file_name()).count();
         match file.file_name() {
@@ -130,7 +130,7 @@ impl EnforcementTarget for Enforcer {
 
 impl Enforcer {
     /// Creates the enforcer of the server with the configuration `file`.
-    pub(crate) fn new(name: String, file: PathBuf) -> Self {
+    pub fn new(name: String, file: PathBuf) -> Self {
         Self {
             name,
             settings: EnforcementSettings::default(),

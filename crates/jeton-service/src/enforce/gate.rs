@@ -16,24 +16,24 @@ use jeton_core::os::input;
 use jeton_core::profile::KeyMetadata;
 use jeton_core::text::encoding;
 use jeton_ledger::DownloadRules;
-pub(crate) use jeton_openvpn::findings::ROOT_RULES;
+pub use jeton_openvpn::findings::ROOT_RULES;
 
 /// How the gate decides.
-pub(crate) struct Gate<'a> {
+pub struct Gate<'a> {
     /// The file that says which devices are revoked.
-    pub(crate) rules: &'a Path,
+    pub rules: &'a Path,
     /// The age at which a file of rules is out of date, in seconds.
-    pub(crate) max_age: u64,
+    pub max_age: u64,
     /// Whether to refuse clients while the rules are missing, damaged or out of date.
-    pub(crate) fails_closed: bool,
+    pub fails_closed: bool,
     /// Whether to refuse keys that name no device.
-    pub(crate) named_only: bool,
+    pub named_only: bool,
 }
 
 impl Gate<'_> {
     /// Decides about a client whose key names `device`. Returns a warning if the client may connect
     /// although no file has current rules.
-    pub(crate) fn decide(&self, device: Option<&KeyMetadata>) -> Result<Option<String>, Failure> {
+    pub fn decide(&self, device: Option<&KeyMetadata>) -> Result<Option<String>, Failure> {
         let Some(KeyMetadata { token, number, user, made_at, .. }) = device else {
             if self.named_only {
                 let hint = "give its user a new link, or leave out --named-only";
@@ -82,7 +82,7 @@ impl Gate<'_> {
 }
 
 /// Reads the rules in a file that the service may have replaced. Never waits.
-pub(crate) fn read_rules(path: &Path) -> io::Result<DownloadRules> {
+pub fn read_rules(path: &Path) -> io::Result<DownloadRules> {
     parse(&open_untrusted(path)?)
 }
 

@@ -19,6 +19,7 @@
 //! shared_file    replacing a file that other programs write, too
 //! open_writer    finding a process that has a file open for writing
 //! rules_writer   the file of the gate's rules
+//! gate           decides by those rules, when OpenVPN asks about a key
 //! tunnels        which clients to disconnect
 //! watch          the server's configuration, and whether the running server has read it
 //! identity       what tells one run of a server from the next
@@ -37,10 +38,11 @@ mod crl_readers;
 mod crl_writer;
 mod disk;
 mod enforcer;
+pub mod gate;
 mod identity;
 mod open_writer;
 mod paths;
-pub(crate) mod pki;
+pub mod pki;
 mod prober;
 mod progress;
 mod rules_writer;
@@ -48,14 +50,14 @@ mod shared_file;
 mod tunnels;
 mod watch;
 
-pub(crate) use control_loop::{
+pub use control_loop::{
     CHECK_EVERY, EnforcementLoop, EnforcementSettings, EnforcementTarget, ReportDelivery,
     StateSource,
 };
-pub(crate) use crl_writer::CrlWriter;
-pub(crate) use disk::open_untrusted;
-pub(crate) use enforcer::{Enforcer, instance_names};
-pub(crate) use open_writer::OpenWriter;
-pub(crate) use paths::kept_path;
-pub(crate) use prober::{ProbeSource, Prober};
-pub(crate) use rules_writer::RulesWriter;
+pub use crl_writer::CrlWriter;
+pub use disk::open_untrusted;
+pub use enforcer::{Enforcer, instance_names};
+pub use open_writer::OpenWriter;
+pub use paths::kept_path;
+pub use prober::{ProbeSource, Prober};
+pub use rules_writer::RulesWriter;

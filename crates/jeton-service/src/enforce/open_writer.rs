@@ -13,15 +13,15 @@ const CAN_WRITE: u32 = 0o200;
 
 /// Another process that has a file open for writing.
 #[derive(Debug)]
-pub(crate) struct OpenWriter {
-    pub(crate) pid: u32,
+pub struct OpenWriter {
+    pub pid: u32,
     /// Its entry `/proc/PID/fd/N`.
     descriptor: PathBuf,
 }
 
 impl OpenWriter {
     /// Returns a visible process that can write to `file`, which is at `path`.
-    pub(crate) fn find(path: &Path, file: &Metadata) -> Option<Self> {
+    pub fn find(path: &Path, file: &Metadata) -> Option<Self> {
         let entries = fs::read_dir("/proc").ok()?.flatten();
         entries
             .filter_map(|entry| entry.file_name().to_str()?.parse().ok())

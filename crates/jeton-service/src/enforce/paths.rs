@@ -17,7 +17,7 @@ fn beside(path: &Path, suffix: &str) -> PathBuf {
 }
 
 /// Returns the path of the copy from which jeton restores the file at `path`.
-pub(crate) fn kept_path(path: &Path) -> PathBuf {
+pub fn kept_path(path: &Path) -> PathBuf {
     beside(path, "kept")
 }
 

@@ -23,24 +23,24 @@ use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 const ACCEPTANCE_DELAY: Duration = Duration::from_millis(700);
 
 /// Where the probes come from, and where their results go.
-pub(crate) trait ProbeSource: Sync {
+pub trait ProbeSource: Sync {
     fn probe_jobs(&self, query: ProbeQuery) -> Result<Vec<ProbeJob>, Failure>;
 
     fn finish_probe(&self, result: ProbeResult) -> Result<(), Failure>;
 }
 
 /// Probes the servers that report to one node.
-pub(crate) struct Prober<'a, S> {
-    pub(crate) source: &'a S,
+pub struct Prober<'a, S> {
+    pub source: &'a S,
     /// The configuration files of the servers on this machine. The node cannot name another file.
-    pub(crate) servers: &'a [PathBuf],
+    pub servers: &'a [PathBuf],
     /// Why this process must not probe.
-    pub(crate) obstacle: Option<ProbeObstacle>,
+    pub obstacle: Option<ProbeObstacle>,
 }
 
 impl<S: ProbeSource> Prober<'_, S> {
     /// Runs until `stop` is canceled, and passes each outcome to `observe`.
-    pub(crate) fn run(
+    pub fn run(
         &self,
         stop: &CancellationToken,
         observe: &(impl Fn(&ProbeJob, &ProbeOutcome) + Sync),
@@ -63,7 +63,7 @@ impl<S: ProbeSource> Prober<'_, S> {
     }
 
     /// Returns why no probe is possible now.
-    pub(crate) fn current_obstacle(&self) -> Option<ProbeObstacle> {
+    pub fn current_obstacle(&self) -> Option<ProbeObstacle> {
         self.obstacle
             .or_else(|| probe::openvpn_program().is_none().then_some(ProbeObstacle::NoProgram))
     }

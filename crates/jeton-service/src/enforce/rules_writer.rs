@@ -33,7 +33,7 @@ const MODE: u32 = 0o644;
 
 /// Writes one file of rules, and beside it a copy.
 #[derive(Debug)]
-pub(crate) struct RulesWriter {
+pub struct RulesWriter {
     path: PathBuf,
     /// The file as it was after the last update that succeeded.
     watch: FileWatch,
@@ -65,7 +65,7 @@ impl EnforcementTarget for RulesWriter {
 }
 
 impl RulesWriter {
-    pub(crate) fn new(path: PathBuf) -> Self {
+    pub fn new(path: PathBuf) -> Self {
         Self { path, watch: FileWatch::default(), last_offered: None, rules_to_adopt: None }
     }
 

@@ -14,14 +14,14 @@ const HIDDEN: &str = "[hidden]";
 
 /// Why a mail was not sent.
 #[derive(Clone, Debug)]
-pub(crate) struct MailError {
+pub struct MailError {
     pub(super) effect: MailEffect,
     /// Whether the mail was handed over without an answer, so that it may arrive.
     pub(super) is_in_doubt: bool,
     /// What equal refusals have in common. `None` if repetition would say nothing about the account.
     pub(super) pattern: Option<String>,
-    pub(crate) what: String,
-    pub(crate) hint: String,
+    pub what: String,
+    pub hint: String,
 }
 
 /// Which mails an error concerns, and for how long.

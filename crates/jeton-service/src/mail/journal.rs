@@ -72,7 +72,7 @@ enum JournalLine {
 
 /// The journal, locked against other runs. Its file is created with its first line.
 #[derive(Default)]
-pub(crate) struct Journal {
+pub struct Journal {
     /// `None` if nothing is to be kept.
     path: Option<PathBuf>,
     file: Option<File>,
@@ -136,7 +136,7 @@ impl UnsignedLink {
 
 impl Journal {
     /// Reads and locks the journal at `path`, if there is one.
-    pub(crate) fn open(path: &Path) -> Result<Self, Failure> {
+    pub fn open(path: &Path) -> Result<Self, Failure> {
         let mut journal = Self { path: Some(path.to_owned()), ..Self::default() };
         match journal.load(path) {
             Err(JournalError::Io(error)) if error.kind() == ErrorKind::NotFound => Ok(journal),
@@ -188,12 +188,12 @@ impl Journal {
     }
 
     /// Returns the batch of the run that this one continues, so that one revocation covers both.
-    pub(crate) fn batch(&self, now: UnixSeconds) -> Option<Batch> {
+    pub fn batch(&self, now: UnixSeconds) -> Option<Batch> {
         self.open_batch.filter(|(_, expires_at)| now < *expires_at).map(|(batch, _)| batch)
     }
 
     /// Returns the path, if the file exists.
-    pub(crate) fn path(&self) -> Option<&Path> {
+    pub fn path(&self) -> Option<&Path> {
         if self.file.is_some() { self.path.as_deref() } else { None }
     }
 

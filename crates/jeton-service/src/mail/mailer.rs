@@ -21,7 +21,7 @@ use crate::mint::Minted;
 const MAILS_PER_CONNECTION: u32 = 100;
 
 /// Writes mails and sends them, as `[mail]` and `[share]` say.
-pub(crate) struct Mailer {
+pub struct Mailer {
     config: MailConfig,
     letterhead: Letterhead,
     outlet: Outlet,
@@ -42,7 +42,7 @@ pub(super) struct Courier<'a> {
 
 impl Mailer {
     /// Reads the files that `config` names, but connects to nothing. `host` is the links' host.
-    pub(crate) fn open(config: &MailConfig, sender: Sender, host: &str) -> Result<Self, Failure> {
+    pub fn open(config: &MailConfig, sender: Sender, host: &str) -> Result<Self, Failure> {
         let outlet = match &config.carrier {
             Carrier::Smtp(server) => {
                 Outlet::Smtp(Box::new(SmtpClient::new(server, host, config.timeout)?))
@@ -56,17 +56,17 @@ impl Mailer {
         })
     }
 
-    pub(crate) const fn config(&self) -> &MailConfig {
+    pub const fn config(&self) -> &MailConfig {
         &self.config
     }
 
     /// Returns the language of a mail for which none is named.
-    pub(crate) fn language(&self) -> Language {
+    pub fn language(&self) -> Language {
         self.letterhead.language()
     }
 
     /// Writes the mail with the share link of `minted`, to be sent `now`.
-    pub(crate) fn write(
+    pub fn write(
         &self,
         minted: &Minted,
         to: &Destination,
@@ -86,13 +86,13 @@ impl Mailer {
     }
 
     /// Sends one mail, in one attempt.
-    pub(crate) fn send(&self, letter: &Letter) -> Result<(), MailError> {
+    pub fn send(&self, letter: &Letter) -> Result<(), MailError> {
         Courier::new(self).send(letter)
     }
 
     /// Sends a mail without a link to `to`. Without an address, it only names the sender to the
     /// server. Returns the mechanism of the login, if there was one.
-    pub(crate) fn test(
+    pub fn test(
         &self,
         to: Option<&MailAddress>,
         id: Nonce,
@@ -126,7 +126,7 @@ impl fmt::Debug for Mailer {
 
 impl MailConfig {
     /// Returns the files that a mailer reads.
-    pub(crate) fn files(&self) -> impl Iterator<Item = &Path> {
+    pub fn files(&self) -> impl Iterator<Item = &Path> {
         let files = match &self.carrier {
             Carrier::Smtp(server) => [
                 server.ca_file.as_deref(),
@@ -138,7 +138,7 @@ impl MailConfig {
     }
 
     /// Returns a warning if links travel unencrypted, or if others than `users` can read the password.
-    pub(crate) fn warnings(&self, users: &[u32]) -> Vec<String> {
+    pub fn warnings(&self, users: &[u32]) -> Vec<String> {
         let Carrier::Smtp(server) = &self.carrier else { return Vec::new() };
         let mut warnings = Vec::new();
         if server.security == Security::None && !server.is_local() {

@@ -27,8 +27,8 @@ const NAME_LEN_MAX: usize = 100;
 
 /// The person who gets a mail.
 #[derive(Clone)]
-pub(crate) struct Destination {
-    pub(crate) address: MailAddress,
+pub struct Destination {
+    pub address: MailAddress,
     name: Option<String>,
     /// `None` for the sender's first language.
     language: Option<Language>,
@@ -37,10 +37,10 @@ pub(crate) struct Destination {
 
 /// What a mail says about the device that its link renews.
 #[derive(Clone)]
-pub(crate) struct RenewalNotice {
-    pub(crate) reason: RenewalReason,
-    pub(crate) expires_at: UnixSeconds,
-    pub(crate) label: Note,
+pub struct RenewalNotice {
+    pub reason: RenewalReason,
+    pub expires_at: UnixSeconds,
+    pub label: Note,
 }
 
 /// What all mails of one sender have in common.
@@ -53,7 +53,7 @@ pub(super) struct Letterhead {
 }
 
 /// A whole mail, ready to be sent. It may have a link, so there is no `Debug`.
-pub(crate) struct Letter {
+pub struct Letter {
     pub(super) to: MailAddress,
     pub(super) bytes: Zeroizing<Vec<u8>>,
 }
@@ -78,17 +78,13 @@ struct LinkMail<'a> {
 
 impl Destination {
     /// The `name` may be any text: it is made one short line.
-    pub(crate) fn new(
-        address: MailAddress,
-        name: Option<&str>,
-        language: Option<Language>,
-    ) -> Self {
+    pub fn new(address: MailAddress, name: Option<&str>, language: Option<Language>) -> Self {
         let name = name.map(|name| one_line(name).chars().take(NAME_LEN_MAX).collect::<String>());
         Self { address, name: name.filter(|name| !name.is_empty()), language, renewal: None }
     }
 
     /// Makes the mail say which device its link renews, and why.
-    pub(crate) fn renewing(self, renewal: Option<RenewalNotice>) -> Self {
+    pub fn renewing(self, renewal: Option<RenewalNotice>) -> Self {
         Self { renewal, ..self }
     }
 }

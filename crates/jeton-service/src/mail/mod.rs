@@ -7,21 +7,21 @@
 
 mod diagnosis;
 mod error;
-pub(crate) mod journal;
+pub mod journal;
 mod known_refusals;
 mod mailer;
 mod message;
 mod program;
 mod queue;
-pub(crate) mod recipients;
-pub(crate) mod reminders;
-pub(crate) mod run;
+pub mod recipients;
+pub mod reminders;
+pub mod run;
 mod secret;
-pub(crate) mod settings;
+pub mod settings;
 mod smtp;
 
-pub(crate) use mailer::Mailer;
-pub(crate) use message::{Destination, RenewalNotice};
+pub use mailer::Mailer;
+pub use message::{Destination, RenewalNotice};
 pub use settings::MailConfig;
 
 #[cfg(test)]

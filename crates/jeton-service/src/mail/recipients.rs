@@ -15,16 +15,16 @@ use crate::mint::Minted;
 use crate::mint::bulk::Recipient;
 
 /// The most mails of one run. All their links are in memory.
-pub(crate) const MAILS_MAX: usize = 100_000;
+pub const MAILS_MAX: usize = 100_000;
 
 /// The number of bad cells that are reported. Further cells are only counted.
 const REPORTED_MAX: usize = 5;
 
 /// One link, on its way to one address.
-pub(crate) struct Posting {
-    pub(crate) minted: Minted,
-    pub(crate) to: Destination,
-    pub(crate) state: PostingState,
+pub struct Posting {
+    pub minted: Minted,
+    pub to: Destination,
+    pub state: PostingState,
     pub(super) addressee: Addressee,
     /// Whether the journal has this link.
     pub(super) is_journaled: bool,
@@ -32,7 +32,7 @@ pub(crate) struct Posting {
     pub(super) may_have_arrived: bool,
 }
 
-pub(crate) enum PostingState {
+pub enum PostingState {
     Unsent,
     Sent,
     /// An earlier run has mailed this link. It is the posting's own, unless it has expired or has
@@ -49,7 +49,7 @@ pub(crate) enum PostingState {
 /// # Errors
 ///
 /// The lines whose cell in `column` is not one address.
-pub(crate) fn destinations(
+pub fn destinations(
     recipients: &[Recipient],
     column: &str,
     usual: Option<Language>,
@@ -83,7 +83,7 @@ pub(crate) fn destinations(
 }
 
 /// Pairs each link with its address.
-pub(crate) fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posting> {
+pub fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Vec<Posting> {
     let mut repeats = HashMap::new();
     let posting = |(minted, to): (Minted, Destination)| {
         let mut addressee = Addressee::new(&minted.claims.user, &to.address);
@@ -96,7 +96,7 @@ pub(crate) fn postings(links: Vec<Minted>, destinations: Vec<Destination>) -> Ve
 
 impl Posting {
     /// Keeps a run from mailing this link, because its user is blocked.
-    pub(crate) fn withhold_as_blocked(&mut self) {
+    pub fn withhold_as_blocked(&mut self) {
         let user = &self.minted.claims.user;
         let name = shell::word(user.as_str());
         let hint = format!("if {user} should have access again, run `jeton user unblock {name}`");
@@ -108,12 +108,12 @@ impl Posting {
         matches!(self.state, PostingState::Unsent)
     }
 
-    pub(crate) const fn is_sent(&self) -> bool {
+    pub const fn is_sent(&self) -> bool {
         matches!(self.state, PostingState::Sent | PostingState::SentBefore { .. })
     }
 
     /// Returns the id of the link that was mailed, or may have been, and when it expires.
-    pub(crate) fn mailed(&self) -> Option<(Nonce, UnixSeconds)> {
+    pub fn mailed(&self) -> Option<(Nonce, UnixSeconds)> {
         let own = (self.minted.claims.nonce, self.minted.claims.expires_at());
         match self.state {
             PostingState::Sent => Some(own),
@@ -123,11 +123,11 @@ impl Posting {
     }
 
     /// Returns `true` if the posting's own link is the one that was mailed.
-    pub(crate) const fn has_sent_link(&self) -> bool {
+    pub const fn has_sent_link(&self) -> bool {
         self.is_sent() && self.is_journaled
     }
 
-    pub(crate) const fn error(&self) -> Option<&MailError> {
+    pub const fn error(&self) -> Option<&MailError> {
         if let PostingState::Failed(error) = &self.state { Some(error) } else { None }
     }
 }

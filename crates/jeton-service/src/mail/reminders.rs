@@ -16,20 +16,20 @@ use super::queue::{AfterFailure, MailQueue};
 use super::run::repeated_refusal;
 
 /// The mail about one device.
-pub(crate) struct Reminder {
-    pub(crate) user: UserName,
-    pub(crate) device: String,
-    pub(crate) to: Destination,
+pub struct Reminder {
+    pub user: UserName,
+    pub device: String,
+    pub to: Destination,
     /// The result of the last attempt; `None` before the first.
-    pub(crate) result: Option<Result<(), MailError>>,
+    pub result: Option<Result<(), MailError>>,
 }
 
 impl Reminder {
-    pub(crate) const fn is_sent(&self) -> bool {
+    pub const fn is_sent(&self) -> bool {
         matches!(self.result, Some(Ok(())))
     }
 
-    pub(crate) fn error(&self) -> Option<&MailError> {
+    pub fn error(&self) -> Option<&MailError> {
         self.result.as_ref()?.as_ref().err()
     }
 }
@@ -39,7 +39,7 @@ impl Reminder {
 /// # Errors
 ///
 /// Why the run stopped early. An error of `after_sending` stops it, too.
-pub(crate) fn send(
+pub fn send(
     mailer: &Mailer,
     page: &str,
     reminders: &mut [Reminder],

@@ -16,7 +16,7 @@ use super::recipients::{Posting, PostingState};
 use crate::mint::{Links, Minter};
 
 /// What a run reports while it goes on.
-pub(crate) enum RunEvent<'a> {
+pub enum RunEvent<'a> {
     /// This many mails are to be sent.
     Begun(usize),
     /// A mail was sent, or has failed for good.
@@ -26,10 +26,10 @@ pub(crate) enum RunEvent<'a> {
 }
 
 /// Runs after each mail that was sent. Its error stops the run.
-pub(crate) type AfterSending<'a> = &'a dyn Fn(&Posting) -> Result<(), Failure>;
+pub type AfterSending<'a> = &'a dyn Fn(&Posting) -> Result<(), Failure>;
 
 /// One run over a list of postings.
-pub(crate) struct MailRun<'a> {
+pub struct MailRun<'a> {
     mailer: &'a Mailer,
     courier: Courier<'a>,
     journal: &'a mut Journal,
@@ -39,7 +39,7 @@ pub(crate) struct MailRun<'a> {
 }
 
 impl<'a> MailRun<'a> {
-    pub(crate) fn new(
+    pub fn new(
         mailer: &'a Mailer,
         journal: &'a mut Journal,
         clock: &'a dyn Clock,
@@ -55,13 +55,13 @@ impl<'a> MailRun<'a> {
         }
     }
 
-    pub(crate) fn after_sending(self, after_sending: AfterSending<'a>) -> Self {
+    pub fn after_sending(self, after_sending: AfterSending<'a>) -> Self {
         Self { after_sending, ..self }
     }
 
     /// Gives each posting the link that the journal has for it, and checks that the others can be
     /// mailed in time. Sends nothing.
-    pub(crate) fn resume(&self, postings: &mut [Posting], minter: &Minter) -> Result<(), Failure> {
+    pub fn resume(&self, postings: &mut [Posting], minter: &Minter) -> Result<(), Failure> {
         let now = self.clock.now();
         for posting in postings.iter_mut() {
             self.restore(posting, minter, now)?;
@@ -124,7 +124,7 @@ impl<'a> MailRun<'a> {
     /// # Errors
     ///
     /// Why the run stopped before it had settled all of them.
-    pub(crate) fn send(mut self, postings: &mut [Posting]) -> Result<(), Failure> {
+    pub fn send(mut self, postings: &mut [Posting]) -> Result<(), Failure> {
         let mut unsent = self.sending_order(postings);
         let mut queue = MailQueue::new(unsent.len(), self.mailer.config());
         (self.report)(RunEvent::Begun(unsent.len()));

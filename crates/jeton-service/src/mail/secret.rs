@@ -33,7 +33,7 @@ impl SecretSource {
     }
 
     /// Returns the file that holds a secret, if there is one.
-    pub(crate) fn file(&self) -> Option<&Path> {
+    pub fn file(&self) -> Option<&Path> {
         match self {
             Self::Stored(file) | Self::Client(OauthClient { secret_file: file, .. }) => {
                 file.as_deref()

@@ -15,55 +15,55 @@ pub(crate) const PASSWORD_VARIABLE: &str = "JETON_MAIL_PASSWORD";
 /// `[mail]`: how links are mailed.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct MailConfig {
-    pub(crate) from: MailAddress,
+    pub from: MailAddress,
     /// The name in `mail.from`, if it has one.
     pub(crate) from_name: Option<String>,
-    pub(crate) carrier: Carrier,
-    pub(crate) per_minute: NonZeroU32,
+    pub carrier: Carrier,
+    pub per_minute: NonZeroU32,
     /// How long a server or a program may take for one step.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// How long a mail is tried again after its first temporary failure.
-    pub(crate) retry_time: Duration,
+    pub retry_time: Duration,
 }
 
 /// What takes the mails.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Carrier {
+pub enum Carrier {
     Smtp(Box<SmtpServer>),
     Sendmail(Program),
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct SmtpServer {
+pub struct SmtpServer {
     /// A name, or an IP address without brackets.
-    pub(crate) host: String,
-    pub(crate) port: u16,
-    pub(crate) security: Security,
+    pub host: String,
+    pub port: u16,
+    pub security: Security,
     /// Root certificates to trust besides the system's.
-    pub(crate) ca_file: Option<PathBuf>,
+    pub ca_file: Option<PathBuf>,
     /// `None` for a relay that needs no login.
-    pub(crate) login: Option<SmtpLogin>,
+    pub login: Option<SmtpLogin>,
 }
 
 /// How the connection is encrypted. There is no "if offered": an attacker could remove the offer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Security {
+pub enum Security {
     StartTls,
     Tls,
     None,
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct SmtpLogin {
-    pub(crate) user: String,
+pub struct SmtpLogin {
+    pub user: String,
     /// The first of these that the server offers is used.
     pub(crate) mechanisms: Vec<Mechanism>,
-    pub(crate) secret: SecretSource,
+    pub secret: SecretSource,
 }
 
 /// Where the password or the access token comes from.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum SecretSource {
+pub enum SecretSource {
     /// This file, or else [`PASSWORD_VARIABLE`].
     Stored(Option<PathBuf>),
     /// The output of a program.
@@ -73,19 +73,19 @@ pub(crate) enum SecretSource {
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct OauthClient {
+pub struct OauthClient {
     pub(crate) token_url: String,
-    pub(crate) id: String,
-    pub(crate) scope: Option<String>,
+    pub id: String,
+    pub scope: Option<String>,
     /// The file with the client's secret; without one, it is in [`PASSWORD_VARIABLE`].
     pub(crate) secret_file: Option<PathBuf>,
 }
 
 /// A program and its first arguments. No shell reads them.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Program {
-    pub(crate) path: PathBuf,
-    pub(crate) arguments: Vec<String>,
+pub struct Program {
+    pub path: PathBuf,
+    pub arguments: Vec<String>,
 }
 
 impl MailConfig {

@@ -33,7 +33,7 @@ const SERIALS: Range<i32> = 36_526..73_051;
 
 /// When a link expires.
 #[derive(Clone, Debug)]
-pub(crate) enum Expiry {
+pub enum Expiry {
     /// This long after it is minted; calendar units are counted in UTC.
     After(Span),
     /// At this time.
@@ -55,7 +55,7 @@ impl Expiry {
     }
 
     /// Returns a remark on how the expiry was read, if that depends on this machine's time zone.
-    pub(crate) fn reading(&self) -> Option<String> {
+    pub fn reading(&self) -> Option<String> {
         let (rule, at) = match self {
             Self::EndOfDay(at) => ("A date without a time means the end of that day", at),
             Self::LocalTime(at) => ("A time in a workbook is in the time zone of this machine", at),
@@ -66,19 +66,19 @@ impl Expiry {
     }
 
     /// Returns the lifetime of a link that is minted `now`.
-    pub(crate) fn lifetime(&self, now: UnixSeconds) -> Result<Lifetime, ExpiryError> {
+    pub fn lifetime(&self, now: UnixSeconds) -> Result<Lifetime, ExpiryError> {
         Lifetime::from_seconds(self.seconds_from(now)?).map_err(|_| ExpiryError::TooLate)
     }
 
     /// Returns the moment at which a user's access ends, which is after `now`.
-    pub(crate) fn access_end(&self, now: UnixSeconds) -> Result<UnixSeconds, ExpiryError> {
+    pub fn access_end(&self, now: UnixSeconds) -> Result<UnixSeconds, ExpiryError> {
         self.seconds_from(now)
             .map(|seconds| now.plus(seconds.into()))
             .map_err(ExpiryError::for_access)
     }
 
     /// Returns the number of seconds from `now`, which is at least 1.
-    pub(crate) fn seconds_from(&self, now: UnixSeconds) -> Result<u32, ExpiryError> {
+    pub fn seconds_from(&self, now: UnixSeconds) -> Result<u32, ExpiryError> {
         let issued_at = i64::try_from(now.get()).map_err(|_| ExpiryError::TooLate)?;
         let expires_at = self.expires_at(issued_at)?.as_second();
         match expires_at - issued_at {
@@ -194,7 +194,7 @@ fn with_units(count: u32) -> String {
 
 /// Why a text is not an expiry that a link can have.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
-pub(crate) enum ExpiryError {
+pub enum ExpiryError {
     #[error(
         "expected a span such as 90m, 1h, 7d or `2 weeks`, a day such as 2026-12-01, or a time \
          such as 2026-12-01T12:00Z"
@@ -232,7 +232,7 @@ pub(crate) enum ExpiryError {
 
 impl ExpiryError {
     /// Returns the error for a last day of access, to which the limit of links does not apply.
-    pub(crate) fn for_access(self) -> Self {
+    pub fn for_access(self) -> Self {
         if self == Self::TooLate { Self::AccessTooLong } else { self }
     }
 }

@@ -3,12 +3,15 @@
 //! Minting needs a private key, a time and random bytes, but no network and no node. The command
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
-pub(crate) mod bulk;
-pub(crate) mod expiry;
-pub(crate) mod order_check;
-pub(crate) mod permission;
-pub(crate) mod signing;
-pub(crate) mod users_file;
+pub mod bulk;
+pub mod expiry;
+pub mod order_check;
+pub mod permission;
+#[cfg(test)]
+#[path = "../../tests/support/samples.rs"]
+pub(crate) mod samples;
+pub mod signing;
+pub mod users_file;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::processors;
@@ -93,7 +96,7 @@ impl Minter {
     }
 
     /// Returns the start of its links.
-    pub(crate) const fn public_url(&self) -> &PublicUrl {
+    pub const fn public_url(&self) -> &PublicUrl {
         &self.public_url
     }
 
@@ -243,50 +246,12 @@ impl From<MintError> for Failure {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use jeton_core::keyring::Keyring;
     use jeton_core::token::{KeyPurpose, TrustedKey, UntrustedToken, verify};
 
+    use super::samples::{counting, key, mint, minter, order};
     use super::*;
-
-    /// Returns a minter for links to `https://vpn.example.com`.
-    pub(crate) fn minter() -> Minter {
-        Minter::new(&key(), "https://vpn.example.com".parse().unwrap())
-    }
-
-    fn key() -> SigningKey {
-        SigningKey::from_seed(&[7; 32])
-    }
-
-    /// Returns an order for `user`: one use within an hour.
-    pub(crate) fn order(user: &str) -> Order {
-        Order {
-            user: NewUserName::new(user).unwrap(),
-            kind: ProfileKind::UserLocked,
-            lifetime: Lifetime::from_seconds(3_600).unwrap(),
-            uses: UseLimit::ONCE,
-            network: None,
-        }
-    }
-
-    /// Mints for `orders` with [`minter`] and [`counting`] bytes, at the given second.
-    pub(crate) fn mint(orders: &[Order], now: u64) -> Vec<Minted> {
-        let mut random = counting();
-        let batch = Batch(draw(&mut random).unwrap());
-        minter().mint(orders, batch, UnixSeconds::new(now), random).unwrap()
-    }
-
-    /// Returns a source that gives 1s for the batch, 2s for the first nonce, and so on.
-    pub(crate) fn counting() -> impl FnMut(&mut [u8]) -> Result<(), NoRandomness> + Send {
-        let mut draw = 0_u8;
-        move |bytes| {
-            for bytes in bytes.chunks_mut(12) {
-                draw = draw.wrapping_add(1);
-                bytes.fill(draw);
-            }
-            Ok(())
-        }
-    }
 
     #[test]
     fn mints_a_verifiable_token_for_each_order_in_one_batch() {

@@ -18,7 +18,7 @@ use crate::mint::Order;
 
 /// What is known about the users.
 #[derive(Debug)]
-pub(crate) struct OrderCheck {
+pub struct OrderCheck {
     /// Users with a profile; `None` if no node was asked.
     known: Option<BTreeSet<UserName>>,
     /// All users that a node has named, by the text that look-alikes have in common.
@@ -31,7 +31,7 @@ pub(crate) struct OrderCheck {
 
 /// Why the link of an order would be refused.
 #[derive(Debug, Error)]
-pub(crate) enum OrderError {
+pub enum OrderError {
     /// There is no profile for the user.
     #[error("unknown user {0}")]
     UnknownUser(UserName),
@@ -48,31 +48,28 @@ pub(crate) enum OrderError {
 
 impl OrderCheck {
     /// Checks permissions only.
-    pub(crate) const fn offline(permissions: Permissions) -> Self {
+    pub const fn offline(permissions: Permissions) -> Self {
         let listed = BTreeMap::new();
         Self { known: None, listed, permissions, passwords: Passwords::Asked, profiles: None }
     }
 
     /// Returns the check for a server that asks for passwords or does not.
-    pub(crate) fn with_passwords(self, passwords: Passwords) -> Self {
+    pub fn with_passwords(self, passwords: Passwords) -> Self {
         Self { passwords, ..self }
     }
 
     /// Returns the check that also loads the profile that each order is for.
-    pub(crate) fn with_profiles(self, source: Box<dyn ProfileSource>, now: UnixSeconds) -> Self {
+    pub fn with_profiles(self, source: Box<dyn ProfileSource>, now: UnixSeconds) -> Self {
         Self { profiles: Some((source, now)), ..self }
     }
 
     /// Returns the check that accepts users without a profile.
-    pub(crate) fn without_profiles(self) -> Self {
+    pub fn without_profiles(self) -> Self {
         Self { known: None, profiles: None, ..self }
     }
 
     /// Checks by the users of a node. The `given` permissions override the node's.
-    pub(crate) fn from_users(
-        UserList { users, any_user, .. }: UserList,
-        given: Permissions,
-    ) -> Self {
+    pub fn from_users(UserList { users, any_user, .. }: UserList, given: Permissions) -> Self {
         let allowed = users.iter().filter(|user| user.autologin).map(|user| user.user.clone());
         let permissions = match given {
             Permissions::Unknown => Permissions::Listed(allowed.collect()),
@@ -95,12 +92,12 @@ impl OrderCheck {
     }
 
     /// Rejects an order whose link would be refused, and says what to do.
-    pub(crate) fn accept(&self, order: &Order) -> Result<(), Failure> {
+    pub fn accept(&self, order: &Order) -> Result<(), Failure> {
         self.check(order).map_err(|error| self.explain(&error))
     }
 
     /// Adds what to do to an error.
-    pub(crate) fn explain(&self, error: &OrderError) -> Failure {
+    pub fn explain(&self, error: &OrderError) -> Failure {
         Failure::new(error, self.hint(error))
     }
 
@@ -163,7 +160,7 @@ impl OrderCheck {
     }
 
     /// Rejects an order whose link would be refused.
-    pub(crate) fn check(&self, order: &Order) -> Result<(), OrderError> {
+    pub fn check(&self, order: &Order) -> Result<(), OrderError> {
         if !self.passwords.allow(order.kind) {
             return Err(OrderError::NoServerLocked);
         }
@@ -192,7 +189,7 @@ impl OrderCheck {
     }
 
     /// Rejects a user who is known to have no profile.
-    pub(crate) fn check_profile(&self, user: &UserName) -> Result<(), OrderError> {
+    pub fn check_profile(&self, user: &UserName) -> Result<(), OrderError> {
         match &self.known {
             Some(known) if !known.contains(user) => Err(OrderError::UnknownUser(user.clone())),
             Some(_) | None => Ok(()),
@@ -215,15 +212,23 @@ impl OrderError {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::mint::samples::order;
     use crate::redeem::fake_profiles::FakeProfiles;
-    use jeton::client::fake_node::{FakeNode, USERS};
+
+    /// Returns a node's list: `alice` may have autologin, `bob` may not, and `gone` has no profile.
+    pub(in crate::mint) fn users() -> UserList {
+        let users = serde_json::json!({ "users": [
+            { "user": "alice", "autologin": true, "profile": true },
+            { "user": "bob", "autologin": false, "profile": true },
+            { "user": "gone", "autologin": true, "profile": false },
+        ] });
+        serde_json::from_value(users).unwrap()
+    }
 
     fn asked(given: Permissions) -> impl Fn(ProfileKind, &str) -> String {
-        let node = FakeNode::answering([(200, USERS)]);
-        let check = OrderCheck::from_users(node.client().users().unwrap(), given);
+        let check = OrderCheck::from_users(users(), given);
         move |kind, user| match check.check(&Order { kind, ..order(user) }) {
             Ok(()) => "fine".to_owned(),
             Err(error) => error.to_string(),
@@ -244,8 +249,7 @@ mod tests {
 
     #[test]
     fn the_hint_names_a_user_who_looks_alike() {
-        let node = FakeNode::answering([(200, USERS)]);
-        let check = OrderCheck::from_users(node.client().users().unwrap(), Permissions::Unknown);
+        let check = OrderCheck::from_users(users(), Permissions::Unknown);
         let hint = |user| check.accept(&order(user)).unwrap_err().hint().to_owned();
         assert!(hint("Alice").starts_with("there is a profile for alice; "), "{}", hint("Alice"));
         assert!(hint("eve").starts_with("`jeton user list`"), "{}", hint("eve"));

@@ -11,7 +11,7 @@ use crate::mint::Order;
 
 /// What is known about permissions.
 #[derive(Debug)]
-pub(crate) enum Permissions {
+pub enum Permissions {
     /// The minter vouches for every user.
     Vouched,
     /// Only these users may have autologin profiles.
@@ -23,13 +23,13 @@ pub(crate) enum Permissions {
 /// words.
 #[derive(Debug, Error)]
 #[error("need autologin")]
-pub(crate) struct NeedAutologin {
+pub struct NeedAutologin {
     pub hint: String,
 }
 
 impl Permissions {
     /// Rejects an order for autologin if the user is not known to be allowed it.
-    pub(crate) fn check(&self, order: &Order) -> Result<(), NeedAutologin> {
+    pub fn check(&self, order: &Order) -> Result<(), NeedAutologin> {
         if order.kind != ProfileKind::Autologin {
             return Ok(());
         }

@@ -38,7 +38,7 @@ struct UserEntry {
 }
 
 /// Reads the users who may have autologin profiles.
-pub(crate) fn read(path: &Path) -> Result<BTreeSet<UserName>, Failure> {
+pub fn read(path: &Path) -> Result<BTreeSet<UserName>, Failure> {
     let hint = "`jeton user list --format toml` writes such a file";
     let text =
         input::text(path, LEN_MAX).map_err(Failure::cannot("read the users file", path, hint))?;
@@ -55,7 +55,7 @@ pub(crate) fn read(path: &Path) -> Result<BTreeSet<UserName>, Failure> {
 }
 
 /// Formats users, each with whether autologin is allowed.
-pub(crate) fn write<'a>(users: impl IntoIterator<Item = (&'a UserName, bool)>) -> String {
+pub fn write<'a>(users: impl IntoIterator<Item = (&'a UserName, bool)>) -> String {
     let mut text = HEAD.to_owned();
     for (user, autologin) in users {
         text += &format!("\n[[user]]\nname = {}\nautologin = {autologin}\n", quoted(user.as_str()));

@@ -22,7 +22,7 @@ const LINE_BEGIN: u8 = b'{';
 /// # Errors
 ///
 /// [`Failure`] if it cannot be written, or if it would damage another file.
-pub(crate) fn check(config: &Config) -> Result<(), Failure> {
+pub fn check(config: &Config) -> Result<(), Failure> {
     let Some(path) = config.log.audit.as_deref() else { return Ok(()) };
     if let Some(key) = used_by(config, path) {
         return Err(Failure::say(

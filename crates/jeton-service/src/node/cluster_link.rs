@@ -23,7 +23,7 @@ use crate::listeners::cluster::{
     NodeCertificate, OtherNodes, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
 use crate::node::config::{ClusterConfig, Config};
-use crate::redeem::Redeemer;
+use crate::redeem::{KeyStore, Redeemer};
 use crate::sign_in::SignIn;
 
 const LOG_TARGET: &str = "jeton::node::cluster_link";
@@ -108,7 +108,7 @@ impl ClusterLink {
         sign_in: Arc<SignIn>,
         public_url: &PublicUrl,
     ) -> Arc<ClusterListener> {
-        let keys = Arc::clone(redeemer);
+        let keys = Arc::clone(&redeemer.keys);
         Arc::new(ClusterListener {
             identity: self.identity,
             receiver: Arc::clone(ledger) as _,
@@ -215,8 +215,8 @@ impl Sponsor for Operator {
     }
 }
 
-fn trusted(redeemer: &Redeemer) -> Vec<TrustedKeyFile> {
-    let keys = redeemer.keys();
+fn trusted(keys: &KeyStore) -> Vec<TrustedKeyFile> {
+    let keys = keys.keyring();
     let file = |key: &jeton_core::token::TrustedKey| TrustedKeyFile {
         purpose: key.purpose.as_str().to_owned(),
         pem: keyring::encode_public(&key.key),

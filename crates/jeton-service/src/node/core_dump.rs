@@ -6,7 +6,7 @@
 /// Source: prctl(2), `PR_SET_DUMPABLE`. `RLIMIT_CORE` is not enough: the kernel ignores it when it
 /// pipes the core to a program.
 #[cfg(target_os = "linux")]
-pub(crate) fn forbid() {
+pub fn forbid() {
     use rustix::process::{DumpableBehavior, set_dumpable_behavior};
     // The call fails only for unknown values.
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
@@ -14,4 +14,4 @@ pub(crate) fn forbid() {
 
 /// Does nothing: jeton serves on Linux.
 #[cfg(not(target_os = "linux"))]
-pub(crate) const fn forbid() {}
+pub const fn forbid() {}

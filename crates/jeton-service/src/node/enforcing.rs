@@ -16,7 +16,7 @@ use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::Services;
+use super::Runner;
 use crate::base::api::enforcement::{
     AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport,
 };
@@ -32,14 +32,14 @@ const LOG_TARGET: &str = "jeton::node::enforcing";
 /// How long after its start the node reports no fault: a `jeton enforce` may be about to report.
 const GRACE: Duration = Duration::from_secs(1);
 
-impl Services {
+impl Runner {
     /// Makes revocations wait for the configured servers and files from now on.
     pub(super) fn expect_enforcement(&self) {
         let servers = instance_names(&self.config.openvpn.config);
         let files = self.config.gate_crl.iter().chain(&self.config.gate_rules);
         let files = files.map(|path| path.display().to_string()).collect();
-        self.coordinator.expect_reports(servers, files);
-        self.coordinator.allow_probes(self.config.openvpn.probe);
+        self.service.coordinator.expect_reports(servers, files);
+        self.service.coordinator.allow_probes(self.config.openvpn.probe);
     }
 
     /// Runs a loop for each configured server and file, until the future is dropped.
@@ -73,7 +73,7 @@ impl Services {
 
     fn coordinator_handle(&self, stop: &CancellationToken) -> CoordinatorHandle {
         CoordinatorHandle {
-            coordinator: Arc::clone(&self.coordinator),
+            coordinator: Arc::clone(&self.service.coordinator),
             runtime: Handle::current(),
             stop: stop.clone(),
         }

@@ -18,7 +18,7 @@ use crate::node::config::{LogConfig, LogFormat, LogLevel};
 
 /// Starts logging. Call this once. The command line overrides `RUST_LOG`, which overrides the
 /// configuration.
-pub(crate) fn start(
+pub fn start(
     format: Option<LogFormat>,
     level: Option<LogLevel>,
     log: &LogConfig,

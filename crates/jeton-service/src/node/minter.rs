@@ -18,7 +18,7 @@ const LOG_TARGET: &str = "jeton::node::minter";
 /// encrypted. Rejects a key whose tokens `trusted` would reject.
 ///
 /// A node whose key is gone, as after `jeton key retire`, does not mint. It still serves downloads.
-pub(crate) fn open(
+pub(super) fn open(
     config: &Config,
     trusted: &Keyring,
     public_url: &PublicUrl,

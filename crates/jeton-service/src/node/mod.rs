@@ -2,29 +2,29 @@
 //!
 //! [`Node::open`] checks everything before it changes anything, and opens the ledger last.
 //! `opening` opens the parts, and `reload` replaces them at run time. [`cluster_link`] connects the
-//! node with other nodes. `user_certificates` counts those that expire soon, and
+//! node with other nodes. [`config`] reads `jeton.toml`, and
 //! [`vpn_watch`] compares the profiles with the VPN servers.
 //! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
 //! `open_files` limits the connections, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
 //! process.
 
-pub(crate) mod audit_target;
+pub mod audit_target;
 mod certificate;
 pub(crate) mod cluster_link;
-pub(crate) mod core_dump;
+pub mod config;
+pub mod core_dump;
 mod enforcing;
-pub(crate) mod logging;
+pub mod logging;
 mod mailer;
 mod minter;
 mod open_files;
-pub(crate) mod opening;
+pub mod opening;
 mod people_watch;
-pub(crate) mod process;
+pub mod process;
 mod reload;
-pub(crate) mod signals;
-mod user_certificates;
-pub(crate) mod vpn_watch;
+pub mod signals;
+pub mod vpn_watch;
 
 use std::future::Future;
 use std::io;
@@ -53,7 +53,6 @@ use self::vpn_watch::VpnWatch;
 use crate::base::metrics::{Metrics, TimedLedger};
 use crate::base::net::tls::{ReloadingCertificate, TlsError};
 use crate::certificates::acme::Acme;
-use crate::enforce::coordinator::Coordinator;
 use crate::listeners::admin::{self, AdminListener, AdminSocket};
 use crate::listeners::cluster;
 use crate::listeners::public::{
@@ -61,7 +60,7 @@ use crate::listeners::public::{
 };
 use crate::node::config::Config;
 use crate::redeem::Redeemer;
-use crate::redeem::profile_facts::profile_facts;
+use crate::service::Service;
 
 const LOG_TARGET: &str = "jeton::node";
 
@@ -69,14 +68,14 @@ const LOG_TARGET: &str = "jeton::node";
 const AUDIT_LOG_TIME: Duration = Duration::from_secs(2);
 
 /// A node that is ready to serve.
-pub(crate) struct Node {
+pub struct Node {
     public: TcpListener,
     operators: AdminSockets,
     cluster: Option<TcpListener>,
-    services: Services,
+    runner: Runner,
 }
 
-/// The listeners of the admin listener.
+/// The sockets of the admin listener.
 struct AdminSockets {
     address: Option<TcpListener>,
     /// For the command line.
@@ -84,29 +83,25 @@ struct AdminSockets {
     metrics: Option<TcpListener>,
 }
 
-/// What the listeners share. The listeners own the listeners, so that a stopping node refuses connections
-/// at once.
-struct Services {
+/// Runs the service, and reloads it. Each listener owns its socket, so that a stopping node refuses
+/// connections at once.
+struct Runner {
     config: Config,
     public_url: PublicUrl,
     certificate: Option<Arc<ReloadingCertificate>>,
     acme: Option<Arc<Acme>>,
     ledger: Arc<RaftLedger>,
-    /// The ledger with its changes timed.
-    timed: Arc<dyn Ledger>,
-    redeemer: Arc<Redeemer>,
-    log: RedemptionLog,
+    service: Arc<Service>,
     admin_listener: Arc<AdminListener>,
     link: Option<Arc<ClusterLink>>,
     vpn_watch: VpnWatch,
     /// The certificate of the authority, as of the last reload.
     ca_cert: Arc<Mutex<Option<PathBuf>>>,
-    coordinator: Arc<Coordinator>,
 }
 
 impl Node {
     /// Reads keys, profiles and the certificate, binds the listeners, and opens the ledger.
-    pub(crate) async fn open(config: Config) -> Result<Self, Failure> {
+    pub async fn open(config: Config) -> Result<Self, Failure> {
         let keys = opening::trusted_keys(&config)?;
         opening::check_signing_keys(&config)?;
         let profiles = opening::profiles(&config)?;
@@ -137,69 +132,57 @@ impl Node {
         let metrics = Arc::new(Metrics::default());
         let timed: Arc<dyn Ledger> =
             Arc::new(TimedLedger::new(ledger.clone(), Arc::clone(&metrics)));
-        let redeemer = Redeemer::new(keys, profiles, Arc::clone(&timed), config.limits.cache)
-            .with_facts_reader(profile_facts);
+        let redeemer = Redeemer::new(keys, profiles, Arc::clone(&timed), config.limits.cache);
         let peers = link.as_ref().map(|link| link.issuers(&ledger));
         let redeemer = Arc::new(peers.into_iter().fold(redeemer, Redeemer::with_peers));
-        redeemer.issuing().replace_issuer(issuer);
-        let activity = opening::activity(&config)?;
-        let log = RedemptionLog { activity: Arc::new(activity), metrics };
-        let coordinator =
-            Arc::new(Coordinator::new(redeemer.clone(), timed.clone(), ledger.clone()));
-        let admin_listener = AdminListener::new(
-            Arc::clone(&redeemer),
-            Arc::clone(&timed),
-            ledger.clone(),
-            link.clone().map(|link| link as _),
-            Arc::clone(&log.activity),
-            Arc::clone(&log.metrics),
-            certificate::reported(certificate.as_ref(), acme.as_ref()),
-        );
-        let admin_listener = Arc::new(admin_listener.with_coordinator(Arc::clone(&coordinator)));
-        admin_listener.mint_with(minter);
-        admin_listener.mail_with(mailer::open(&config, &public_url));
-        let services = Services {
+        redeemer.issuing.replace_issuer(issuer);
+        let activity = Arc::new(opening::activity(&config)?);
+        let served = certificate::reported(certificate.as_ref(), acme.as_ref());
+        let service =
+            Arc::new(Service::new(redeemer, timed, ledger.clone(), activity, metrics, served));
+        let inviter = link.clone().map(|link| link as _);
+        let admin_listener = Arc::new(AdminListener::new(Arc::clone(&service), inviter));
+        service.mint_with(minter);
+        service.mail_with(mailer::open(&config, &public_url));
+        let runner = Runner {
             vpn_watch: VpnWatch::new(&config),
             ca_cert: Arc::new(Mutex::new(config.ca_cert().map(PathBuf::from))),
-            coordinator,
             config,
             public_url,
             certificate,
             acme,
             ledger,
-            timed,
-            redeemer,
-            log,
+            service,
             admin_listener,
             link,
         };
         let operators = AdminSockets { address: admin, socket, metrics: monitoring };
-        Ok(Self { public, operators, cluster, services })
+        Ok(Self { public, operators, cluster, runner })
     }
 
     /// Returns the ledger, for changes to make before the node serves.
-    pub(crate) fn ledger(&self) -> &dyn Ledger {
-        self.services.ledger.as_ref()
+    pub fn ledger(&self) -> &dyn Ledger {
+        self.runner.ledger.as_ref()
     }
 
     /// Serves until `stop` completes, or until the ledger has stopped for good and needs a restart.
     /// Then finishes the downloads that have begun. Reloads the files each time `reload` completes.
-    pub(crate) async fn serve(
+    pub async fn serve(
         self,
         stop: impl Future<Output = ()> + Send + 'static,
         reload: impl AsyncFnMut(),
     ) -> Result<(), Failure> {
-        self.services.vpn_watch.begin(&self.services.redeemer, &self.services.admin_listener).await;
-        self.services.expect_enforcement();
-        self.services.open_sign_in();
+        self.runner.vpn_watch.begin(&self.runner.service).await;
+        self.runner.expect_enforcement();
+        self.runner.open_sign_in();
         self.announce();
         tell_systemd(NotifyState::Ready);
-        let Self { public, operators, cluster, services } = self;
-        let wanted = services.config.limits.public.connections;
+        let Self { public, operators, cluster, runner } = self;
+        let wanted = runner.config.limits.public.connections;
         let connections = open_files::divide(wanted, cluster.is_some());
         let stopped = CancellationToken::new();
         let stopping = stopped.clone().drop_guard();
-        let ledger = Arc::clone(&services.ledger);
+        let ledger = Arc::clone(&runner.ledger);
         let end = tokio::spawn(async move {
             let end = tokio::select! {
                 () = stop => Ok(()),
@@ -214,26 +197,23 @@ impl Node {
         let cluster_closed = CancellationToken::new();
         let closing_cluster = cluster_closed.clone().drop_guard();
         let listeners = async {
-            let open = Box::pin(services.open_listeners(public, operators, connections, &stopped));
+            let open = Box::pin(runner.open_listeners(public, operators, connections, &stopped));
             let served = tokio::select! {
                 served = open => served,
-                never = services.keep_up_to_date(reload) => never,
+                never = runner.keep_up_to_date(reload) => never,
             };
-            cluster_link::transfer_leadership(&services.ledger).await;
+            cluster_link::transfer_leadership(&runner.ledger).await;
             drop(closing_cluster);
             served
         };
-        let cluster_listener = services.cluster_listener(
-            cluster,
-            connections.cluster,
-            cluster_closed.cancelled_owned(),
-        );
+        let cluster_listener =
+            runner.cluster_listener(cluster, connections.cluster, cluster_closed.cancelled_owned());
         let (served, ()) = tokio::join!(listeners, cluster_listener);
         if served.is_err() {
             // Nothing has stopped the listeners, so this still waits, and owns the ledger.
             end.abort();
         }
-        services.close().await;
+        runner.close().await;
         tracing::info!(target: LOG_TARGET, "stopped");
         served.map_err(|error| Failure::new(&error, "see the log lines above"))?;
         // Both listeners closed because it has ended.
@@ -241,7 +221,7 @@ impl Node {
     }
 
     fn announce(&self) {
-        let tls = if self.services.certificate.is_some() { "https" } else { "plain http" };
+        let tls = if self.runner.certificate.is_some() { "https" } else { "plain http" };
         if let Ok(address) = self.public.local_addr() {
             tracing::info!(target: LOG_TARGET, %address, tls, "public listener open");
         }
@@ -258,14 +238,14 @@ impl Node {
             tracing::info!(target: LOG_TARGET, %address, "metrics open");
         }
         if self.operators.socket.is_some() {
-            let socket = self.services.config.admin.socket.display();
+            let socket = self.runner.config.admin.socket.display();
             tracing::info!(target: LOG_TARGET, %socket, "admin listener open to the command line");
         }
-        if let Some(link) = &self.services.link {
+        if let Some(link) = &self.runner.link {
             tracing::info!(target: LOG_TARGET, address = %link.address(), "cluster listener open");
         }
-        let status = self.services.ledger.status();
-        if let Some(key_id) = self.services.admin_listener.mints_with() {
+        let status = self.runner.ledger.status();
+        if let Some(key_id) = self.runner.service.mints_with() {
             tracing::info!(
                 target: LOG_TARGET,
                 %key_id, "the admin pages and the API can mint links"
@@ -278,12 +258,12 @@ impl Node {
     }
 }
 
-impl Services {
+impl Runner {
     fn open_sign_in(&self) {
         if let Some(link) = &self.link {
-            self.admin_listener.sign_in.relay_to(link.other_nodes(&self.ledger));
+            self.service.sign_in.relay_to(link.other_nodes(&self.ledger));
         }
-        self.admin_listener.sign_in_with(self.config.sign_in.as_ref());
+        self.service.sign_in_with(self.config.sign_in.as_ref());
     }
 
     async fn open_listeners(
@@ -324,22 +304,25 @@ impl Services {
     ) -> io::Result<()> {
         let tls = self.certificate.as_ref().map(ReloadingCertificate::server_config);
         let listener = PublicListener::new(
-            Arc::clone(&self.redeemer),
-            Arc::clone(&self.timed),
+            Arc::clone(&self.service.redeemer),
+            Arc::clone(&self.service.ledger),
             self.public_url.clone(),
             self.proxies()
                 .announcing(self.config.public.proxy_protocol)
                 .sharing_port(self.config.public.port_share_dir.clone()),
             &self.config.limits.public,
             Box::new(RandomRequestIds),
-            self.log.clone(),
+            RedemptionLog {
+                activity: Arc::clone(&self.service.activity),
+                metrics: Arc::clone(&self.service.metrics),
+            },
         );
         // Links must work, and be revocable, without a logo.
         let listener = listener.with_sender(self.config.share.open().unwrap_or_else(|failure| {
             tracing::error!(target: LOG_TARGET, error = failure.reason(), "the pages have no logo");
             self.config.share.without_logo()
         }));
-        let listener = listener.with_sign_in(Arc::clone(&self.admin_listener.sign_in));
+        let listener = listener.with_sign_in(Arc::clone(&self.service.sign_in));
         let limits = PublicLimits { connections, ..self.config.limits.public };
         let mut tls = tls.transpose().map_err(io::Error::other)?;
         self.acme.iter().zip(&mut tls).for_each(|(acme, tls)| acme.attach(tls));
@@ -367,10 +350,10 @@ impl Services {
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
         let (Some(socket), Some(link)) = (socket, &self.link) else { return };
-        let sign_in = Arc::clone(&self.admin_listener.sign_in);
+        let sign_in = Arc::clone(&self.service.sign_in);
         let listener = link.listener(
             &self.ledger,
-            &self.redeemer,
+            &self.service.redeemer,
             self.acme.clone(),
             sign_in,
             &self.public_url,
@@ -382,21 +365,18 @@ impl Services {
 
     /// Closes the ledger and the audit log.
     async fn close(self) {
-        let Self { config, ledger, timed, redeemer, log, admin_listener, link, acme, .. } = self;
+        let Self { config, ledger, service, admin_listener, link, acme, .. } = self;
+        let activity = Arc::clone(&service.activity);
         if config.gate_status.is_some() {
-            let clients = admin_listener.people_sources.connections.names();
-            log.activity.last_seen.add_missed(clients.last_listed);
-            crate::people::connections::gate_status::save(
-                &log.activity,
-                &*ledger,
-                &config.ledger.dir,
-            )
-            .await;
+            let clients = service.people_sources.connections.names();
+            activity.last_seen.add_missed(clients.last_listed);
+            crate::people::connections::gate_status::save(&activity, &*ledger, &config.ledger.dir)
+                .await;
         }
         // The log closes only when nothing else owns the ledger. An open invitation does.
-        drop((timed, redeemer, admin_listener, link, acme, self.coordinator));
+        drop((service, admin_listener, link, acme));
         RaftLedger::close_shared(ledger).await;
-        if !log.activity.close_audit_log(AUDIT_LOG_TIME) {
+        if !activity.close_audit_log(AUDIT_LOG_TIME) {
             tracing::error!(
                 target: LOG_TARGET,
                 "cannot write the last lines of the audit log in time"

@@ -24,12 +24,12 @@ use socket2::SockRef;
 
 use super::audit_target;
 use crate::base::activity::Activity;
-use crate::base::net::local_socket;
 use crate::base::net::tls::ReloadingCertificate;
 use crate::certificates::ca::CertificateAuthority;
 use crate::certificates::issuing::Issuer;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::node::config::{Config, ProfilesConfig, Public, source};
+use jeton_core::os::local_socket;
 
 /// How many connections may wait until they are accepted, if the system allows it. Without room, a
 /// client tries again after a second, and a burst soon fills the standard library's 128.
@@ -55,7 +55,7 @@ pub(super) fn trusted_keys(config: &Config) -> Result<Keyring, Failure> {
 
 /// Returns the places where other users could replace what the node trusts: its configuration, its
 /// ledger and the trusted `keys`.
-pub(crate) fn replaceable(config: &Config, keys: &Keyring) -> Vec<String> {
+pub fn replaceable(config: &Config, keys: &Keyring) -> Vec<String> {
     let file = config.file.as_deref().map(|file| ("--config", file));
     let dirs = [("ledger.dir", &*config.ledger.dir), ("keys.trusted", &config.keys.trusted)];
     let keys = keys.iter().map(|(path, _key)| ("keys.trusted", path));
@@ -92,7 +92,7 @@ pub(super) fn profiles(config: &Config) -> Result<Box<dyn ProfileSource>, Failur
 
 /// Opens the authority for downloads, if this node has its key. The passphrase of an encrypted key
 /// is in JETON_PASSPHRASE.
-pub(crate) fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
+pub fn issuer(config: &Config) -> Result<Option<Issuer>, Failure> {
     let Some(ProfilesConfig::Issue { ca_cert, ca_key, plain_names, certificate_days, .. }) =
         &config.profiles
     else {
@@ -134,7 +134,7 @@ pub(super) fn certificate(config: &Config) -> Result<Option<Arc<ReloadingCertifi
 
 /// Returns the host that the certificate must be for; `None` behind a proxy that has a certificate
 /// of its own, which clients see.
-pub(crate) fn certificate_host(config: &Config) -> Option<&str> {
+pub fn certificate_host(config: &Config) -> Option<&str> {
     let Public { trusted_proxies, proxy_protocol, .. } = &config.public;
     let is_seen = trusted_proxies.is_empty() || *proxy_protocol;
     config.public_url.as_ref().filter(|_| is_seen).map(PublicUrl::host)
@@ -186,7 +186,7 @@ pub(super) fn admin_socket(path: &Path) -> Result<UnixListener, Failure> {
 }
 
 /// The hint for a ledger that other users can read.
-pub(crate) const CLOSE_TO_OTHERS: &str =
+pub const CLOSE_TO_OTHERS: &str =
     "remove the access of other users: chmod -R go= on that directory";
 
 /// The hint for a ledger that is not the directory that it was written in.
@@ -217,7 +217,7 @@ const INCOMPLETE: &str = "if a part of it is on a disk that is not mounted, moun
      from a backup, and `jeton ledger new` an empty one, and both refuse all older links";
 
 /// Adds a hint to an error of opening the ledger. No hint gives up links if anything else helps.
-pub(crate) fn explain_ledger(error: &OpenError) -> Failure {
+pub fn explain_ledger(error: &OpenError) -> Failure {
     if let Some(fault @ (DiskFault::Full | DiskFault::Quota)) = DiskFault::behind(error) {
         return Failure::say(error_chain(error), room_needed(fault));
     }

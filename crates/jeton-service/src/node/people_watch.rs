@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::Services;
+use super::Runner;
 use crate::base::api::people::DeviceState;
 use crate::enforce::instance_names;
 use crate::people::ViewScope;
@@ -26,7 +26,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 /// Within these bounds, a pause is this many times as long as a look, because downloads come first.
 const PAUSE_FACTOR: u32 = 100;
 
-impl Services {
+impl Runner {
     /// Watches the users and the servers' connections until the future is dropped.
     pub(super) async fn watch_people(&self) {
         let stop = CancellationToken::new();
@@ -49,14 +49,14 @@ impl Services {
         let mut took_before = Duration::ZERO;
         loop {
             let begun = Instant::now();
-            let sources = Arc::clone(&self.admin_listener.people_sources);
-            let ledger = Arc::clone(&self.timed);
+            let sources = Arc::clone(&self.service.people_sources);
+            let ledger = Arc::clone(&self.service.ledger);
             let sightings =
                 spawn_blocking(move || look(&sources, &*ledger)).await.unwrap_or_default();
             let took = begun.elapsed();
 
             if !sightings.is_empty()
-                && let Err(error) = self.timed.register(sightings).await
+                && let Err(error) = self.service.ledger.register(sightings).await
             {
                 tracing::debug!(target: LOG_TARGET, %error, "cannot record who was connected");
             }
@@ -68,16 +68,16 @@ impl Services {
     }
 
     fn spawn_reporter(&self, reporter: ConnectionReporter, stop: &CancellationToken) {
-        let sources = Arc::clone(&self.admin_listener.people_sources);
-        let coordinator = Arc::clone(&self.coordinator);
-        let redeemer = Arc::clone(&self.redeemer);
+        let sources = Arc::clone(&self.service.people_sources);
+        let coordinator = Arc::clone(&self.service.coordinator);
+        let ledger = Arc::clone(&self.service.ledger);
         let stop = stop.clone();
         spawn_blocking(move || {
             reporter.run(&stop, |report| {
                 if coordinator.has_external_enforcer(&report.server) {
                     return None;
                 }
-                Some(sources.connections.store(report, redeemer.now()))
+                Some(sources.connections.store(report, ledger.now()))
             });
         });
     }

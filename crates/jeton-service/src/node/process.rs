@@ -12,7 +12,7 @@ use tokio::runtime::{Builder, Runtime};
 
 /// Rejects root on the ledger of another user. That user could not open root's new files, and could
 /// have put links there that root must not follow.
-pub(crate) fn check_user(ledger: &Path) -> Result<(), Failure> {
+pub fn check_user(ledger: &Path) -> Result<(), Failure> {
     let owner = fs::metadata(ledger).map_or(0, |ledger| ledger.uid());
     if owner == 0 || !geteuid().is_root() {
         return Ok(());
@@ -26,7 +26,7 @@ pub(crate) fn check_user(ledger: &Path) -> Result<(), Failure> {
 
 /// Starts the threads of the ledger and the cluster listener: one for two processors, since the public
 /// listener has its own thread for each processor.
-pub(crate) fn runtime() -> Result<Runtime, Failure> {
+pub fn runtime() -> Result<Runtime, Failure> {
     let processors = available_parallelism().map_or(1, NonZeroUsize::get);
     let threads = processors.div_ceil(2);
     Builder::new_multi_thread().worker_threads(threads).enable_all().build().map_err(|error| {

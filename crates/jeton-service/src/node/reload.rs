@@ -5,13 +5,13 @@ use std::future::pending;
 use std::io;
 use std::time::Duration;
 
-use jeton::vpn;
 use jeton_core::text::plain_text::error_chain;
 use tokio::time::sleep;
 
 use super::minter::is_gone;
-use super::{Services, minter, opening, user_certificates};
+use super::{Runner, minter, opening};
 use crate::node::config::{Config, ProfilesConfig};
+use crate::people::connections::gate_status;
 
 const LOG_TARGET: &str = "jeton::node::reload";
 
@@ -27,30 +27,30 @@ async fn with<T>(part: Option<T>, work: impl AsyncFnOnce(T)) {
     pending::<()>().await;
 }
 
-impl Services {
+impl Runner {
     /// Watches the certificate and the clients of the VPN server, renews the node certificate,
     /// keeps the VPN servers current, and reloads everything each time `reload` completes.
     /// Never returns.
     pub(super) async fn keep_up_to_date(&self, mut reload: impl AsyncFnMut()) -> io::Result<()> {
-        let Self { config, certificate, link, ledger, redeemer, log, .. } = self;
-        let issuing = redeemer.issuing();
+        let Self { config, certificate, link, ledger, service, .. } = self;
         let watching = with(certificate.clone(), async |served| served.watch().await);
         let ordering = with(self.acme.as_ref(), async |acme| Box::pin(acme.keep()).await);
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let enforcing = Box::pin(self.enforce());
-        let ending_access = Box::pin(self.admin_listener.enforce_last_days());
+        let ending_access = Box::pin(self.service.enforce_last_days());
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
             let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
-            vpn::status::watch(path, is_plain, &log.activity, &**ledger, &config.ledger.dir).await;
+            gate_status::watch(path, is_plain, &service.activity, &**ledger, &config.ledger.dir)
+                .await;
         });
         let wiping = async {
             loop {
-                issuing.forget();
+                service.issuing.forget();
                 sleep(WIPED_EVERY).await;
             }
         };
-        let counting = user_certificates::watch(redeemer, &log.metrics);
-        let comparing = self.vpn_watch.keep(redeemer, &self.admin_listener);
+        let counting = service.count_expiring_users();
+        let comparing = self.vpn_watch.keep(service);
         let watching_people = Box::pin(self.watch_people());
         let reloading = async {
             loop {
@@ -89,7 +89,7 @@ impl Services {
         match opening::trusted_keys(&config) {
             Ok(keys) => {
                 tracing::info!(target: LOG_TARGET, keys = keys.len(), "trusted keys reloaded");
-                self.redeemer.replace_keys(keys);
+                self.service.keys.replace(keys);
             }
             Err(failure) => {
                 let error = failure.reason();
@@ -99,11 +99,11 @@ impl Services {
                 );
             }
         }
-        self.coordinator.allow_probes(config.openvpn.probe);
+        self.service.coordinator.allow_probes(config.openvpn.probe);
         self.reload_minter(&config);
-        self.admin_listener.sign_in_with(config.sign_in.as_ref());
+        self.service.sign_in_with(config.sign_in.as_ref());
         self.reload_profiles(&config);
-        self.log.activity.reopen_audit_log();
+        self.service.activity.reopen_audit_log();
         self.acme.iter().for_each(|acme| acme.hurry());
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {
             let error = error_chain(&error);
@@ -182,12 +182,12 @@ impl Services {
         };
         let profiles = opening::profiles(config);
         if profiles.is_ok() || issuer.is_none() {
-            self.redeemer.issuing().replace_issuer(issuer);
+            self.service.issuing.replace_issuer(issuer);
         }
         match profiles {
             Ok(profiles) => {
                 tracing::info!(target: LOG_TARGET, "profiles reloaded");
-                self.redeemer.replace_profiles(profiles);
+                self.service.profiles.replace(profiles);
                 self.vpn_watch.follow(config);
                 *self.ca_cert.lock() = config.ca_cert().map(Into::into);
             }
@@ -205,23 +205,23 @@ impl Services {
     /// or the file is gone, as after `jeton key retire`. An old key that is no longer trusted stays
     /// as well, but its tokens are rejected before they leave the node.
     fn reload_minter(&self, config: &Config) {
-        self.admin_listener.mail_with(super::mailer::open(config, &self.public_url));
-        match minter::open(config, &self.redeemer.keys(), &self.public_url) {
+        self.service.mail_with(super::mailer::open(config, &self.public_url));
+        match minter::open(config, &self.service.keys.keyring(), &self.public_url) {
             Ok(Some(minter)) => {
                 tracing::info!(
                     target: LOG_TARGET,
                     key_id = %minter.key_id(), "signing key reloaded"
                 );
-                self.admin_listener.mint_with(Some(minter));
+                self.service.mint_with(Some(minter));
             }
             Ok(None) => {
-                if let Some(key_id) = self.admin_listener.mints_with() {
+                if let Some(key_id) = self.service.mints_with() {
                     tracing::info!(
                         target: LOG_TARGET,
                         %key_id, "the admin pages and the API can no longer mint links"
                     );
                 }
-                self.admin_listener.mint_with(None);
+                self.service.mint_with(None);
             }
             Err(failure) => {
                 let error = failure.reason();

@@ -9,7 +9,7 @@ use crate::node::Node;
 
 /// What SIGHUP does.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Hangup {
+pub enum Hangup {
     /// It reloads keys, profiles and the certificate.
     Reloads,
     /// It stops the node, because the terminal was closed.
@@ -17,7 +17,7 @@ pub(crate) enum Hangup {
 }
 
 /// The signals of a node. Their handlers are installed before anything is opened.
-pub(crate) struct Signals {
+pub struct Signals {
     stop: StopSignals,
     force: StopSignals,
     hangup: Signal,
@@ -28,7 +28,7 @@ struct StopSignals([Signal; 2]);
 
 impl Signals {
     /// Installs the handlers. From now on, no signal ends the program by itself.
-    pub(crate) fn listen() -> Result<Self, Failure> {
+    pub fn listen() -> Result<Self, Failure> {
         let listen = || -> io::Result<_> {
             let hangup = signal(SignalKind::hangup())?;
             Ok(Self { stop: StopSignals::listen()?, force: StopSignals::listen()?, hangup })
@@ -37,12 +37,12 @@ impl Signals {
     }
 
     /// Completes at the next stop signal.
-    pub(crate) async fn stop(&mut self) {
+    pub async fn stop(&mut self) {
         self.stop.next().await;
     }
 
     /// Serves until a stop signal. A second one does not wait for downloads.
-    pub(crate) async fn serve(self, node: Node, hangup: Hangup) -> Result<(), Failure> {
+    pub async fn serve(self, node: Node, hangup: Hangup) -> Result<(), Failure> {
         let Self { mut stop, mut force, hangup: mut hung_up } = self;
         let served = async {
             match hangup {

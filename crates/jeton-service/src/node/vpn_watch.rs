@@ -16,11 +16,10 @@ use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::listeners::admin::AdminListener;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
 use crate::people::sources::PeopleSettings;
-use crate::redeem::Redeemer;
 use crate::service::AccessSettings;
+use crate::service::Service;
 
 const LOG_TARGET: &str = "jeton::node::vpn_watch";
 
@@ -43,7 +42,7 @@ const PAUSE_FACTOR: u32 = 4;
 const START_DELAY_MAX: Duration = Duration::from_secs(3);
 
 /// Compares the profiles of `config` with its VPN servers.
-pub(crate) fn examine(config: &Config, sampling: Sampling<'_>, now: UnixSeconds) -> Examination {
+pub fn examine(config: &Config, sampling: Sampling<'_>, now: UnixSeconds) -> Examination {
     let Some(profiles) = &config.profiles else { return Examination::default() };
     match source::open(profiles) {
         Ok(source) => examine_source(config, Ok(source.as_ref()), sampling, now),
@@ -51,7 +50,7 @@ pub(crate) fn examine(config: &Config, sampling: Sampling<'_>, now: UnixSeconds)
     }
 }
 
-pub(crate) fn examine_source(
+pub fn examine_source(
     config: &Config,
     source: Result<&dyn ProfileSource, &ProfileError>,
     sampling: Sampling<'_>,
@@ -133,62 +132,62 @@ impl VpnWatch {
     }
 
     /// Compares before the first request, unless that takes long, as listing a large PKI does.
-    pub(super) async fn begin(&self, redeemer: &Arc<Redeemer>, listener: &AdminListener) {
-        configure_people(listener, &self.config.load(), &Examination::default());
-        if let Ok(first) = timeout(START_DELAY_MAX, self.compare(redeemer)).await {
-            show(listener, first.result.findings.clone());
+    pub(super) async fn begin(&self, service: &Service) {
+        configure_people(service, &self.config.load(), &Examination::default());
+        if let Ok(first) = timeout(START_DELAY_MAX, self.compare(service)).await {
+            show(service, first.result.findings.clone());
             *self.first.lock() = Some(first);
         }
     }
 
-    /// Compares once, and lets the redeemer follow the result.
-    async fn compare(&self, redeemer: &Arc<Redeemer>) -> Compared {
+    /// Compares once, and lets downloads follow the result.
+    async fn compare(&self, service: &Service) -> Compared {
         let config = self.config.load_full();
         let begun = Instant::now();
         let examining = spawn_blocking({
             let config = Arc::clone(&config);
-            let redeemer = Arc::clone(redeemer);
+            let profiles = Arc::clone(&service.profiles);
             // The VPN server goes by the clock of this machine, whatever the ledger says.
             let now = SystemClock.now();
             move || {
-                redeemer.with_source(|source| {
+                profiles.with_source(|source| {
                     examine_source(&config, Ok(source), Sampling::HEALTH, now)
                 })
             }
         });
 
         let mut result = examining.await.unwrap_or_default();
-        redeemer.replace_stops(std::mem::take(&mut result.stops));
-        redeemer.issuing().replace_curve(result.curve);
+        service.profiles.replace_stops(std::mem::take(&mut result.stops));
+        service.issuing.replace_curve(result.curve);
         let files = FileWatch::from_stamps(std::mem::take(&mut result.stamps));
         Compared { config, result, files, ended: Instant::now(), took: begun.elapsed() }
     }
 
-    /// Keeps the findings of `listener` and the stops of `redeemer` current. Never returns.
-    pub(super) async fn keep(&self, redeemer: &Arc<Redeemer>, listener: &AdminListener) {
+    /// Keeps the findings of `service` and its stops current. Never returns.
+    pub(super) async fn keep(&self, service: &Service) {
         let first = self.first.lock().take();
         let mut last = match first {
             Some(first) => first,
-            None => self.compare(redeemer).await,
+            None => self.compare(service).await,
         };
 
-        configure_people(listener, &last.config, &last.result);
+        configure_people(service, &last.config, &last.result);
 
         loop {
-            let people = listener.people_sources.summary.load_full();
-            show(listener, last.result.findings.iter().chain(&people.findings).cloned().collect());
+            let people = service.people_sources.summary.load_full();
+            show(service, last.result.findings.iter().chain(&people.findings).cloned().collect());
             sleep(CHECK).await;
             if last.is_due(&self.config.load()) {
-                last = self.compare(redeemer).await;
-                configure_people(listener, &last.config, &last.result);
+                last = self.compare(service).await;
+                configure_people(service, &last.config, &last.result);
             }
         }
     }
 }
 
 /// Gives the view of users what it needs of `config` and of the last comparison.
-fn configure_people(listener: &AdminListener, config: &Config, result: &Examination) {
-    listener.access_sources.configure(AccessSettings {
+fn configure_people(service: &Service, config: &Config, result: &Examination) {
+    service.access_sources.configure(AccessSettings {
         config_file: config.file.clone(),
         servers: config.openvpn.config.clone(),
         ca_cert: config.ca_cert().map(ToOwned::to_owned),
@@ -196,7 +195,7 @@ fn configure_people(listener: &AdminListener, config: &Config, result: &Examinat
     });
 
     let profiles = config.profiles.as_ref();
-    listener.people_sources.settings.store(Arc::new(PeopleSettings {
+    service.people_sources.settings.store(Arc::new(PeopleSettings {
         pki_places: config.pki_places(),
         published: config.file.as_deref().map(published_path),
         has_plain_names: profiles.is_some_and(ProfilesConfig::has_plain_names),
@@ -206,9 +205,9 @@ fn configure_people(listener: &AdminListener, config: &Config, result: &Examinat
     }));
 }
 
-/// Replaces the findings of `listener`, and logs what has changed.
-fn show(listener: &AdminListener, findings: Vec<VpnFinding>) {
-    let old = listener.findings.load();
+/// Replaces the findings of `service`, and logs what has changed.
+fn show(service: &Service, findings: Vec<VpnFinding>) {
+    let old = service.findings.load();
     if **old == findings {
         return;
     }
@@ -235,5 +234,5 @@ fn show(listener: &AdminListener, findings: Vec<VpnFinding>) {
             name = finding.name.as_str(), "a finding about the VPN server is gone"
         );
     }
-    listener.findings.store(Arc::new(findings));
+    service.findings.store(Arc::new(findings));
 }

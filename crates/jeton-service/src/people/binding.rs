@@ -87,7 +87,7 @@ fn spelling<'a>(user: &'a UserName, mut names: impl Iterator<Item = &'a UserName
 }
 
 /// Returns the warning for a ledger that [holds new bindings](State::holds_bindings).
-pub(crate) fn hold_warning() -> Problem {
+pub fn hold_warning() -> Problem {
     let cause = "new accounts cannot sign in, because the ledger may have lost which names belong \
                  to which accounts";
     Problem::warning(cause).with_remedy(

@@ -15,7 +15,7 @@ use super::sightings;
 use super::view::People;
 
 impl People {
-    pub(crate) fn new(evidence: &Evidence<'_>) -> Self {
+    pub fn new(evidence: &Evidence<'_>) -> Self {
         let mut by_name = PersonsByName::default();
         by_name.add_settings(evidence);
         by_name.add_devices(evidence);

@@ -23,24 +23,24 @@ const NAME_DIGITS: usize = 8;
 
 /// A certificate from jeton or from the installer's PKI.
 #[derive(Clone, Debug)]
-pub(crate) struct Device {
-    pub(crate) id: DeviceId,
-    pub(crate) user: UserName,
-    pub(crate) details: DeviceDetails,
+pub struct Device {
+    pub id: DeviceId,
+    pub user: UserName,
+    pub details: DeviceDetails,
     /// `None` if jeton has not delivered the profile.
-    pub(crate) kind: Option<ProfileKind>,
+    pub kind: Option<ProfileKind>,
     /// `None` for a certificate of the PKI, whose index lacks this date.
     pub(crate) created_at: Option<UnixSeconds>,
     /// The first second at which the certificate is no longer valid.
-    pub(crate) expires_at: UnixSeconds,
-    pub(crate) revoked_at: Option<UnixSeconds>,
-    pub(crate) state: DeviceState,
+    pub expires_at: UnixSeconds,
+    pub revoked_at: Option<UnixSeconds>,
+    pub state: DeviceState,
     pub(crate) outdated_by: Option<ProfileChange>,
     /// Whether the device expires soon or has just expired, and its user needs a successor.
-    pub(crate) is_due: bool,
+    pub is_due: bool,
     /// Whether a server lists the device under a name of its own.
-    pub(crate) is_connected: bool,
-    pub(crate) last_seen: Sighting,
+    pub is_connected: bool,
+    pub last_seen: Sighting,
     /// The PKI whose index lists the certificate.
     pub(crate) pki_dir: Option<Arc<Path>>,
     /// A command's request to revoke the certificate in the PKI.
@@ -49,7 +49,7 @@ pub(crate) struct Device {
 
 /// When a user or a device was last connected.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Sighting {
+pub enum Sighting {
     /// jeton has not watched all the time, or the server does not tell the user's devices apart.
     Unknown,
     Never,
@@ -57,7 +57,7 @@ pub(crate) enum Sighting {
 }
 
 impl Sighting {
-    pub(crate) const fn time(self) -> Option<UnixSeconds> {
+    pub const fn time(self) -> Option<UnixSeconds> {
         match self {
             Self::At(time) => Some(time),
             Self::Unknown | Self::Never => None,
@@ -87,7 +87,7 @@ impl Device {
     }
 
     /// Returns the name in lists: `alice.4f3c2a10`, or `mira.pki-1a2b3c4d`.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         match self.id {
             DeviceId::Jeton(id) => id.common_name(&self.user),
             DeviceId::Pki(serial) => {
@@ -100,14 +100,14 @@ impl Device {
     }
 
     /// Returns the serial number as `openssl x509 -serial` prints it.
-    pub(crate) fn serial(&self) -> String {
+    pub fn serial(&self) -> String {
         match self.id {
             DeviceId::Jeton(id) => hex::upper(&id.serial()),
             DeviceId::Pki(serial) => serial.to_string(),
         }
     }
 
-    pub(crate) const fn source(&self) -> DeviceSource {
+    pub const fn source(&self) -> DeviceSource {
         match self.id {
             DeviceId::Jeton(_) => DeviceSource::Jeton,
             DeviceId::Pki(_) => DeviceSource::Pki,
@@ -133,7 +133,7 @@ impl Device {
     }
 
     /// Returns the certificate, if the PKI issued it.
-    pub(crate) fn pki_certificate(&self) -> Option<PkiDevice> {
+    pub fn pki_certificate(&self) -> Option<PkiDevice> {
         match self.to_ref() {
             DeviceRef::Pki(certificate) => Some(certificate),
             DeviceRef::Jeton(_) => None,

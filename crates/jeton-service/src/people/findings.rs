@@ -3,8 +3,7 @@
 use jeton_core::text::counted;
 use jeton_core::text::shell;
 use jeton_ledger::ProfileChange;
-use jeton_openvpn::findings::finding::{FindingName, VpnFinding};
-use jeton_openvpn::findings::pair::some_of;
+use jeton_openvpn::findings::{FindingName, VpnFinding, some_of};
 
 use crate::base::api::people::{DeviceSource, DeviceState};
 use crate::people::{Device, People, Person};

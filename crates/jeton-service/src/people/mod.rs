@@ -1,34 +1,43 @@
-//! One view of users and their devices. Pure.
+//! Users and their devices: one view of them, what it is built from, and how they can connect.
 //!
 //! [`People::new`] joins the ledger, the index of the installer's PKI and the connections that the
-//! VPN servers report. Lists, pages, findings and metrics about users all read this view.
+//! VPN servers report. Lists, pages, findings and metrics about users all read this view. Only
+//! `sources` and `connections` do I/O.
 //!
 //! ```text
+//! sources          collects the evidence, for the running service
+//! connections      who is connected to the VPN servers
 //! evidence         what the view is built from
 //! build            builds the view
 //! sightings        when a user or a device was last connected
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
 //! to_api           the rows as JSON
+//! findings         devices that expire or are outdated, and users who are revoked only in the PKI
+//! ways_in          how a user can still connect after a block
 //! binding          why an account at the sign-in provider cannot have a name
 //! renewal, staff   the plans of `jeton device renew` and `jeton user sync`
 //! ```
 
-pub(crate) mod binding;
+pub mod binding;
 mod build;
+pub mod connections;
 mod device;
 mod evidence;
+pub(crate) mod findings;
 mod person;
 pub(crate) mod renewal;
 mod sightings;
-pub(crate) mod staff;
+pub(crate) mod sources;
+pub mod staff;
 #[cfg(test)]
 pub(crate) mod tests;
 mod to_api;
 mod view;
+pub mod ways_in;
 
 pub(crate) use device::{Device, Sighting};
-pub(crate) use evidence::{ClientNames, Evidence, PkiClient, PkiIndex, ViewScope};
+pub(crate) use evidence::{ClientNames, Evidence, ViewScope};
 pub(crate) use person::Person;
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};

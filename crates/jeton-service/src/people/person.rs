@@ -8,29 +8,29 @@ use crate::base::api::people::DeviceSource;
 
 /// Anyone with a profile, a device, a recorded link or a setting.
 #[derive(Clone, Debug)]
-pub(crate) struct Person {
-    pub(crate) name: UserName,
+pub struct Person {
+    pub name: UserName,
     /// Whether the source of profiles has, or can make, a profile for this user.
-    pub(crate) has_profile: bool,
+    pub has_profile: bool,
     pub(crate) may_autologin: bool,
-    pub(crate) is_blocked: bool,
-    pub(crate) settings: UserSettings,
+    pub is_blocked: bool,
+    pub settings: UserSettings,
     /// The recorded links that have not expired.
-    pub(crate) links: Vec<UserLink>,
+    pub links: Vec<UserLink>,
     /// Sorted by expiry, the latest first.
-    pub(crate) devices: Vec<Device>,
-    pub(crate) is_connected: bool,
-    pub(crate) last_seen: Sighting,
+    pub devices: Vec<Device>,
+    pub is_connected: bool,
+    pub last_seen: Sighting,
 }
 
 /// A link that the ledger knows.
 #[derive(Clone, Debug)]
-pub(crate) struct UserLink {
-    pub(crate) token: TokenUse,
-    pub(crate) state: TokenState,
-    pub(crate) mailed_at: Option<UnixSeconds>,
+pub struct UserLink {
+    pub token: TokenUse,
+    pub state: TokenState,
+    pub mailed_at: Option<UnixSeconds>,
     /// The device that a download replaces.
-    pub(crate) renews: Option<DeviceId>,
+    pub renews: Option<DeviceId>,
 }
 
 impl UserLink {
@@ -56,7 +56,7 @@ impl Person {
     }
 
     /// Returns the first second without access, if the user has a last day.
-    pub(crate) fn until(&self) -> Option<UnixSeconds> {
+    pub fn until(&self) -> Option<UnixSeconds> {
         self.settings.last_day.map(|last_day| last_day.until)
     }
 
@@ -66,7 +66,7 @@ impl Person {
     }
 
     /// Returns `true` if an account at the sign-in provider has this name.
-    pub(crate) const fn is_bound(&self) -> bool {
+    pub const fn is_bound(&self) -> bool {
         self.settings.account.is_some()
     }
 

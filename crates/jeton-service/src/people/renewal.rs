@@ -30,7 +30,7 @@ const SAME_DOWNLOAD_S: u64 = 60;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NextProfile {
     /// When its certificate expires; `None` if it has none.
-    pub(crate) expires_at: Option<UnixSeconds>,
+    pub expires_at: Option<UnixSeconds>,
     /// Whether jeton's CA issues its certificate.
     pub(crate) is_issued: bool,
 }

@@ -17,54 +17,54 @@ use parking_lot::Mutex;
 use super::connections::ConnectionTable;
 use crate::base::activity::Activity;
 use crate::people::{Evidence, People, ViewScope};
-use crate::redeem::Redeemer;
+use crate::redeem::ProfileStore;
 
 /// The sources of the view of users and devices.
 #[derive(Debug)]
-pub(crate) struct PeopleSources {
-    redeemer: Arc<Redeemer>,
+pub struct PeopleSources {
+    profiles: Arc<ProfileStore>,
     ledger: Arc<dyn Ledger>,
     activity: Arc<Activity>,
     pki_reader: Mutex<PkiReader>,
     published: Mutex<PublishedPkis>,
-    pub(crate) settings: ArcSwap<PeopleSettings>,
-    pub(crate) connections: ConnectionTable,
+    pub settings: ArcSwap<PeopleSettings>,
+    pub connections: ConnectionTable,
     /// The result of the node's last periodic look at the view.
-    pub(crate) summary: ArcSwap<PeopleSummary>,
+    pub summary: ArcSwap<PeopleSummary>,
 }
 
 /// What the view needs of the configuration and of the servers.
 #[derive(Debug, Default)]
-pub(crate) struct PeopleSettings {
-    pub(crate) pki_places: PkiPlaces,
+pub struct PeopleSettings {
+    pub pki_places: PkiPlaces,
     /// The file in which root publishes the PKIs for the service.
-    pub(crate) published: Option<PathBuf>,
+    pub published: Option<PathBuf>,
     pub(crate) has_plain_names: bool,
     /// Whether each user's profile is a file of its own, with its own addresses and keys.
     pub(crate) has_profile_files: bool,
     /// Whether it is certain that no server accepts a `tls-auth` or `tls-crypt` key.
     pub(crate) requires_tls_crypt_v2: bool,
     /// The names of the findings to leave out.
-    pub(crate) ignore: Vec<String>,
+    pub ignore: Vec<String>,
 }
 
 /// What the findings and the metrics take from the view.
 #[derive(Debug, Default)]
-pub(crate) struct PeopleSummary {
-    pub(crate) findings: Vec<VpnFinding>,
+pub struct PeopleSummary {
+    pub findings: Vec<VpnFinding>,
     /// The number of devices in each state.
-    pub(crate) devices: Vec<(&'static str, usize)>,
+    pub devices: Vec<(&'static str, usize)>,
     pub(crate) devices_due: usize,
 }
 
 impl PeopleSources {
-    pub(crate) fn new(
-        redeemer: Arc<Redeemer>,
+    pub fn new(
+        profiles: Arc<ProfileStore>,
         ledger: Arc<dyn Ledger>,
         activity: Arc<Activity>,
     ) -> Self {
         Self {
-            redeemer,
+            profiles,
             ledger,
             activity,
             pki_reader: Mutex::default(),
@@ -81,7 +81,7 @@ impl PeopleSources {
     pub(crate) fn view(&self, scope: ViewScope) -> Result<People, ProfileError> {
         let settings = self.settings.load_full();
         let profile_users = match scope {
-            ViewScope::Everything => self.redeemer.users()?,
+            ViewScope::Everything => self.profiles.users()?,
             ViewScope::Devices => Vec::new(),
         };
 
@@ -93,7 +93,7 @@ impl PeopleSources {
             let mut bases = bases.borrow_mut();
             let current = bases.entry(key).or_insert(None);
             if current.is_none() {
-                *current = self.redeemer.profile_basis(user, origin.kind);
+                *current = self.profiles.basis(user, origin.kind);
             }
             let change = old.outdated_by(current.as_deref()?)?;
             (change != ProfileChange::TlsCryptV2 || settings.requires_tls_crypt_v2)
@@ -102,12 +102,12 @@ impl PeopleSources {
 
         Ok(People::new(&Evidence {
             pkis: &self.pkis(&settings),
-            now: self.redeemer.now(),
+            now: self.ledger.now(),
             scope,
             state: &self.ledger.copy().state,
             clients: &self.connections.names(),
             profile_users: &profile_users,
-            serves_any_user: self.redeemer.serves_any_user(),
+            serves_any_user: self.profiles.serves_any_user(),
             has_plain_names: settings.has_plain_names,
             profile_change: &profile_change,
             saved_sighting: &|record| self.activity.last_seen.get(record),
@@ -118,7 +118,7 @@ impl PeopleSources {
     pub(crate) fn server_names(&self) -> ServerNames {
         let settings = self.settings.load_full();
         let published = settings.published.as_deref();
-        let now = self.redeemer.now();
+        let now = self.ledger.now();
         ServerNames::read(&settings.pki_places.servers, published, &self.pkis(&settings), now)
     }
 

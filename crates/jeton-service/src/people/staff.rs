@@ -38,7 +38,7 @@ struct StaffIndex {
 }
 
 /// Returns the users to block so that only the staff has access.
-pub(crate) fn plan(people: &People, list: &StaffList) -> StaffPlan {
+pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
     let index = StaffIndex::new(list, composed);
     let lower_case_index = StaffIndex::new(list, |name| composed(name).to_lowercase());
     let patterns: Vec<_> = list.keep.iter().map(composed).collect();

@@ -10,7 +10,7 @@ use crate::base::api::users::UserInfo;
 
 impl People {
     /// Returns what a list of users or devices may lack.
-    pub(crate) fn warnings(&self) -> Vec<String> {
+    pub fn warnings(&self) -> Vec<String> {
         let mut warnings = self.pki_doubts.clone();
         if let Some(example) = self.odd_names.first() {
             warnings.push(format!(

@@ -17,8 +17,8 @@ const SUGGESTIONS_MAX: usize = 8;
 
 /// All users and their devices at one moment.
 #[derive(Clone, Debug)]
-pub(crate) struct People {
-    pub(crate) now: UnixSeconds,
+pub struct People {
+    pub now: UnixSeconds,
     /// Whether a server reports to this node who is connected.
     pub(crate) knows_connections: bool,
     /// Since when connections are recorded; `None` if they are not, or no longer.
@@ -30,7 +30,7 @@ pub(crate) struct People {
     /// The valid client certificates that belong to no user, by their common names.
     pub(crate) odd_names: Vec<String>,
     /// Whether each device gets a certificate, so that any user can have a profile.
-    pub(crate) serves_any_user: bool,
+    pub serves_any_user: bool,
     pub(super) has_plain_names: bool,
     /// Sorted by name.
     pub(super) persons: Vec<Person>,
@@ -68,12 +68,12 @@ fn suggestion(names: &[String]) -> String {
 
 impl People {
     /// Returns the users, sorted by name.
-    pub(crate) fn users(&self) -> impl Iterator<Item = &Person> {
+    pub fn users(&self) -> impl Iterator<Item = &Person> {
         self.without_doctor().filter(|person| !person.is_former())
     }
 
     /// Returns the devices, sorted by user.
-    pub(crate) fn devices(&self) -> impl Iterator<Item = &Device> {
+    pub fn devices(&self) -> impl Iterator<Item = &Device> {
         self.without_doctor().flat_map(|person| &person.devices)
     }
 
@@ -82,7 +82,7 @@ impl People {
     }
 
     /// Returns a user, even a user whom [`Self::users`] leaves out.
-    pub(crate) fn user(&self, name: &UserName) -> Option<&Person> {
+    pub fn user(&self, name: &UserName) -> Option<&Person> {
         let index = self.persons.binary_search_by(|person| person.name.cmp(name)).ok()?;
         self.persons.get(index)
     }
@@ -96,7 +96,7 @@ impl People {
     }
 
     /// Returns the users whose names differ from `name` only by letter case. Looks at all users.
-    pub(crate) fn namesakes(&self, name: &UserName) -> Vec<&Person> {
+    pub fn namesakes(&self, name: &UserName) -> Vec<&Person> {
         let lower = name.as_str().to_lowercase();
         self.users()
             .filter(|person| person.name != *name && person.name.as_str().to_lowercase() == lower)

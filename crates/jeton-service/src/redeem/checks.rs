@@ -1,10 +1,11 @@
-//! The checks of a redemption that depend on the time. Pure.
+//! The checks of a redemption. Pure.
 
 use std::net::IpAddr;
 
-use jeton_core::profile::Profile;
-use jeton_core::token::{Claims, UnixSeconds};
+use jeton_core::profile::{Profile, ProfileError};
+use jeton_core::token::{Claims, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{Standing, TimeRange};
+use jeton_openvpn::findings::Stops;
 
 use super::refusal::Refusal;
 
@@ -49,4 +50,21 @@ pub(super) fn check_standing(standing: Standing, time: TimeRange) -> Result<(), 
         Some(until) if until <= time.latest => Err(Refusal::ClockUncertain),
         Some(_) | None => Ok(()),
     }
+}
+
+/// Refuses a profile that cannot connect.
+pub(super) fn check_stops(
+    stops: &Stops,
+    user: &UserName,
+    kind: ProfileKind,
+) -> Result<(), Refusal> {
+    if let Some(cause) = stops.cause_for_all(kind) {
+        return Err(Refusal::CannotConnect(cause.to_string()));
+    }
+    if let Some(cause) = stops.cause_for(user, kind) {
+        let error =
+            ProfileError::ServerRefuses { user: user.clone(), kind, cause: cause.to_string() };
+        return Err(Refusal::NoProfile(error));
+    }
+    Ok(())
 }

@@ -3,7 +3,7 @@
 use jeton_core::token::{Claims, ProfileKind, UnixSeconds};
 use jeton_ledger::{DeviceOrigin, PkiSerial, Platform};
 
-use crate::redeem::cache::ProfileFacts;
+use super::profile_facts::ProfileFacts;
 
 /// The device that gets a profile.
 pub(super) struct NewDevice {
@@ -17,10 +17,10 @@ impl NewDevice {
         platform: Platform,
         kind: ProfileKind,
         claims: &Claims,
-        facts: Option<ProfileFacts>,
+        facts: ProfileFacts,
     ) -> Self {
-        let certificate = facts.as_ref().and_then(|facts| facts.certificate);
-        let basis = facts.map(|facts| facts.basis);
+        let ProfileFacts { basis, certificate } = facts;
+        let basis = Some(basis);
         Self {
             origin: DeviceOrigin { platform, kind, network: claims.network, basis },
             certificate,

@@ -3,13 +3,22 @@
 //! The ledger keeps the digests for years. A change to what goes into a digest would make all
 //! existing devices look outdated.
 
+use std::sync::Arc;
+
 use jeton_core::profile::{ClientOptions, Profile, TlsKeyKind};
+use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
 use jeton_ledger::{BasisDigest, PkiSerial, ProfileBasis, TlsKeyBasis};
-use jeton_openvpn::client::remote::{ClientRemote, remotes};
+use jeton_openvpn::client::{ClientRemote, remotes};
 use jeton_openvpn::server::VpnProtocol;
 
-use crate::redeem::cache::ProfileFacts;
+/// What the ledger stores of a profile when it is downloaded.
+#[derive(Clone, Debug)]
+pub(crate) struct ProfileFacts {
+    pub(crate) basis: Arc<ProfileBasis>,
+    /// The serial number and expiry of the certificate, unless each download gets its own.
+    pub(crate) certificate: Option<(PkiSerial, UnixSeconds)>,
+}
 
 /// Returns what `profile` depends on, and which certificate it contains.
 pub(crate) fn profile_facts(profile: &Profile) -> ProfileFacts {

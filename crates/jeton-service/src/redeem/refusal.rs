@@ -84,7 +84,7 @@ pub enum Refusal {
 
 impl Refusal {
     /// Returns its word in the logs, the metrics and the API.
-    pub(crate) const fn reason(&self) -> Reason {
+    pub const fn reason(&self) -> Reason {
         match self {
             Self::Unverified(_) => Reason::Unverified,
             Self::NotAProfileToken => Reason::AdminToken,

@@ -6,10 +6,10 @@ use jeton_core::token::{AdminRole, UnixSeconds, UserName};
 use jeton_ledger::{LastDay, LastDayState, RegistryChange};
 use tokio::time::sleep;
 
+use super::Service;
+use super::ServiceError;
+use super::ways_in::view::pki_certificates;
 use crate::base::activity::{Event, EventKind};
-use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::AdminListener;
-use crate::service::ways_in::view::pki_certificates;
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
 
@@ -22,7 +22,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(3);
 /// beside the PKI knows which of its certificates to record.
 const DEFERRAL_S: u64 = 5;
 
-impl AdminListener {
+impl Service {
     /// Acts on each last day of access when it comes. Never returns.
     pub(crate) async fn enforce_last_days(&self) {
         loop {
@@ -52,7 +52,7 @@ impl AdminListener {
             .collect()
     }
 
-    async fn enforce_due(&self, due: &[(UserName, UnixSeconds)]) -> Result<(), AdminError> {
+    async fn enforce_due(&self, due: &[(UserName, UnixSeconds)]) -> Result<(), ServiceError> {
         // Profiles that cannot be read must not keep jeton's own devices working.
         let people = self.people().await.ok();
         let sees_pki = people.as_ref().is_some_and(|people| !people.pki_dirs.is_empty());

@@ -5,18 +5,18 @@ use jeton_core::token::UnixSeconds;
 use jeton_ledger::{DownloadQuery, TokenPage, TokenQuery};
 use tokio::task::yield_now;
 
+use super::Service;
 use crate::base::api::downloads::{DownloadInfo, DownloadList};
-use crate::listeners::admin::listener::AdminListener;
 use crate::people::download_last_seen;
 
 /// A certificate that expires within this many seconds expires soon: 21 days, so that its user has
 /// time to open a new link.
 pub(crate) const SOON_S: u64 = 21 * 86_400;
 
-impl AdminListener {
+impl Service {
     /// Returns as many tokens as `query` allows, if there are so many, and where the next page
     /// starts, if it has any.
-    pub(super) async fn tokens(&self, query: TokenQuery) -> TokenPage {
+    pub async fn tokens(&self, query: TokenQuery) -> TokenPage {
         let now = self.now();
         let (tokens, next) = page(query.after, query.limit, |after, limit| {
             let page = self.ledger.tokens(&TokenQuery { after, limit, ..query.clone() }, now);
@@ -27,7 +27,7 @@ impl AdminListener {
     }
 
     /// Returns as many downloads as `query` allows, in the same way.
-    pub(super) async fn downloads(&self, query: DownloadQuery) -> DownloadList {
+    pub async fn downloads(&self, query: DownloadQuery) -> DownloadList {
         let now = self.now();
         let (downloads, next) = page(query.after, query.limit, |after, limit| {
             let query = DownloadQuery { after, limit, ..query.clone() };
@@ -48,7 +48,7 @@ impl AdminListener {
     }
 
     /// Returns how many downloads have a valid certificate, and how many of these expire soon.
-    pub(super) fn count_downloads(&self) -> (usize, usize) {
+    pub(crate) fn count_downloads(&self) -> (usize, usize) {
         let now = self.now();
         let state = self.ledger.copy().state;
         let until = |until| state.downloads().count(now, until);

@@ -4,12 +4,12 @@ use jeton_core::text::counted;
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{AccessChange, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
 
+use super::Service;
 use crate::base::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
-use crate::listeners::admin::listener::AdminListener;
 
-impl AdminListener {
+impl Service {
     /// Returns the alarm for revocations that a VPN server had and the ledger lacked.
-    pub(super) fn loss_alarm(&self) -> Option<String> {
+    pub(crate) fn loss_alarm(&self) -> Option<String> {
         let loss = self.ledger.copy().state.access().loss();
         let count = counted(loss.adopted, "revocation");
         Some(format!(
@@ -22,7 +22,7 @@ impl AdminListener {
     }
 
     /// Returns which certificates `new` should end and cannot, because a restore has lost them.
-    pub(super) async fn unendable(&self, new: &NewRevocation) -> Option<String> {
+    pub async fn unendable(&self, new: &NewRevocation) -> Option<String> {
         let gap = self.ledger.copy().state.access().loss().gap;
         let IndexGap { from, until, .. } =
             gap.filter(|gap| new.ends_downloads() && self.now() < gap.expires_at)?;
@@ -49,8 +49,8 @@ impl AdminListener {
 
     /// Tells the ledger the keys of links that this node trusts, unless it knows them. It can then
     /// end a download of which it has only the name.
-    pub(super) async fn note_keys(&self) -> Result<(), LedgerError> {
-        let trusted = self.redeemer.keys();
+    pub(crate) async fn note_keys(&self) -> Result<(), LedgerError> {
+        let trusted = self.keys.keyring();
         let state = self.ledger.copy().state;
         let trusted = trusted.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
         let ids = trusted.map(|(_, key)| key.key.id());

@@ -8,9 +8,9 @@ use jeton_ledger::{
     Staleness, Unready,
 };
 
+use super::Service;
 use crate::base::activity::AuditLoss;
 use crate::base::api::cluster::{MemberInfo, Members};
-use crate::listeners::admin::listener::AdminListener;
 
 /// A node counts as reachable for this long after it was last heard from.
 const REACHABLE: Duration = Duration::from_secs(5);
@@ -22,9 +22,9 @@ const LAG_MAX: u64 = 1_000;
 /// How long a lost line of the audit log is an alarm, in seconds.
 const AUDIT_LOSS_SHOWN: u64 = 3_600;
 
-impl AdminListener {
+impl Service {
     /// Returns the members as the leader sees them, or as this node does if no leader answers.
-    pub(super) async fn membership(&self) -> Members {
+    pub(crate) async fn membership(&self) -> Members {
         let mut members = self.membership_with_own_alarms().await;
         let findings = self.findings.load_full();
         let faults = findings.iter().filter(|finding| finding.is_fault());
@@ -34,14 +34,14 @@ impl AdminListener {
     }
 
     /// Returns what is wrong with the certificate of the links, or with its renewal.
-    pub(super) fn certificate_alarms(&self) -> Vec<String> {
+    pub(crate) fn certificate_alarms(&self) -> Vec<String> {
         let fault = self.certificate.as_ref().and_then(|served| served.fault());
         let fault = fault.map(|fault| format!("the certificate of the public listener {fault}"));
         fault.into_iter().chain(self.renewal().and_then(|renewal| renewal.trouble())).collect()
     }
 
     /// Returns the members without the alarms about findings and the certificate of the links.
-    pub(super) async fn membership_with_own_alarms(&self) -> Members {
+    pub(crate) async fn membership_with_own_alarms(&self) -> Members {
         let status = self.ledger.status();
         let list = self.cluster.members().await;
         let mut alarms = alarms(&status, &list);
@@ -62,7 +62,7 @@ impl AdminListener {
     }
 
     /// Returns when this node last heard from a majority; `None` if it has not since its start.
-    pub(super) fn last_heard(&self, staleness: &Staleness) -> Option<UnixSeconds> {
+    pub fn last_heard(&self, staleness: &Staleness) -> Option<UnixSeconds> {
         staleness.age.map(|age| self.now().minus(age.as_secs()))
     }
 }
@@ -85,7 +85,7 @@ impl MemberInfo {
 
 /// Returns whether the leader hears from a member; `None` if only the leader knows and did not
 /// answer.
-pub(super) fn is_reachable(member: &MemberStatus, list: &MemberList, this: NodeId) -> Option<bool> {
+pub(crate) fn is_reachable(member: &MemberStatus, list: &MemberList, this: NodeId) -> Option<bool> {
     let is_known = list.is_by_leader || member.node_id == this;
     is_known.then(|| member.last_contact.is_some_and(|ago| ago <= REACHABLE))
 }

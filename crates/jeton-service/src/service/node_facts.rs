@@ -1,15 +1,14 @@
 //! The state of this node, for programs, people and the monitoring.
 
 use jeton_core::token::{TrustedKey, UnixSeconds};
-use jeton_openvpn::findings::VpnFinding;
 
+use super::Service;
 use crate::base::api::node::{KeyInfo, StatusReport};
 use crate::certificates::acme::AcmeStatus;
-use crate::listeners::admin::listener::AdminListener;
 
-impl AdminListener {
+impl Service {
     /// Returns the state of this node.
-    pub(super) fn status(&self) -> StatusReport {
+    pub fn status(&self) -> StatusReport {
         let ledger = self.ledger.status();
         let info = |key: &TrustedKey| KeyInfo { key_id: key.key.id(), purpose: key.purpose };
         let renewal = self.renewal();
@@ -25,23 +24,23 @@ impl AdminListener {
             born_at: ledger.born_at,
             log_time: ledger.log_time,
             applied: ledger.applied,
-            keys: self.redeemer.keys().iter().map(|(_path, key)| info(key)).collect(),
+            keys: self.keys.keyring().iter().map(|(_path, key)| info(key)).collect(),
             certificate_expires_at: self.certificate_expires_at(),
             acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
             acme_last_error: renewal.and_then(|renewal| renewal.last_error),
             can_mint: self.mints_with().is_some(),
             now: self.now(),
-            findings: self.findings.load().iter().map(VpnFinding::to_api).collect(),
+            findings: self.findings.load().iter().map(Into::into).collect(),
         }
     }
 
     /// Returns how getting the certificate goes, if this node has `[acme]`.
-    pub(super) fn renewal(&self) -> Option<AcmeStatus> {
+    pub fn renewal(&self) -> Option<AcmeStatus> {
         self.certificate.as_ref()?.renewal()
     }
 
     /// Returns when the public listener's certificate expires, if it has one.
-    pub(super) fn certificate_expires_at(&self) -> Option<UnixSeconds> {
+    pub fn certificate_expires_at(&self) -> Option<UnixSeconds> {
         self.certificate.as_ref().map(|served| served.not_after())
     }
 }

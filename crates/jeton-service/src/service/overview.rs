@@ -3,14 +3,14 @@
 use jeton_core::problem::{Level, Problem};
 use jeton_openvpn::findings::VpnFinding;
 
+use super::Service;
 use crate::base::api::cluster::Members;
 use crate::base::api::people::{Overview, ProblemInfo, ServerOverview};
-use crate::listeners::admin::listener::AdminListener;
 use crate::people::findings::check_people;
 use crate::people::{People, binding};
 
-impl AdminListener {
-    pub(super) async fn overview(&self, people: &People) -> Overview {
+impl Service {
+    pub(crate) async fn overview(&self, people: &People) -> Overview {
         let members = self.membership_with_own_alarms().await;
         let mut problems = self.problems(people);
         problems.extend(self.access_faults(people).await.into_iter().map(|(_, fault)| fault));

@@ -2,26 +2,26 @@
 
 use std::sync::Arc;
 
-use actix_web::web;
+use tokio::task::spawn_blocking;
 
-use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::AdminListener;
+use super::Service;
+use super::ServiceError;
 use crate::people::{People, ViewScope};
 
-impl AdminListener {
+impl Service {
     /// Returns all users with their links and devices.
-    pub(super) async fn people(&self) -> Result<People, AdminError> {
+    pub async fn people(&self) -> Result<People, ServiceError> {
         self.people_within(ViewScope::Everything).await
     }
 
     /// Asks the servers who is connected, which takes up to a second, and returns all users.
-    pub(super) async fn people_live(&self) -> Result<People, AdminError> {
+    pub(crate) async fn people_live(&self) -> Result<People, ServiceError> {
         self.people_sources.connections.refresh().await;
         self.people().await
     }
 
-    pub(super) async fn people_within(&self, scope: ViewScope) -> Result<People, AdminError> {
+    pub(crate) async fn people_within(&self, scope: ViewScope) -> Result<People, ServiceError> {
         let sources = Arc::clone(&self.people_sources);
-        Ok(web::block(move || sources.view(scope)).await??)
+        Ok(spawn_blocking(move || sources.view(scope)).await??)
     }
 }

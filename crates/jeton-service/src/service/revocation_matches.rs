@@ -3,15 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use actix_web::web;
 use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName, look_alike};
 use jeton_ledger::{DownloadRule, State, StateFilter, TokenQuery};
 use strsim::damerau_levenshtein;
+use tokio::task::spawn_blocking;
 
+use super::Service;
 use crate::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::listeners::admin::listener::AdminListener;
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;
@@ -42,23 +42,19 @@ impl NewRevocation {
     }
 }
 
-impl AdminListener {
+impl Service {
     /// Adds to the `info` of a revocation what it covers, and what VPN servers have to confirm.
-    pub(super) async fn complete(
-        &self,
-        info: RevocationInfo,
-        new: &NewRevocation,
-    ) -> RevocationInfo {
+    pub async fn complete(&self, info: RevocationInfo, new: &NewRevocation) -> RevocationInfo {
         let state = self.ledger.copy().state;
         let now = self.now();
-        let has_index = self.redeemer.serves_any_user();
+        let has_index = self.profiles.serves_any_user();
         let downloads = {
             let rule = new.rule();
             let index = state.clone();
             let count =
                 move || index.downloads().named_by(&rule).filter(|one| now < one.not_after).count();
             // For a user or a key, it looks at each certificate.
-            web::block(count).await.unwrap_or_default()
+            spawn_blocking(count).await.unwrap_or_default()
         };
         let matched = downloads > 0 || self.names_known(new, &state).await;
 
@@ -73,7 +69,7 @@ impl AdminListener {
 
     /// Returns `true` if the revocation names a link, batch, user or key that this node knows.
     async fn names_known(&self, new: &NewRevocation, state: &State) -> bool {
-        let has_index = self.redeemer.serves_any_user();
+        let has_index = self.profiles.serves_any_user();
         let any = TokenQuery { state: StateFilter::All, limit: 1, ..TokenQuery::default() };
         let finds_link = async |query| !self.tokens(query).await.tokens.is_empty();
 
@@ -90,12 +86,12 @@ impl AdminListener {
                 finds_link(TokenQuery { user: Some(user.clone()), ..any }).await
                     || (!has_index && self.known_users().await.contains(user))
             }
-            NewRevocation::Key(RevokeKey { key, .. }) => self.redeemer.keys().find(*key).is_some(),
+            NewRevocation::Key(RevokeKey { key, .. }) => self.keys.keyring().find(*key).is_some(),
         }
     }
 
     fn knows_link(&self, state: &State, nonce: Nonce) -> bool {
-        let keys = self.redeemer.keys();
+        let keys = self.keys.keyring();
         keys.iter()
             .any(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }).is_some())
     }
@@ -128,7 +124,7 @@ impl AdminListener {
                 nearest(&download.to_string(), names)
             }
             NewRevocation::Key(RevokeKey { key, .. }) => {
-                let keys = self.redeemer.keys();
+                let keys = self.keys.keyring();
                 nearest(&key.to_string(), keys.iter().map(|(_path, one)| one.key.id().to_string()))
             }
             NewRevocation::User(RevokeUser { user, .. }) => {

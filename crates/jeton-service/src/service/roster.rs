@@ -3,38 +3,38 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use actix_web::web;
 use jeton_core::profile::{Profile, ProfileError};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::ProfileKind;
+use tokio::task::spawn_blocking;
 
+use super::Service;
+use super::ServiceError;
 use crate::base::api::users::{ProfileReadiness, UserInfo};
-use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::AdminListener;
 
-impl AdminListener {
+impl Service {
     /// Returns all users, sorted by name, without their mail addresses.
     ///
     /// # Errors
     ///
-    /// [`AdminError::Profiles`] if the profiles cannot be read.
-    pub(super) async fn roster(&self) -> Result<Vec<UserInfo>, AdminError> {
+    /// [`ServiceError::Profiles`] if the profiles cannot be read.
+    pub(crate) async fn roster(&self) -> Result<Vec<UserInfo>, ServiceError> {
         let people = self.people().await?;
         Ok(people.users().map(|person| person.to_api(&people, false)).collect())
     }
 
     /// Loads the profiles of `users`, and adds what these can have.
-    pub(super) async fn with_readiness(&self, mut users: Vec<UserInfo>) -> Vec<UserInfo> {
-        let redeemer = Arc::clone(&self.redeemer);
+    pub(crate) async fn with_readiness(&self, mut users: Vec<UserInfo>) -> Vec<UserInfo> {
+        let store = Arc::clone(&self.profiles);
         let load = move || {
             // If each device gets a certificate, only the length of a user's name matters. A problem
             // may name its user, and is not reused.
             let mut known = HashMap::<_, ProfileReadiness>::new();
             for user in users.iter_mut().filter(|user| user.profile) {
                 let key = (user.autologin, user.blocked, user.user.as_str().len());
-                let load = |kind| redeemer.load_profile(&user.user, kind);
+                let load = |kind| store.load(&user.user, kind);
                 let ready = known.get(&key).cloned().unwrap_or_else(|| readiness(user, load));
-                if redeemer.serves_any_user() && ready.problem.is_none() {
+                if store.serves_any_user() && ready.problem.is_none() {
                     known.insert(key, ready.clone());
                 }
                 user.ready = Some(ready);
@@ -42,7 +42,7 @@ impl AdminListener {
             users
         };
         // It fails only if the node is stopping.
-        web::block(load).await.unwrap_or_default()
+        spawn_blocking(load).await.unwrap_or_default()
     }
 }
 

@@ -24,7 +24,7 @@ use crate::base::activity::{Activity, Event, EventKind};
 use crate::base::net::rate_limit::RateLimiter;
 use crate::mint::Minter;
 use crate::people::sources::PeopleSources;
-use crate::redeem::Redeemer;
+use crate::redeem::KeyStore;
 
 const LOG_TARGET: &str = "jeton::sign_in::accounts";
 
@@ -46,11 +46,11 @@ const OPERATOR_SESSION_S: u64 = 60 * 60;
 
 /// The parts of a node that a sign-in reads and changes.
 #[derive(Clone)]
-pub(crate) struct AccountSources {
-    pub(crate) redeemer: Arc<Redeemer>,
-    pub(crate) ledger: Arc<dyn Ledger>,
-    pub(crate) people: Arc<PeopleSources>,
-    pub(crate) activity: Arc<Activity>,
+pub struct AccountSources {
+    pub keys: Arc<KeyStore>,
+    pub ledger: Arc<dyn Ledger>,
+    pub people: Arc<PeopleSources>,
+    pub activity: Arc<Activity>,
 }
 
 /// An operator for whom the provider has vouched. Only [`Accounts`] creates one.
@@ -259,7 +259,7 @@ impl Accounts {
 
     /// Returns the session in a cookie, if it is valid now.
     pub(super) async fn resume(&self, text: &SessionText) -> Result<UserSession, SignInRefusal> {
-        let session = text.verify(&*self.sources.redeemer.keys());
+        let session = text.verify(&*self.sources.keys.keyring());
         let session = session.ok_or(SignInRefusal::SessionEnded)?;
         let is_new = self.now() < session.opened_at.plus(NEW_SESSION_S);
         if is_new && self.state()?.registry().user_with_account(session.account).is_none() {
@@ -306,7 +306,7 @@ impl Accounts {
     }
 
     pub(super) fn now(&self) -> UnixSeconds {
-        self.sources.redeemer.now()
+        self.sources.ledger.now()
     }
 }
 

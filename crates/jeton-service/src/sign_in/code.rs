@@ -10,10 +10,10 @@ use thiserror::Error;
 /// An account's hash and a checksum, as nine groups of four hexadecimal digits. The code only names
 /// an account, so it is no secret, does not expire, and is stored nowhere.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) struct AccountCode(pub(crate) AccountHash);
+pub struct AccountCode(pub AccountHash);
 
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-pub(crate) enum AccountCodeError {
+pub enum AccountCodeError {
     #[error("expected nine groups of four hexadecimal digits, as the user's page shows them")]
     Form,
     #[error("the code has a typing error")]

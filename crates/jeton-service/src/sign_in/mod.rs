@@ -36,15 +36,16 @@ mod tests;
 mod trial;
 
 pub(crate) use accounts::{AccountSources, OperatorAccount};
-pub(crate) use addresses::{
-    ACCOUNT_PATH, OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, operator_callback, user_callback,
-};
+pub use addresses::{ACCOUNT_PATH, operator_callback, user_callback};
+pub(crate) use addresses::{OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH};
 pub(crate) use attempt::{SignInAttempt, SignInTarget};
-pub(crate) use code::AccountCode;
-pub(crate) use oidc::{Callback, OidcProvider};
+pub use code::AccountCode;
+pub(crate) use oidc::Callback;
+pub use oidc::OidcProvider;
 pub(crate) use refusal::{NameObstacle, SignInRefusal};
 pub(crate) use request::{AccountAnswer, AccountChange, AccountRequest, AccountView, OwnDevice};
 pub use service::SignIn;
 pub(crate) use service::{AccountPeers, RelayedAnswer};
 pub(crate) use session::SessionText;
-pub(crate) use settings::{AccountRule, SignInSettings, is_confidential};
+pub use settings::SignInSettings;
+pub(crate) use settings::{AccountRule, is_confidential};

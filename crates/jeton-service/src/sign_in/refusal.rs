@@ -11,7 +11,7 @@ use super::oidc::OidcError;
 
 /// Why a request is refused. The texts are for administrators; those for users are in `locales/`.
 #[derive(Clone, Debug, Deserialize, Eq, Error, PartialEq, Serialize)]
-pub(crate) enum SignInRefusal {
+pub enum SignInRefusal {
     #[error("{0}")]
     Unavailable(String),
     #[error("too many requests; try again in a moment")]
@@ -50,7 +50,7 @@ pub(crate) enum SignInRefusal {
 
 /// Why a new account does not get the name in its claim.
 #[derive(Clone, Debug, Deserialize, Eq, Error, PartialEq, Serialize)]
-pub(crate) enum NameObstacle {
+pub enum NameObstacle {
     #[error("the account lacks the claim that `sign_in.name_claim` names")]
     Missing,
     #[error("the account's name is too long, or has characters that could imitate another name")]
@@ -66,7 +66,7 @@ pub(crate) enum NameObstacle {
 }
 
 impl SignInRefusal {
-    pub(crate) const fn status(&self) -> StatusCode {
+    pub const fn status(&self) -> StatusCode {
         match self {
             Self::Unavailable(_) | Self::OutcomeUnknown => StatusCode::SERVICE_UNAVAILABLE,
             Self::TooOften => StatusCode::TOO_MANY_REQUESTS,

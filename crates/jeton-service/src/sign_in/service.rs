@@ -1,4 +1,7 @@
 //! What the listeners call. A request is answered here if this node can, and else by another node.
+//!
+//! A node that does not mint relays every request of a signed-in user. So one node decides, and
+//! only that node must reach the provider.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
@@ -62,7 +65,7 @@ struct ConfiguredSignIn {
 }
 
 impl SignIn {
-    pub(crate) fn new(sources: AccountSources) -> Self {
+    pub fn new(sources: AccountSources) -> Self {
         Self {
             sources,
             configured: ArcSwapOption::empty(),
@@ -114,7 +117,7 @@ impl SignIn {
         self.configured.store(Some(Arc::new(ConfiguredSignIn { settings, accounts })));
     }
 
-    pub(crate) fn settings(&self) -> Option<Arc<SignInSettings>> {
+    pub fn settings(&self) -> Option<Arc<SignInSettings>> {
         Some(Arc::clone(&self.configured.load().as_ref()?.settings))
     }
 
@@ -124,7 +127,7 @@ impl SignIn {
             return Err(SignInRefusal::unavailable("the running service has no [sign_in]"));
         };
         let accounts = configured.accounts.clone().map_err(SignInRefusal::Unavailable)?;
-        if self.sources.redeemer.keys().find(accounts.minter.key_id()).is_none() {
+        if self.sources.keys.keyring().find(accounts.minter.key_id()).is_none() {
             return Err(SignInRefusal::unavailable("`admin.signing_key` is no longer trusted"));
         }
         self.sources.ledger.status().check_fresh()?;
@@ -213,7 +216,7 @@ impl SignIn {
         Some(SignInOverview { issuer, problem })
     }
 
-    pub(crate) async fn begin_test(&self) -> Result<SignInTest, SignInRefusal> {
+    pub async fn begin_test(&self) -> Result<SignInTest, SignInRefusal> {
         self.trial.begin(&*self.accounts()?).await
     }
 
@@ -261,7 +264,7 @@ impl SignIn {
 
     /// Returns `true` if the session of `operator` is still valid in `state`.
     pub(crate) fn still_admits(&self, operator: &OperatorAccount, state: &State) -> bool {
-        let now = self.sources.redeemer.now();
+        let now = self.sources.ledger.now();
         self.settings().is_some_and(|settings| operator.is_valid(&settings, state, now))
     }
 }

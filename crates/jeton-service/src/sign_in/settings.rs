@@ -11,22 +11,22 @@ use url::Url;
 
 /// `[sign_in]`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct SignInSettings {
+pub struct SignInSettings {
     /// The provider's name for itself, which is compared as text.
-    pub(crate) issuer: String,
-    pub(crate) client_id: String,
+    pub issuer: String,
+    pub client_id: String,
     /// Only a node that mints reads this file.
-    pub(crate) client_secret_file: Option<PathBuf>,
-    pub(crate) ca_file: Option<PathBuf>,
+    pub client_secret_file: Option<PathBuf>,
+    pub ca_file: Option<PathBuf>,
     /// `None` to choose the scopes from those that the provider lists.
     pub(crate) scopes: Option<Vec<String>>,
     /// The audiences that an ID token may have beside `client_id`.
     pub(crate) trusted_audiences: Vec<String>,
     /// Who may add devices.
-    pub(crate) users: Vec<AccountRule>,
+    pub users: Vec<AccountRule>,
     /// Who may use the admin pages.
-    pub(crate) roles: Vec<(AdminRole, AccountRule)>,
-    pub(crate) limits: SignInLimits,
+    pub roles: Vec<(AdminRole, AccountRule)>,
+    pub limits: SignInLimits,
     pub(crate) name_claim: String,
     pub(crate) subject_claim: String,
     pub(crate) groups_claim: String,
@@ -36,7 +36,7 @@ pub(crate) struct SignInSettings {
 
 /// Names the accounts that are admitted.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum AccountRule {
+pub enum AccountRule {
     Group(String),
     Domain(String),
     Subject(String),
@@ -62,19 +62,19 @@ impl FromStr for AccountRule {
 
 impl SignInSettings {
     /// Returns the files that a node reads if it mints.
-    pub(crate) fn files(&self) -> impl Iterator<Item = &Path> {
+    pub fn files(&self) -> impl Iterator<Item = &Path> {
         self.client_secret_file.iter().chain(&self.ca_file).map(PathBuf::as_path)
     }
 
     /// Returns a hash by which a command tells whether the service has the same settings. It leaves
     /// out the paths, which depend on the directory of each process.
-    pub(crate) fn content_hash(&self) -> [u8; 32] {
+    pub fn content_hash(&self) -> [u8; 32] {
         let settings = Self { client_secret_file: None, ca_file: None, ..self.clone() };
         Sha256::digest(format!("{settings:?}")).into()
     }
 
     /// Returns what these settings allow that may be unwanted.
-    pub(crate) fn warnings(&self) -> Vec<String> {
+    pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if self.users.is_empty() && self.roles.is_empty() {
             warnings.push(

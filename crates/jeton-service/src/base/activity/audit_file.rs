@@ -63,6 +63,7 @@ fn check_directory(path: &Path) -> Result<(), AuditError> {
 }
 
 /// Returns the end of the file at `path`, of which the first line may be cut. A pipe has none.
+#[expect(clippy::disallowed_methods, reason = "jeton's own format")]
 pub(super) fn read_end(path: &Path) -> io::Result<Vec<u8>> {
     let metadata = fs::metadata(path)?;
     let mut end = Vec::new();

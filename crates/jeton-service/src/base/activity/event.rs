@@ -75,7 +75,7 @@ pub enum EventKind {
 
 impl EventKind {
     /// Returns the token, if it was verified.
-    pub(crate) const fn token(&self) -> Option<&TokenSeen> {
+    pub const fn token(&self) -> Option<&TokenSeen> {
         match self {
             Self::Delivered { token, .. } => Some(token),
             Self::Viewed { token, .. } | Self::Refused { token, .. } => token.as_ref(),

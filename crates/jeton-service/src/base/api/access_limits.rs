@@ -6,17 +6,17 @@ use utoipa::ToSchema;
 
 /// What a program should know before it mints links.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
-pub(crate) struct AccessLimits {
+pub struct AccessLimits {
     /// The blocked users.
-    pub(crate) blocked: Vec<UserName>,
+    pub blocked: Vec<UserName>,
     /// The users who have a last day of access.
-    pub(crate) last_days: Vec<AccessEnd>,
+    pub last_days: Vec<AccessEnd>,
 }
 
 /// The end of a user's access.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct AccessEnd {
-    pub(crate) user: UserName,
+pub struct AccessEnd {
+    pub user: UserName,
     /// The first second without access.
-    pub(crate) until: UnixSeconds,
+    pub until: UnixSeconds,
 }

@@ -9,39 +9,39 @@ use utoipa::ToSchema;
 
 /// One page of a list.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct DownloadList {
+pub struct DownloadList {
     /// The devices, ordered by the expiry of their certificates, the latest first.
-    pub(crate) downloads: Vec<DownloadInfo>,
+    pub downloads: Vec<DownloadInfo>,
     /// The `after` of the next page; `null` if this is the last one.
     #[schema(required = true)]
-    pub(crate) next: Option<DownloadCursor>,
+    pub next: Option<DownloadCursor>,
 }
 
 /// A device, and its certificate.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Download)]
-pub(crate) struct DownloadInfo {
-    pub(crate) download: DownloadName,
-    pub(crate) user: UserName,
-    pub(crate) profile_type: ProfileKind,
+pub struct DownloadInfo {
+    pub download: DownloadName,
+    pub user: UserName,
+    pub profile_type: ProfileKind,
     /// When the use was spent.
-    pub(crate) made_at: UnixSeconds,
+    pub made_at: UnixSeconds,
     /// The first second at which the certificate is no longer valid.
-    pub(crate) not_after: UnixSeconds,
+    pub not_after: UnixSeconds,
     /// The serial number of the certificate, as `openssl x509 -serial` prints it.
     #[serde(deserialize_with = "plain")]
     #[schema(pattern = "^[0-9A-F]{32}$", example = "5D1E0C3B7A9F4E2186D0B4C5A3F27E19")]
-    pub(crate) serial: String,
+    pub serial: String,
     /// The node that delivered it.
-    pub(crate) node: NodeId,
+    pub node: NodeId,
     /// When it was revoked; missing if it was not.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
-    pub(crate) ended_at: Option<UnixSeconds>,
+    pub ended_at: Option<UnixSeconds>,
     /// When it was last connected to a VPN server; missing if that is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
-    pub(crate) last_seen: Option<UnixSeconds>,
+    pub last_seen: Option<UnixSeconds>,
 }
 
 impl DownloadInfo {

@@ -3,28 +3,28 @@
 
 use std::collections::BTreeSet;
 
-use jeton_core::failure::Failure;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::RevocationPosition;
+use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 use serde::{Deserialize, Serialize};
 
 use super::probe::{ProbeStatus, ServerIdentity};
 
 /// The start of the paths.
-pub(crate) const ENFORCE_PATH: &str = "/enforce/v1";
+pub const ENFORCE_PATH: &str = "/enforce/v1";
 
 /// The bearer token at the node's socket, which only root and the node's user can open.
-pub(crate) const LOCAL_CREDENTIAL: &str = "local";
+pub const LOCAL_CREDENTIAL: &str = "local";
 
 /// The start of the credential of another machine: `jeton-server:NAME:SECRET`.
-pub(crate) const CREDENTIAL_PREFIX: &str = "jeton-server:";
+pub const CREDENTIAL_PREFIX: &str = "jeton-server:";
 
 /// Asks what a server has to refuse.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct DesiredStateQuery {
+pub struct DesiredStateQuery {
     /// The version of the sender's desired state. The answer is `null` while that is current.
-    pub(crate) has: Option<String>,
+    pub has: Option<String>,
     /// The position up to which revoked devices were disconnected.
     #[serde(rename = "cut_until")]
     pub(crate) disconnected_until: RevocationPosition,
@@ -33,7 +33,7 @@ pub(crate) struct DesiredStateQuery {
 /// How a server tells that a device is revoked.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum RevokedBy {
+pub enum RevokedBy {
     /// By the CRL.
     Certificate,
     /// By the rules of the gate.
@@ -45,37 +45,37 @@ pub(crate) enum RevokedBy {
 
 /// What a server has to refuse.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct DesiredState {
+pub struct DesiredState {
     /// Changes with any other field, except the users.
-    pub(crate) version: String,
+    pub version: String,
     /// The CRL and the rules have all revocations up to here.
-    pub(crate) position: RevocationPosition,
+    pub position: RevocationPosition,
     #[serde(rename = "ended_by")]
-    pub(crate) revoked_by: RevokedBy,
+    pub revoked_by: RevokedBy,
     /// The CRL, in PEM.
     #[serde(rename = "list")]
-    pub(crate) crl: Option<String>,
+    pub crl: Option<String>,
     /// Why there is no CRL, although devices have certificates.
     #[serde(rename = "no_list", deserialize_with = "plain")]
-    pub(crate) crl_error: Option<String>,
+    pub crl_error: Option<String>,
     /// The rules of the gate.
-    pub(crate) rules: String,
+    pub rules: String,
     /// The users of the devices that were revoked after `disconnected_until`.
-    pub(crate) users: BTreeSet<UserName>,
+    pub users: BTreeSet<UserName>,
     /// Whether the ledger does not know the user of one of these devices.
-    pub(crate) has_unknown_users: bool,
+    pub has_unknown_users: bool,
 }
 
 /// The revocations that a server has and the ledger lacks.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(crate) struct AdoptionRequest {
+pub struct AdoptionRequest {
     /// CRLs, in PEM.
     #[serde(rename = "lists")]
-    pub(crate) crls: Vec<String>,
+    pub crls: Vec<String>,
     /// Rules of the gate. They are not signed, so a node takes them only from its own machine.
-    pub(crate) rules: Option<String>,
+    pub rules: Option<String>,
     /// The time at the server.
-    pub(crate) now: UnixSeconds,
+    pub now: UnixSeconds,
 }
 
 impl AdoptionRequest {
@@ -94,51 +94,51 @@ impl AdoptionRequest {
 
 /// Who is connected to one server. The answer is `true` if the node wants a fresh list.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(crate) struct ConnectionReport {
+pub struct ConnectionReport {
     /// The name of the server's configuration file.
-    pub(crate) server: String,
+    pub server: String,
     /// The common name of each client; `None` if there is no new list.
-    pub(crate) clients: Option<Vec<String>>,
+    pub clients: Option<Vec<String>>,
     /// Whether this report answers the node's request for a fresh list.
     pub(crate) is_answer: bool,
 }
 
 /// What is in effect at one server.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct EnforcementReport {
+pub struct EnforcementReport {
     /// The name of its configuration file.
-    pub(crate) server: String,
+    pub server: String,
     /// The position of the desired state that `facts` are about.
-    pub(crate) position: RevocationPosition,
-    pub(crate) facts: ServerFacts,
+    pub position: RevocationPosition,
+    pub facts: ServerFacts,
 }
 
 /// The part of a report that the ledger stores as text.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ServerFacts {
+pub struct ServerFacts {
     /// `None` if the files are written, and nothing suggests that the server ignores them.
-    pub(crate) fault: Option<ServerFault>,
+    pub fault: Option<ServerFault>,
     /// What needs attention although the server refuses revoked devices.
     #[serde(deserialize_with = "plain")]
-    pub(crate) alarm: Option<String>,
+    pub alarm: Option<String>,
     /// Why no client can be disconnected at this server, and what to do about it.
     #[serde(rename = "uncut", deserialize_with = "plain")]
-    pub(crate) tunnels_left: Option<String>,
+    pub tunnels_left: Option<String>,
     /// The latest disconnections, the oldest first.
     #[serde(rename = "cuts")]
-    pub(crate) disconnections: Vec<Disconnection>,
+    pub disconnections: Vec<Disconnection>,
     /// `None` in the reports of jeton 0.2.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) identity: Option<ServerIdentity>,
+    pub identity: Option<ServerIdentity>,
     /// Set by the node that receives the report, whatever the sender says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) probe: Option<ProbeStatus>,
+    pub probe: Option<ProbeStatus>,
 }
 
 impl ServerFacts {
     /// Returns `true` if the files are written and the clients are disconnected, so that a handshake
     /// can decide. jeton 0.2.0 disconnects no client of a server that seems to need a restart.
-    pub(crate) fn are_files_written(&self) -> bool {
+    pub fn are_files_written(&self) -> bool {
         let Some(fault) = &self.fault else { return true };
         fault.kind == ServerFaultKind::Restart && self.identity.is_some()
     }
@@ -146,52 +146,11 @@ impl ServerFacts {
 
 /// The clients that were disconnected for the revocations at one position.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Disconnection {
-    pub(crate) position: RevocationPosition,
-    pub(crate) tunnels: u32,
+pub struct Disconnection {
+    pub position: RevocationPosition,
+    pub tunnels: u32,
     /// Whether a tunnel may be left because its user is unknown.
-    pub(crate) is_partial: bool,
-}
-
-/// Why a server may not refuse revoked devices.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ServerFault {
-    pub(crate) kind: ServerFaultKind,
-    #[serde(deserialize_with = "plain")]
-    pub(crate) cause: String,
-    #[serde(deserialize_with = "plain")]
-    pub(crate) remedy: String,
-}
-
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum ServerFaultKind {
-    /// A finding about its configuration, which a node beside it reports, too.
-    Finding,
-    /// The server seems to need a restart.
-    Restart,
-    /// The fault may pass by itself, so it is worth waiting.
-    Passing,
-}
-
-impl ServerFault {
-    /// The most bytes of a cause or a remedy. A whole report must fit into an entry of the ledger.
-    const TEXT_LEN_MAX: usize = 500;
-
-    pub(crate) fn new(kind: ServerFaultKind, cause: &str, remedy: &str) -> Self {
-        Self { kind, cause: Self::shortened(cause), remedy: Self::shortened(remedy) }
-    }
-
-    /// Returns as much of `text` as a report has room for.
-    pub(crate) fn shortened(text: &str) -> String {
-        text.get(..text.floor_char_boundary(Self::TEXT_LEN_MAX)).unwrap_or_default().to_owned()
-    }
-}
-
-impl From<Failure> for ServerFault {
-    fn from(failure: Failure) -> Self {
-        Self::new(ServerFaultKind::Passing, failure.reason(), failure.hint())
-    }
+    pub is_partial: bool,
 }
 
 #[cfg(test)]

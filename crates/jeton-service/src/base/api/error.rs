@@ -7,21 +7,21 @@ use utoipa::ToSchema;
 /// Why a request failed.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Failure)]
-pub(crate) struct ErrorBody {
-    pub(crate) error: ErrorInfo,
+pub struct ErrorBody {
+    pub error: ErrorInfo,
 }
 
 /// What is wrong, and what to do about it.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Reason)]
-pub(crate) struct ErrorInfo {
+pub struct ErrorInfo {
     /// One word for programs, which does not change between versions.
     #[schema(example = "role")]
-    pub(crate) code: String,
+    pub code: String,
     /// What is wrong, for people.
     #[serde(deserialize_with = "plain")]
-    pub(crate) message: String,
+    pub message: String,
     /// What to do about it, for people.
     #[serde(deserialize_with = "plain")]
-    pub(crate) hint: String,
+    pub hint: String,
 }

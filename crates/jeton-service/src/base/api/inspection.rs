@@ -13,52 +13,52 @@ use crate::base::activity::Reason;
 /// A download to judge.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Question {
+pub struct Question {
     /// The token. Any text is judged.
-    pub(crate) token: String,
+    pub token: String,
     /// The address that the download would come from, for a token that is limited to a network. The
     /// default is the address that this request comes from.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(schema_with = schemas::address, required = false)]
-    pub(crate) client: Option<IpAddr>,
+    pub client: Option<IpAddr>,
 }
 
 /// What the download would do.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Prospect)]
-pub(crate) struct Forecast {
-    pub(crate) would: Would,
+pub struct Forecast {
+    pub would: Would,
     /// Why it would be refused, as the audit log's word for programs; `null` if it would not.
     #[schema(required = true, example = "used-up")]
-    pub(crate) code: Option<String>,
+    pub code: Option<String>,
     /// Why it would be refused, for people; `null` if it would not.
     #[serde(default, deserialize_with = "plain")]
     #[schema(required = true)]
-    pub(crate) reason: Option<String>,
+    pub reason: Option<String>,
     /// The user in the token; `null` if this is not a token.
     #[schema(required = true)]
-    pub(crate) user: Option<UserName>,
+    pub user: Option<UserName>,
     /// The kind of profile; `null` if this is not a profile token.
     #[schema(required = true)]
-    pub(crate) profile_type: Option<ProfileKind>,
+    pub profile_type: Option<ProfileKind>,
     /// The clients that accept the profile; `null` if all do, or if it would be refused.
     #[serde(default, deserialize_with = "plain")]
     #[schema(required = true)]
-    pub(crate) needs: Option<String>,
+    pub needs: Option<String>,
     /// How many uses are left; `null` if they are not limited, or if it would be refused.
     #[schema(required = true)]
-    pub(crate) uses_left: Option<u32>,
+    pub uses_left: Option<u32>,
     /// When the token expires; `null` if this is not a token.
     #[schema(required = true)]
-    pub(crate) expires_at: Option<UnixSeconds>,
+    pub expires_at: Option<UnixSeconds>,
     /// When the profile would stop working; `null` if it never expires, or if it would be refused.
     #[schema(required = true)]
-    pub(crate) profile_valid_until: Option<UnixSeconds>,
+    pub profile_valid_until: Option<UnixSeconds>,
 }
 
 impl Forecast {
     /// Returns `true` if it would be refused because the user may have no autologin profile.
-    pub(crate) fn lacks_autologin(&self) -> bool {
+    pub fn lacks_autologin(&self) -> bool {
         match &self.code {
             Some(code) => code == Reason::AutologinDenied.as_str(),
             // A node of 0.1.0 sends no code, and exactly this text.
@@ -70,7 +70,7 @@ impl Forecast {
 /// The outcome of a download.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Would {
+pub enum Would {
     /// It would deliver the profile.
     Deliver,
     /// It would be refused.

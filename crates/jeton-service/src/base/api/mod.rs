@@ -1,25 +1,33 @@
 //! What the admin API and its clients send each other as JSON.
 //!
 //! The node writes and the command-line client reads the same types. `schemas` describes types of
-//! other modules, and `plain` removes characters that could steer a terminal. `admin/api/` handles
-//! the requests.
+//! other modules. `listeners/admin/api/` handles the requests.
 
-pub(crate) mod access;
-pub(crate) mod access_limits;
-pub(crate) mod cluster;
-pub(crate) mod downloads;
-pub(crate) mod enforcement;
-pub(crate) mod error;
-pub(crate) mod inspection;
-pub(crate) mod node;
-pub(crate) mod people;
-mod plain;
-pub(crate) mod probe;
-pub(crate) mod renewals;
-pub(crate) mod revocations;
+pub mod access_limits;
+pub mod cluster;
+pub mod downloads;
+pub mod enforcement;
+pub mod error;
+pub mod inspection;
+pub mod node;
+pub mod people;
+pub mod probe;
+pub mod renewals;
+pub mod revocations;
 pub(crate) mod schemas;
-pub(crate) mod servers;
-pub(crate) mod sign_in;
-pub(crate) mod staff;
-pub(crate) mod tokens;
-pub(crate) mod users;
+pub mod servers;
+pub mod sign_in;
+pub mod staff;
+pub mod tokens;
+pub mod users;
+pub mod ways_in;
+
+use jeton_core::text::plain_fields::plain;
+use jeton_ledger::Note;
+use serde::Deserializer;
+
+/// Deserializes a note as [`plain`] does. One that is longer than a note is left out.
+fn plain_note<'de, D: Deserializer<'de>>(from: D) -> Result<Note, D::Error> {
+    let text: String = plain(from)?;
+    Ok(Note::new(text).unwrap_or_default())
+}

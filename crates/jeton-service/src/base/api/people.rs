@@ -3,74 +3,75 @@
 use jeton_core::problem::{Level, Problem};
 use jeton_core::profile::DownloadName;
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::plain_fields::{plain, plain_note};
+use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::plain_note;
 use super::servers::ServerState;
 use super::sign_in::SignInOverview;
 
 /// A list of devices.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct DeviceList {
+pub struct DeviceList {
     /// Sorted by user, and then by expiry, the latest first.
-    pub(crate) devices: Vec<DeviceInfo>,
+    pub devices: Vec<DeviceInfo>,
     /// Why the list may be incomplete.
     #[serde(deserialize_with = "plain")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// One certificate that can connect, or that could.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Device)]
-pub(crate) struct DeviceInfo {
+pub struct DeviceInfo {
     /// The name by which commands and requests select the device.
     #[serde(deserialize_with = "plain")]
     #[schema(example = "alice.4f3c2a10")]
-    pub(crate) name: String,
-    pub(crate) user: UserName,
-    pub(crate) source: DeviceSource,
+    pub name: String,
+    pub user: UserName,
+    pub source: DeviceSource,
     #[serde(deserialize_with = "plain_note")]
-    pub(crate) label: Note,
+    pub label: Note,
     /// What downloaded the profile: `android`, `ios`, `linux`, `macos`, `windows` or `unknown`.
     #[serde(deserialize_with = "plain")]
-    pub(crate) platform: String,
-    pub(crate) state: DeviceState,
+    pub platform: String,
+    pub state: DeviceState,
     /// The first second at which the certificate is no longer valid.
-    pub(crate) expires_at: UnixSeconds,
+    pub expires_at: UnixSeconds,
     /// When the device was last connected; `null` if never, or if that is unknown.
-    pub(crate) last_seen: Option<UnixSeconds>,
+    pub last_seen: Option<UnixSeconds>,
     /// Whether jeton would have seen a connection, and has seen none.
-    pub(crate) never_seen: bool,
+    pub never_seen: bool,
     /// Whether a server now lists the device under a name of its own.
-    pub(crate) connected: bool,
+    pub connected: bool,
     /// Whether the device is within 30 days of its expiry, and needs a successor.
-    pub(crate) due: bool,
+    pub due: bool,
     /// The serial number, as `openssl x509 -serial` prints it.
     #[serde(deserialize_with = "plain")]
-    pub(crate) serial: String,
+    pub serial: String,
     /// The name in the first line of the profile; `null` for a certificate of the PKI.
-    pub(crate) download: Option<DownloadName>,
+    pub download: Option<DownloadName>,
     /// `null` if jeton has not delivered the profile.
-    pub(crate) profile_type: Option<ProfileKind>,
+    pub profile_type: Option<ProfileKind>,
     /// `null` for a certificate of the PKI.
     pub(crate) created_at: Option<UnixSeconds>,
     /// `null` unless the certificate is revoked.
-    pub(crate) revoked_at: Option<UnixSeconds>,
+    pub revoked_at: Option<UnixSeconds>,
 }
 
 /// Which CA issued the certificate: jeton's own, or the CA of the installer's PKI.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum DeviceSource {
+pub enum DeviceSource {
     Jeton,
     Pki,
 }
 
 impl DeviceSource {
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Jeton => "jeton",
             Self::Pki => "pki",
@@ -82,7 +83,7 @@ impl DeviceSource {
 /// since the download. `replaced`: its renewal link was used, but the certificate is still valid.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum DeviceState {
+pub enum DeviceState {
     Valid,
     Expiring,
     Outdated,
@@ -92,10 +93,10 @@ pub(crate) enum DeviceState {
 }
 
 impl DeviceState {
-    pub(crate) const ALL: [Self; 6] =
+    pub const ALL: [Self; 6] =
         [Self::Valid, Self::Expiring, Self::Outdated, Self::Replaced, Self::Expired, Self::Revoked];
 
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Valid => "valid",
             Self::Expiring => "expiring",
@@ -110,122 +111,122 @@ impl DeviceState {
 /// A new label for a device.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewLabel {
+pub struct NewLabel {
     /// The listed name, the serial number, or a common name that only one device has.
-    pub(crate) name: String,
-    pub(crate) label: Note,
+    pub name: String,
+    pub label: Note,
 }
 
 /// The settings to change. A missing field keeps its value.
 #[derive(Debug, Default, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewUserSettings {
+pub struct NewUserSettings {
     /// The first second without access, or `null` for no last day.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<UnixSeconds>)]
-    pub(crate) until: Option<Option<UnixSeconds>>,
+    pub until: Option<Option<UnixSeconds>>,
     /// The address for renewal mails, or `null` for none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<MailAddress>)]
-    pub(crate) email: Option<Option<MailAddress>>,
+    pub email: Option<Option<MailAddress>>,
     /// Whether the user's password was disabled where it is checked.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
-    pub(crate) closed_elsewhere: Option<bool>,
+    pub closed_elsewhere: Option<bool>,
     /// The code of an account at the sign-in provider to bind, or `null` to remove the binding.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    pub(crate) account: Option<Option<String>>,
+    pub account: Option<Option<String>>,
 }
 
 /// The settings of a user after a change.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct ChangedUserSettings {
-    pub(crate) user: UserName,
+pub struct ChangedUserSettings {
+    pub user: UserName,
     /// The first second without access; `null` if there is no last day.
-    pub(crate) until: Option<UnixSeconds>,
+    pub until: Option<UnixSeconds>,
     /// The address for renewal mails.
-    pub(crate) email: Option<MailAddress>,
+    pub email: Option<MailAddress>,
     /// Whether the user's password was disabled where it is checked.
-    pub(crate) closed_elsewhere: bool,
+    pub closed_elsewhere: bool,
     /// The code of the user's account at the sign-in provider; missing if none is bound.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
-    pub(crate) account: Option<String>,
+    pub account: Option<String>,
     /// Whether jeton did not know the user before.
-    pub(crate) is_new: bool,
+    pub is_new: bool,
     /// The users whose names differ only by letter case.
-    pub(crate) namesakes: Vec<UserName>,
+    pub namesakes: Vec<UserName>,
     /// After an extension: the devices that expire on the former last day, and need a new link.
     #[serde(deserialize_with = "plain")]
-    pub(crate) ending_early: Vec<String>,
+    pub ending_early: Vec<String>,
 }
 
 /// The state of the service, its VPN servers and its users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct Overview {
+pub struct Overview {
     /// The version of jeton.
     #[serde(deserialize_with = "plain")]
-    pub(crate) version: String,
+    pub version: String,
     /// Whether this node could deliver a profile now.
-    pub(crate) ready: bool,
+    pub ready: bool,
     /// The number of nodes that share the ledger.
-    pub(crate) nodes: usize,
+    pub nodes: usize,
     /// When the certificate of the links expires; `null` without TLS.
-    pub(crate) certificate_expires_at: Option<UnixSeconds>,
+    pub certificate_expires_at: Option<UnixSeconds>,
     /// The VPN servers.
-    pub(crate) servers: Vec<ServerOverview>,
+    pub servers: Vec<ServerOverview>,
     /// The number of users.
-    pub(crate) users: usize,
+    pub users: usize,
     /// How many users are blocked.
-    pub(crate) blocked: usize,
+    pub blocked: usize,
     /// How many users were given a link and have not fetched a profile.
-    pub(crate) invited: usize,
+    pub invited: usize,
     /// The number of devices that are neither expired nor revoked.
-    pub(crate) devices: usize,
+    pub devices: usize,
     /// How many devices are due for renewal.
-    pub(crate) due: usize,
+    pub due: usize,
     /// The number of connections; `null` if no server reports them to this node.
-    pub(crate) connections: Option<usize>,
+    pub connections: Option<usize>,
     /// The sign-in provider; missing without `[sign_in]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = SignInOverview, required = false)]
-    pub(crate) sign_in: Option<SignInOverview>,
+    pub sign_in: Option<SignInOverview>,
     /// The faults, and then the warnings.
-    pub(crate) problems: Vec<ProblemInfo>,
+    pub problems: Vec<ProblemInfo>,
 }
 
 /// A VPN server.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct ServerOverview {
+pub struct ServerOverview {
     /// Its configuration file, after the name of its machine if that is another machine.
     #[serde(deserialize_with = "plain")]
-    pub(crate) name: String,
+    pub name: String,
     /// `null` if jeton revokes nothing at this server.
-    pub(crate) revocations: Option<ServerState>,
+    pub revocations: Option<ServerState>,
     /// The number of connections; `null` if the server does not report them to this node.
-    pub(crate) connections: Option<usize>,
+    pub connections: Option<usize>,
 }
 
 /// Something that needs attention.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Problem)]
-pub(crate) struct ProblemInfo {
+pub struct ProblemInfo {
     /// The name under which the troubleshooting guide explains the problem.
     #[serde(deserialize_with = "plain")]
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
     /// `fault` or `warning`.
     #[serde(deserialize_with = "plain")]
-    pub(crate) level: String,
+    pub level: String,
     /// What is wrong.
     #[serde(deserialize_with = "plain")]
-    pub(crate) cause: String,
+    pub cause: String,
     /// What to do, unless the cause says so.
     #[serde(deserialize_with = "plain")]
-    pub(crate) remedy: Option<String>,
+    pub remedy: Option<String>,
 }
 
 impl ProblemInfo {
-    pub(crate) fn is_fault(&self) -> bool {
+    pub fn is_fault(&self) -> bool {
         Level::parse(&self.level) == Some(Level::Fault)
     }
 }

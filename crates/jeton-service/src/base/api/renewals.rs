@@ -1,18 +1,19 @@
 //! The devices that need a new profile.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::plain_fields::{plain, plain_note};
+use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::plain_note;
 use super::tokens::MailReport;
 
 /// Why a device needs a new profile.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum RenewalReason {
+pub enum RenewalReason {
     /// Its certificate expires soon, or has just expired.
     #[default]
     Due,
@@ -23,9 +24,9 @@ pub(crate) enum RenewalReason {
 }
 
 impl RenewalReason {
-    pub(crate) const ALL: [Self; 3] = [Self::Due, Self::Outdated, Self::Pki];
+    pub const ALL: [Self; 3] = [Self::Due, Self::Outdated, Self::Pki];
 
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Due => "due",
             Self::Outdated => "outdated",
@@ -36,52 +37,52 @@ impl RenewalReason {
 
 /// Which devices to renew.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct RenewalQuery {
-    pub(crate) reason: RenewalReason,
-    pub(crate) user: Option<UserName>,
+pub struct RenewalQuery {
+    pub reason: RenewalReason,
+    pub user: Option<UserName>,
     /// Whether users who may have left get links, too.
-    pub(crate) includes_idle: bool,
+    pub includes_idle: bool,
 }
 
 /// The devices that need a new profile, ordered by user.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
-pub(crate) struct RenewalPlan {
-    pub(crate) devices: Vec<PlannedRenewal>,
+pub struct RenewalPlan {
+    pub devices: Vec<PlannedRenewal>,
     /// The devices whose users replace them by signing in. They get a reminder instead of a link.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) reminders: Vec<PlannedRenewal>,
+    pub reminders: Vec<PlannedRenewal>,
     /// Why certificates of the PKI may be missing.
     #[serde(deserialize_with = "plain")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// A device that needs a new profile, and the link that would renew it.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct PlannedRenewal {
+pub struct PlannedRenewal {
     /// The name of the device.
     #[serde(deserialize_with = "plain")]
-    pub(crate) device: String,
-    pub(crate) user: UserName,
+    pub device: String,
+    pub user: UserName,
     #[serde(deserialize_with = "plain_note")]
-    pub(crate) label: Note,
+    pub label: Note,
     /// When the certificate of the device expires.
-    pub(crate) expires_at: UnixSeconds,
-    pub(crate) profile_type: ProfileKind,
+    pub expires_at: UnixSeconds,
+    pub profile_type: ProfileKind,
     /// The network limit of the device's first link.
     #[schema(required = true)]
-    pub(crate) network: Option<IpNetwork>,
+    pub network: Option<IpNetwork>,
     /// The stored address of the user.
     #[schema(required = true)]
-    pub(crate) email: Option<MailAddress>,
+    pub email: Option<MailAddress>,
     /// Why the device gets no link now; `null` if it gets one.
     #[schema(required = true)]
-    pub(crate) skipped: Option<RenewalObstacle>,
+    pub skipped: Option<RenewalObstacle>,
 }
 
 /// Why a device that needs a new profile gets no link.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum RenewalObstacle {
+pub enum RenewalObstacle {
     /// The user holds a renewal link that still works.
     LiveLink,
     /// The user has not connected for 90 days, and may have left.
@@ -103,11 +104,11 @@ pub(crate) enum RenewalObstacle {
 /// A mail that asks a user to sign in and replace a device.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewReminder {
+pub struct NewReminder {
     /// The name of the device.
-    pub(crate) device: String,
+    pub device: String,
     /// `true` to mail the user's stored address; `false` to record a reminder that you have sent.
-    pub(crate) send: bool,
+    pub send: bool,
 }
 
 /// What has become of a reminder.

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 /// Exactly one of these.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(untagged)]
-pub(crate) enum NewRevocation {
+pub enum NewRevocation {
     Token(RevokeToken),
     Batch(RevokeBatch),
     User(RevokeUser),
@@ -20,123 +20,123 @@ pub(crate) enum NewRevocation {
 /// One token.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RevokeToken {
+pub struct RevokeToken {
     /// Its id.
-    pub(crate) token: Nonce,
+    pub token: Nonce,
     /// When the token expires, if known. Some time later the revocation is forgotten.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) expires_at: Option<UnixSeconds>,
+    pub expires_at: Option<UnixSeconds>,
     /// Whether to revoke its devices, too: the VPN server refuses them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
-    pub(crate) downloads: bool,
+    pub downloads: bool,
 }
 
 /// All tokens of one mint run.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RevokeBatch {
-    pub(crate) batch: Batch,
+pub struct RevokeBatch {
+    pub batch: Batch,
     /// Whether to revoke its devices, too: the VPN server refuses them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
-    pub(crate) downloads: bool,
+    pub downloads: bool,
 }
 
 /// All profile tokens of a user that were issued until now.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RevokeUser {
-    pub(crate) user: UserName,
+pub struct RevokeUser {
+    pub user: UserName,
     /// Whether to revoke its devices, too: the VPN server refuses them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
-    pub(crate) downloads: bool,
+    pub downloads: bool,
 }
 
 /// All tokens of a key. Only an admin may do this, and not to the key of the token that the request
 /// is made with.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RevokeKey {
-    pub(crate) key: KeyId,
+pub struct RevokeKey {
+    pub key: KeyId,
     /// Whether to revoke its devices, too: the VPN server refuses them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
-    pub(crate) downloads: bool,
+    pub downloads: bool,
 }
 
 /// One device. Its link stays valid.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RevokeDownload {
-    pub(crate) download: DownloadName,
+pub struct RevokeDownload {
+    pub download: DownloadName,
 }
 
 /// What is refused from now on.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 #[schema(as = Revoked)]
-pub(crate) struct RevocationInfo {
+pub struct RevocationInfo {
     /// What it is, in words.
     #[schema(example = "user alice")]
-    pub(crate) revoked: String,
+    pub revoked: String,
     /// For a user, the last second whose tokens are refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
-    pub(crate) issued_until: Option<UnixSeconds>,
+    pub issued_until: Option<UnixSeconds>,
     /// Which devices could not be revoked, because a restore has lost them.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) unendable: Option<String>,
+    pub unendable: Option<String>,
     /// If devices were revoked, what the VPN servers have to confirm. `GET /api/v1/servers` says where
     /// that is in effect.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) position: Option<u64>,
+    pub position: Option<u64>,
     /// With `position`: the `since` from which its tunnels are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) since: Option<u64>,
+    pub since: Option<u64>,
     /// Whether it covers a link, a device or a key that jeton knows. If not, it may be mistyped.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) matched: Option<bool>,
+    pub matched: Option<bool>,
     /// If it covers nothing, a known name or id that is much like the given one.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
-    pub(crate) did_you_mean: Option<String>,
+    pub did_you_mean: Option<String>,
     /// If devices with certificates were revoked, how many valid ones it covers.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) downloads: Option<usize>,
+    pub downloads: Option<usize>,
 }
 
 /// Which devices the VPN server has to refuse.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = EndedDownloads)]
-pub(crate) struct EndedDownloads {
+pub struct EndedDownloads {
     /// One rule a line, as `jeton gate` reads them.
-    pub(crate) rules: String,
+    pub rules: String,
 }
 
 impl NewRevocation {
     /// Revokes one token. `expires_at` is `None` unless it is certain.
-    pub(crate) const fn token(token: Nonce, expires_at: Option<UnixSeconds>) -> Self {
+    pub const fn token(token: Nonce, expires_at: Option<UnixSeconds>) -> Self {
         Self::Token(RevokeToken { token, expires_at, downloads: false })
     }
 
-    pub(crate) const fn batch(batch: Batch) -> Self {
+    pub const fn batch(batch: Batch) -> Self {
         Self::Batch(RevokeBatch { batch, downloads: false })
     }
 
-    pub(crate) const fn user(user: UserName) -> Self {
+    pub const fn user(user: UserName) -> Self {
         Self::User(RevokeUser { user, downloads: false })
     }
 
-    pub(crate) const fn key(key: KeyId) -> Self {
+    pub const fn key(key: KeyId) -> Self {
         Self::Key(RevokeKey { key, downloads: false })
     }
 
-    pub(crate) const fn download(download: DownloadName) -> Self {
+    pub const fn download(download: DownloadName) -> Self {
         Self::Download(RevokeDownload { download })
     }
 
     /// Revokes the devices as well.
-    pub(crate) fn with_downloads(mut self) -> Self {
+    pub fn with_downloads(mut self) -> Self {
         match &mut self {
             Self::Token(RevokeToken { downloads, .. })
             | Self::Batch(RevokeBatch { downloads, .. })
@@ -148,7 +148,7 @@ impl NewRevocation {
     }
 
     /// Returns `true` if it revokes devices.
-    pub(crate) const fn ends_downloads(&self) -> bool {
+    pub const fn ends_downloads(&self) -> bool {
         match self {
             Self::Token(RevokeToken { downloads, .. })
             | Self::Batch(RevokeBatch { downloads, .. })

@@ -12,74 +12,74 @@ use utoipa::ToSchema;
 use zeroize::Zeroizing;
 
 /// The longest that one request waits for servers, in seconds.
-pub(crate) const WAIT_MAX_S: u32 = 30;
+pub const WAIT_MAX_S: u32 = 30;
 
 /// What is in effect at the VPN servers.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, ToSchema)]
 #[schema(as = Confirmation)]
-pub(crate) struct ServerConfirmation {
+pub struct ServerConfirmation {
     /// Each server that is configured or has reported, sorted by name. If there is none, nothing
     /// confirms that a device is refused.
-    pub(crate) servers: Vec<ServerInfo>,
+    pub servers: Vec<ServerInfo>,
     /// The files in `[gate]` of the node that was asked, if they are not current.
-    pub(crate) files: Vec<ServerInfo>,
+    pub files: Vec<ServerInfo>,
     /// `handshake` if there are servers, and each of them has that proof.
     #[serde(default)]
-    pub(crate) proof: Proof,
+    pub proof: Proof,
 }
 
 /// A VPN server, or a file for one.
 #[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = VpnServer)]
-pub(crate) struct ServerInfo {
+pub struct ServerInfo {
     /// The id of its node or the name of its machine, and its configuration file.
     #[serde(deserialize_with = "plain")]
     #[schema(example = "gateway2/server.conf")]
-    pub(crate) name: String,
+    pub name: String,
     /// The same for people: a server beside the node that was asked has only its file.
     #[serde(deserialize_with = "plain")]
-    pub(crate) label: String,
-    pub(crate) state: ServerState,
+    pub label: String,
+    pub state: ServerState,
     #[serde(default)]
-    pub(crate) proof: Proof,
+    pub proof: Proof,
     /// Why no handshake was possible, if the state is `confirmed` and the proof is `none`.
     #[serde(default, deserialize_with = "plain")]
-    pub(crate) no_proof: Option<String>,
+    pub no_proof: Option<String>,
     /// Why it is not confirmed; `null` if it is.
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
-    pub(crate) cause: Option<String>,
+    pub cause: Option<String>,
     /// What to do about `cause` or `no_proof`.
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
-    pub(crate) remedy: Option<String>,
+    pub remedy: Option<String>,
     /// Whether waiting will not change the state.
-    pub(crate) is_settled: bool,
+    pub is_settled: bool,
     /// How many clients were disconnected since the position `since`.
-    pub(crate) tunnels_cut: u32,
+    pub tunnels_cut: u32,
     /// Why a tunnel that is up may last, and what to do about it; `null` if no tunnel is left.
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
-    pub(crate) tunnels_left: Option<String>,
+    pub tunnels_left: Option<String>,
     /// When it last reported; `null` if it never has.
     #[schema(required = true)]
-    pub(crate) reported_at: Option<UnixSeconds>,
+    pub reported_at: Option<UnixSeconds>,
 }
 
 /// `handshake`: the running server has refused a test device that was revoked afterwards, and has
 /// accepted a valid one. `none`: jeton has not seen that.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Proof {
+pub enum Proof {
     Handshake,
     #[default]
     None,
 }
 
 impl Proof {
-    pub(crate) const ALL: [Self; 2] = [Self::Handshake, Self::None];
+    pub const ALL: [Self; 2] = [Self::Handshake, Self::None];
 
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Handshake => "handshake",
             Self::None => "none",
@@ -92,7 +92,7 @@ impl Proof {
 /// `failed`: it may accept revoked devices. `silent`: it has not reported for 30 seconds, or never.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ServerState {
+pub enum ServerState {
     Confirmed,
     Pending,
     Failed,
@@ -100,9 +100,9 @@ pub(crate) enum ServerState {
 }
 
 impl ServerState {
-    pub(crate) const ALL: [Self; 4] = [Self::Confirmed, Self::Pending, Self::Failed, Self::Silent];
+    pub const ALL: [Self; 4] = [Self::Confirmed, Self::Pending, Self::Failed, Self::Silent];
 
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Confirmed => "confirmed",
             Self::Pending => "pending",
@@ -114,12 +114,12 @@ impl ServerState {
 
 impl ServerConfirmation {
     /// Returns the servers and the files.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &ServerInfo> {
+    pub fn all(&self) -> impl Iterator<Item = &ServerInfo> {
         self.servers.iter().chain(&self.files)
     }
 
     /// Returns `true` if waiting will change nothing.
-    pub(crate) fn is_settled(&self) -> bool {
+    pub fn is_settled(&self) -> bool {
         self.all().all(|server| server.is_settled)
     }
 }
@@ -127,46 +127,46 @@ impl ServerConfirmation {
 /// Another machine with a VPN server.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewServer {
+pub struct NewServer {
     /// Its name. It must not look like the id of a node. A machine that has this name loses its
     /// credential.
     #[schema(pattern = "^[a-z0-9][a-z0-9.-]{0,62}$", example = "gateway2")]
-    pub(crate) name: String,
+    pub name: String,
 }
 
 /// What `jeton enforce` on that machine needs.
 #[derive(Deserialize, Serialize, ToSchema)]
-pub(crate) struct ServerCredential {
+pub struct ServerCredential {
     /// It is a secret. It reads what is revoked and reports for that machine, and does nothing else.
     #[serde(deserialize_with = "plain")]
     #[schema(value_type = String)]
-    pub(crate) credential: Zeroizing<String>,
+    pub credential: Zeroizing<String>,
 }
 
 /// A server that no longer has to confirm.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ServerRemoval {
+pub struct ServerRemoval {
     /// The name or the label of a server, or the name of a machine with all its servers.
-    pub(crate) name: String,
+    pub name: String,
 }
 
 /// What was removed.
 #[derive(Deserialize, Serialize, ToSchema)]
-pub(crate) struct ServersRemoved {
+pub struct ServersRemoved {
     /// The names of the servers, and that of the machine if its credential was removed.
     #[serde(deserialize_with = "plain")]
-    pub(crate) removed: Vec<String>,
+    pub removed: Vec<String>,
 }
 
 /// The name of another machine with a VPN server.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct MachineName(String);
+pub struct MachineName(String);
 
 /// The text is not the name of a machine.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 #[error("expected 1 to 63 of a-z, 0-9, `.` and `-` that begin with a letter or digit")]
-pub(crate) struct MachineNameError;
+pub struct MachineNameError;
 
 impl MachineName {
     /// Returns `true` if servers beside a node could have this name.

@@ -7,49 +7,49 @@ use utoipa::ToSchema;
 
 /// The route of `jeton sign-in test`, which only the local socket has. `POST` begins a test and
 /// returns a [`SignInTest`]; `GET` returns the latest one, or `null`.
-pub(crate) const SIGN_IN_TEST_PATH: &str = "/sign-in/test";
+pub const SIGN_IN_TEST_PATH: &str = "/sign-in/test";
 
 /// The sign-in provider, as the service sees it.
 #[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct SignInOverview {
+pub struct SignInOverview {
     /// The value of `sign_in.issuer`.
     #[serde(deserialize_with = "plain")]
-    pub(crate) issuer: String,
+    pub issuer: String,
     /// Why signing in fails; `null` if the provider has just sent its settings and keys.
     #[serde(deserialize_with = "plain")]
     #[schema(required = true)]
-    pub(crate) problem: Option<String>,
+    pub problem: Option<String>,
 }
 
 /// A sign-in that stores nothing and opens no session.
 #[derive(Clone, Deserialize, Serialize)]
-pub(crate) struct SignInTest {
+pub struct SignInTest {
     /// The address to open in a browser.
     #[serde(deserialize_with = "plain")]
-    pub(crate) address: String,
+    pub address: String,
     /// What the settings of the service allow that may be unwanted.
     #[serde(deserialize_with = "plain")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// Identifies the settings of the service, which may be older than those in the file.
-    pub(crate) settings_hash: [u8; 32],
+    pub settings_hash: [u8; 32],
     /// `None` until the browser has come back.
-    pub(crate) result: Option<SignInTestResult>,
+    pub result: Option<SignInTestResult>,
 }
 
 /// What the provider has said, and what jeton would decide.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct SignInTestResult {
+pub struct SignInTestResult {
     /// The claims about the account. They are empty if the provider's answer was not accepted.
-    pub(crate) claims: serde_json::Map<String, serde_json::Value>,
+    pub claims: serde_json::Map<String, serde_json::Value>,
     /// Whether the account matches `sign_in.users`.
-    pub(crate) is_user: bool,
+    pub is_user: bool,
     /// The account's role on the admin pages.
-    pub(crate) role: Option<AdminRole>,
+    pub role: Option<AdminRole>,
     /// The name that the account has or would get.
-    pub(crate) user: Option<UserName>,
+    pub user: Option<UserName>,
     /// Whether the account has that name already.
-    pub(crate) is_bound: bool,
+    pub is_bound: bool,
     /// Why the sign-in would be refused, with the remedy.
     #[serde(deserialize_with = "plain")]
-    pub(crate) refusal: Option<String>,
+    pub refusal: Option<String>,
 }

@@ -14,69 +14,69 @@ pub(crate) const KEEP_MAX: usize = 100;
 /// The current staff, and the rules for everyone else.
 #[derive(Debug, Default, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct StaffList {
+pub struct StaffList {
     /// The people who keep their access.
     #[schema(min_items = 1, max_items = 200_000)]
-    pub(crate) staff: Vec<UserName>,
+    pub staff: Vec<UserName>,
     /// The people whose accounts are disabled.
     #[schema(max_items = 200_000, required = false)]
-    pub(crate) disabled: Vec<UserName>,
+    pub disabled: Vec<UserName>,
     /// The users who are never blocked. `*` stands for any characters, and `?` for one.
     #[schema(max_items = 100, required = false)]
-    pub(crate) keep: Vec<UserName>,
+    pub keep: Vec<UserName>,
     /// Whether to also block users who have only a certificate of the PKI.
     #[schema(required = false)]
-    pub(crate) include_pki: bool,
+    pub include_pki: bool,
     /// The most users to block; the default is a tenth of the users, but at least 3.
     #[schema(maximum = 1_000_000_000)]
-    pub(crate) at_most: Option<u32>,
+    pub at_most: Option<u32>,
 }
 
 /// The users to block so that only the staff has access.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
-pub(crate) struct StaffPlan {
+pub struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, and unlisted
     /// ones who are spared for having only a certificate of the PKI.
-    pub(crate) users: usize,
+    pub users: usize,
     /// How many of these users the list names, in any letter case.
-    pub(crate) matched: usize,
+    pub matched: usize,
     /// The most users that the plan may block.
-    pub(crate) at_most: usize,
-    pub(crate) block: Vec<Leaver>,
-    pub(crate) spared: Vec<SparedUser>,
+    pub at_most: usize,
+    pub block: Vec<Leaver>,
+    pub spared: Vec<SparedUser>,
     /// The blocked users whom the list names as staff. They stay blocked.
-    pub(crate) listed_but_blocked: Vec<UserName>,
+    pub listed_but_blocked: Vec<UserName>,
     /// The patterns of `keep` that match no user.
-    pub(crate) unused_patterns: Vec<UserName>,
+    pub unused_patterns: Vec<UserName>,
     /// Why users of the PKI may be missing.
     #[serde(deserialize_with = "plain")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// Why the plan must not be carried out; `null` if it may be.
     #[schema(required = true)]
-    pub(crate) refusal: Option<StaffRefusal>,
+    pub refusal: Option<StaffRefusal>,
 }
 
 /// A user to block.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct Leaver {
-    pub(crate) user: UserName,
+pub struct Leaver {
+    pub user: UserName,
     /// `true` if the list marks the user as disabled, and `false` if it lacks the user.
-    pub(crate) disabled: bool,
+    pub disabled: bool,
     /// The number of the user's devices that can connect.
-    pub(crate) devices: usize,
+    pub devices: usize,
 }
 
 /// A user who is not plainly on the staff, but keeps access.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct SparedUser {
-    pub(crate) user: UserName,
-    pub(crate) reason: SparingReason,
+pub struct SparedUser {
+    pub user: UserName,
+    pub reason: SparingReason,
 }
 
 /// Why a user is spared.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum SparingReason {
+pub enum SparingReason {
     /// A pattern of `keep` matches the name.
     Kept,
     /// The list has the name only in another letter case.
@@ -90,7 +90,7 @@ pub(crate) enum SparingReason {
 /// Why a plan must not be carried out.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum StaffRefusal {
+pub enum StaffRefusal {
     /// The list names fewer than half of the users.
     FewMatches,
     /// The plan blocks more than `at_most` users.

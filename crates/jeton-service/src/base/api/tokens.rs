@@ -1,7 +1,6 @@
 //! Tokens: listed, recorded and minted.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::text::plain_fields::plain_note;
 use jeton_core::token::{
     Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token, UnixSeconds,
     UseLimit, UserName,
@@ -10,17 +9,18 @@ use jeton_ledger::{Cursor, Note, TokenState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::plain_note;
 use super::schemas;
 use crate::base::share::Language;
 
 /// One page of a list.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct TokenList {
+pub struct TokenList {
     /// The tokens, ordered by expiry.
-    pub(crate) tokens: Vec<TokenInfo>,
+    pub tokens: Vec<TokenInfo>,
     /// The `after` of the next page; `null` if this is the last one.
     #[schema(required = true)]
-    pub(crate) next: Option<Cursor>,
+    pub next: Option<Cursor>,
 }
 
 /// One page of a list, and the length of the list.
@@ -37,40 +37,40 @@ pub(crate) struct CountedTokenList {
 /// What the ledger knows of a token.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Token)]
-pub(crate) struct TokenInfo {
-    pub(crate) id: Nonce,
-    pub(crate) key_id: KeyId,
-    pub(crate) batch: Batch,
-    pub(crate) user: UserName,
-    pub(crate) profile_type: ProfileKind,
+pub struct TokenInfo {
+    pub id: Nonce,
+    pub key_id: KeyId,
+    pub batch: Batch,
+    pub user: UserName,
+    pub profile_type: ProfileKind,
     /// How many uses it has in all; `null` if they are not limited.
     #[schema(required = true)]
-    pub(crate) uses: Option<u32>,
+    pub uses: Option<u32>,
     /// How many uses are spent; always 0 if they are not limited, because they are not counted.
-    pub(crate) used: u32,
+    pub used: u32,
     /// How many uses are left; `null` if they are not limited.
     #[schema(required = true)]
-    pub(crate) uses_left: Option<u32>,
-    pub(crate) state: TokenState,
+    pub uses_left: Option<u32>,
+    pub state: TokenState,
     #[serde(deserialize_with = "plain_note")]
-    pub(crate) note: Note,
-    pub(crate) issued_at: UnixSeconds,
-    pub(crate) expires_at: UnixSeconds,
+    pub note: Note,
+    pub issued_at: UnixSeconds,
+    pub expires_at: UnixSeconds,
 }
 
 /// The most tokens in one request to record them. So many fit into a body, however long they are.
-pub(crate) const RECORDS_MAX: usize = 25;
+pub const RECORDS_MAX: usize = 25;
 
 /// Tokens to record, which were minted elsewhere.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewRecords {
+pub struct NewRecords {
     /// The tokens. They are verified, and only their claims are kept.
     #[schema(min_items = 1, max_items = 25)]
-    pub(crate) tokens: Vec<String>,
+    pub tokens: Vec<String>,
     /// What lists show beside each. It replaces an earlier note.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) note: Option<Note>,
+    pub note: Option<Note>,
 }
 
 /// One token to record, which was minted elsewhere.
@@ -84,33 +84,33 @@ pub(crate) struct NewRecord {
 }
 
 /// The most links with details in one request. So many fit into a body, however long they are.
-pub(crate) const LINK_RECORDS_MAX: usize = 8;
+pub const LINK_RECORDS_MAX: usize = 8;
 
 /// Tokens to record, each with its own details.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewLinkRecords {
+pub struct NewLinkRecords {
     #[schema(min_items = 1, max_items = 8)]
-    pub(crate) links: Vec<LinkRecord>,
+    pub links: Vec<LinkRecord>,
 }
 
 /// A token to record, and its details.
 #[derive(Clone, Default, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct LinkRecord {
+pub struct LinkRecord {
     /// The token. It is verified, and only its claims are kept.
-    pub(crate) token: String,
+    pub token: String,
     /// What lists show beside it. It replaces an earlier note.
-    pub(crate) note: Option<Note>,
+    pub note: Option<Note>,
     /// The listed name of the user's device that a download with the token replaces.
-    pub(crate) renews: Option<String>,
+    pub renews: Option<String>,
     /// The address that the link was mailed to. It is stored unless the user has an address.
-    pub(crate) mailed_to: Option<MailAddress>,
+    pub mailed_to: Option<MailAddress>,
 }
 
 impl LinkRecord {
     /// Returns the record of `token`, without details.
-    pub(crate) fn new(token: &Token) -> Self {
+    pub fn new(token: &Token) -> Self {
         Self { token: token.as_str().to_owned(), ..Self::default() }
     }
 }

@@ -12,171 +12,171 @@ use crate::base::api::ways_in::WayIn;
 
 /// All users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct UserList {
+pub struct UserList {
     /// Everyone with a profile, a device, a recorded link or a setting, sorted by name.
-    pub(crate) users: Vec<UserInfo>,
+    pub users: Vec<UserInfo>,
     /// Whether others can have a profile, too: each device gets its own certificate.
     #[serde(default)]
-    pub(crate) any_user: bool,
+    pub any_user: bool,
     /// Why the list may be incomplete.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Vec::is_empty")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// A user.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = User)]
-pub(crate) struct UserInfo {
-    pub(crate) user: UserName,
+pub struct UserInfo {
+    pub user: UserName,
     /// Whether autologin profiles are allowed.
-    pub(crate) autologin: bool,
+    pub autologin: bool,
     /// Whether all links of this user are refused.
     #[serde(default)]
-    pub(crate) blocked: bool,
+    pub blocked: bool,
     /// Whether there is a profile for this user.
-    pub(crate) profile: bool,
+    pub profile: bool,
     /// What the user can have; only if it was asked for and there is a profile.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) ready: Option<ProfileReadiness>,
+    pub ready: Option<ProfileReadiness>,
     /// The first second without access; `null` if the user has no last day.
-    pub(crate) until: Option<UnixSeconds>,
+    pub until: Option<UnixSeconds>,
     /// The address for renewal mails; always `null` for a viewer.
-    pub(crate) email: Option<MailAddress>,
+    pub email: Option<MailAddress>,
     /// Whether the user is connected; `null` if no VPN server reports that to this node.
-    pub(crate) connected: Option<bool>,
+    pub connected: Option<bool>,
     /// When the user was last connected; `null` if never, or if that is unknown.
-    pub(crate) last_seen: Option<UnixSeconds>,
+    pub last_seen: Option<UnixSeconds>,
     /// Whether jeton would have seen a connection, and has seen none.
     #[serde(default)]
-    pub(crate) never_seen: bool,
+    pub never_seen: bool,
     /// The number of recorded links that can still be used.
     #[serde(default)]
-    pub(crate) links: usize,
+    pub links: usize,
     /// The number of devices that are neither expired nor revoked.
     #[serde(default)]
-    pub(crate) devices: usize,
+    pub devices: usize,
 }
 
 /// A user with all links and devices.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct UserDetails {
-    pub(crate) user: UserName,
+pub struct UserDetails {
+    pub user: UserName,
     /// Whether autologin profiles are allowed.
-    pub(crate) autologin: bool,
+    pub autologin: bool,
     /// Whether all links of this user are refused.
-    pub(crate) blocked: bool,
+    pub blocked: bool,
     /// Whether the user's password was disabled where it is checked.
-    pub(crate) closed_elsewhere: bool,
+    pub closed_elsewhere: bool,
     /// The first second without access; `null` if the user has no last day.
-    pub(crate) until: Option<UnixSeconds>,
+    pub until: Option<UnixSeconds>,
     /// The address for renewal mails; always `null` for a viewer.
-    pub(crate) email: Option<MailAddress>,
+    pub email: Option<MailAddress>,
     /// Whether the user is connected; `null` if no VPN server reports that to this node.
-    pub(crate) connected: Option<bool>,
+    pub connected: Option<bool>,
     /// When the user was last connected; `null` if never, or if that is unknown.
-    pub(crate) last_seen: Option<UnixSeconds>,
+    pub last_seen: Option<UnixSeconds>,
     /// Whether jeton would have seen a connection, and has seen none.
     #[serde(default)]
-    pub(crate) never_seen: bool,
+    pub never_seen: bool,
     /// The code of the user's account at the sign-in provider; missing if none is bound.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
-    pub(crate) account: Option<String>,
+    pub account: Option<String>,
     /// The recorded links that have not expired.
-    pub(crate) links: Vec<UserLinkInfo>,
+    pub links: Vec<UserLinkInfo>,
     /// The devices, including those that expired or were revoked in the last 400 days.
-    pub(crate) devices: Vec<DeviceInfo>,
+    pub devices: Vec<DeviceInfo>,
     /// Why the devices may be incomplete.
     #[serde(deserialize_with = "plain")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// A link of a user.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = UserLink)]
-pub(crate) struct UserLinkInfo {
+pub struct UserLinkInfo {
     #[serde(flatten)]
-    pub(crate) token: TokenInfo,
+    pub token: TokenInfo,
     /// When jeton mailed the link; `null` if it has not.
-    pub(crate) mailed_at: Option<UnixSeconds>,
+    pub mailed_at: Option<UnixSeconds>,
     /// The name of the device that a download replaces; `null` for an ordinary link.
     #[serde(deserialize_with = "plain")]
-    pub(crate) renews: Option<String>,
+    pub renews: Option<String>,
 }
 
 /// The profiles that a download would deliver now.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, ToSchema)]
-pub(crate) struct ProfileReadiness {
+pub struct ProfileReadiness {
     /// The kinds that the user can have.
-    pub(crate) kinds: Vec<ProfileKind>,
+    pub kinds: Vec<ProfileKind>,
     /// When the certificate expires.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
-    pub(crate) expires_at: Option<UnixSeconds>,
+    pub expires_at: Option<UnixSeconds>,
     /// The clients that accept them, unless all do: `OpenVPN Connect or OpenVPN 2.7`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) needs: Option<String>,
+    pub needs: Option<String>,
     /// Why there are none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) problem: Option<String>,
+    pub problem: Option<String>,
 }
 
 /// What a user may have.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Permission {
+pub struct Permission {
     /// Whether autologin profiles are allowed from now on.
-    pub(crate) allowed: bool,
+    pub allowed: bool,
 }
 
 /// Whether to block a user.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewBlock {
+pub struct NewBlock {
     /// Whether all links of the user are refused from now on.
-    pub(crate) blocked: bool,
+    pub blocked: bool,
 }
 
 /// What blocking or unblocking has done.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct BlockInfo {
-    pub(crate) user: UserName,
+pub struct BlockInfo {
+    pub user: UserName,
     /// Whether all links of the user are refused.
-    pub(crate) blocked: bool,
+    pub blocked: bool,
     /// Whether they were before.
-    pub(crate) was_blocked: bool,
+    pub was_blocked: bool,
     /// The last second whose links and devices stay revoked after the block.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
-    pub(crate) issued_until: Option<UnixSeconds>,
+    pub issued_until: Option<UnixSeconds>,
     /// Whether the user's devices are revoked. They cannot be if they share their keys.
-    pub(crate) ends_downloads: bool,
+    pub ends_downloads: bool,
     /// How many certificates of devices were valid until now.
-    pub(crate) certificates: usize,
+    pub certificates: usize,
     /// The position that VPN servers have to confirm.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) position: Option<u64>,
+    pub position: Option<u64>,
     /// With `position`: the `since` from which its tunnels are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) since: Option<u64>,
+    pub since: Option<u64>,
     /// Which devices could not be revoked, because a restore has lost them.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) unendable: Option<String>,
+    pub unendable: Option<String>,
     /// How the blocked user can still connect.
     #[serde(default)]
-    pub(crate) open_ways: Vec<WayIn>,
+    pub open_ways: Vec<WayIn>,
     /// What jeton cannot see, and what may therefore hide another way in.
     #[serde(default, deserialize_with = "plain")]
-    pub(crate) doubts: Vec<String>,
+    pub doubts: Vec<String>,
     /// Whether the PKI has a valid certificate of the blocked user, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) pki_certificate: Option<bool>,
+    pub pki_certificate: Option<bool>,
     /// Whether jeton knew the name before the block.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) known: Option<bool>,
+    pub known: Option<bool>,
     /// A user with a similar name who still has access, if this name had none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UserName, required = false)]
-    pub(crate) did_you_mean: Option<UserName>,
+    pub did_you_mean: Option<UserName>,
 }
 
 impl BlockInfo {
@@ -202,9 +202,9 @@ impl BlockInfo {
 
 /// What several blocks have done.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct BlockList {
+pub struct BlockList {
     /// In the order of the request.
-    pub(crate) users: Vec<BlockInfo>,
+    pub users: Vec<BlockInfo>,
 }
 
 /// What a user may have now.

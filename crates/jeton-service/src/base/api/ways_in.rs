@@ -9,30 +9,30 @@ use utoipa::ToSchema;
 use super::servers::{ServerInfo, ServerState};
 
 /// The most users in one request. Their names then fit into its body, even with escapes.
-pub(crate) const USERS_MAX: usize = 60;
+pub const USERS_MAX: usize = 60;
 
 /// The remedy for devices that a restore has lost.
-pub(crate) const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audit log: \
+pub const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audit log: \
                                           `jeton revoke --downloads ID/1`. Then, or if there are \
                                           none: `jeton ledger acknowledge-loss`";
 
 /// Something with which a user can still connect.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
-pub(crate) struct WayIn {
+pub struct WayIn {
     #[serde(rename = "way_type")]
-    pub(crate) kind: WayInKind,
+    pub kind: WayInKind,
     /// What still works, and where.
     #[serde(deserialize_with = "plain")]
-    pub(crate) cause: String,
+    pub cause: String,
     /// How to close it.
     #[serde(deserialize_with = "plain")]
-    pub(crate) remedy: String,
+    pub remedy: String,
     /// The serial number of a certificate of the PKI, in hexadecimal.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
-    pub(crate) serial: Option<PkiSerial>,
+    pub serial: Option<PkiSerial>,
     /// Whether jeton is about to close it.
-    pub(crate) closing: bool,
+    pub closing: bool,
 }
 
 /// `device`: a device from jeton that a server does not refuse yet. `unlisted`: a device that a
@@ -42,7 +42,7 @@ pub(crate) struct WayIn {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = WayInType)]
-pub(crate) enum WayInKind {
+pub enum WayInKind {
     Device,
     Unlisted,
     FormerCa,
@@ -53,18 +53,14 @@ pub(crate) enum WayInKind {
 }
 
 impl WayIn {
-    pub(crate) fn new(
-        kind: WayInKind,
-        cause: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
+    pub fn new(kind: WayInKind, cause: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self { kind, cause: cause.into(), remedy: remedy.into(), serial: None, closing: false }
     }
 }
 
 impl ServerInfo {
     /// Returns the way in that revoked devices have while this server has not confirmed.
-    pub(crate) fn open_way(&self) -> Option<WayIn> {
+    pub fn open_way(&self) -> Option<WayIn> {
         if self.state == ServerState::Confirmed {
             return None;
         }
@@ -77,102 +73,102 @@ impl ServerInfo {
 
 /// How a user can connect once the servers refuse the user's devices from jeton's present CA.
 #[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct UserAccess {
-    pub(crate) user: UserName,
-    pub(crate) open_ways: Vec<WayIn>,
+pub struct UserAccess {
+    pub user: UserName,
+    pub open_ways: Vec<WayIn>,
     /// What jeton cannot see, and what may therefore hide another way in.
     #[serde(deserialize_with = "plain")]
-    pub(crate) doubts: Vec<String>,
+    pub doubts: Vec<String>,
     /// Whether the PKI has a valid certificate of the user; `null` if that is not known.
     #[schema(required = true)]
-    pub(crate) pki_certificate: Option<bool>,
+    pub pki_certificate: Option<bool>,
 }
 
 /// The ways in of some users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct UserAccessList {
+pub struct UserAccessList {
     /// In the order of the request.
-    pub(crate) users: Vec<UserAccess>,
+    pub users: Vec<UserAccess>,
 }
 
 /// What the confirmation of last days has done.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct LastDayConfirmation {
+pub struct LastDayConfirmation {
     /// The users whose last day is now in force.
-    pub(crate) users: Vec<UserAccess>,
+    pub users: Vec<UserAccess>,
     /// The position that VPN servers have to confirm.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) position: Option<u64>,
+    pub position: Option<u64>,
     /// With `position`: the `since` from which its tunnels are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) since: Option<u64>,
+    pub since: Option<u64>,
 }
 
 /// Some users.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct UserSelection {
+pub struct UserSelection {
     #[schema(min_items = 1, max_items = 60)]
-    pub(crate) users: Vec<UserName>,
+    pub users: Vec<UserName>,
     /// How many seconds to wait for the ways in that jeton is about to close; the default is 5.
     #[schema(value_type = Option<u32>, minimum = 0, maximum = 30)]
-    pub(crate) wait: u32,
+    pub wait: u32,
 }
 
 /// A device to revoke.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewDeviceRevocation {
+pub struct NewDeviceRevocation {
     /// Its listed name, its serial number, or a common name that only this device has.
     #[schema(example = "alice.4f3c2a10")]
-    pub(crate) device: String,
+    pub device: String,
     /// How many seconds to wait until the servers refuse it; the default is 5.
     #[schema(value_type = Option<u32>, minimum = 0, maximum = 30)]
-    pub(crate) wait: u32,
+    pub wait: u32,
 }
 
 /// A device whose revocation is recorded.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct DeviceRevocation {
+pub struct DeviceRevocation {
     /// Its listed name.
     #[serde(deserialize_with = "plain")]
-    pub(crate) device: String,
-    pub(crate) user: UserName,
+    pub device: String,
+    pub user: UserName,
     /// For a device from jeton: the position that VPN servers have to confirm.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) position: Option<u64>,
+    pub position: Option<u64>,
     /// With `position`: the `since` from which its tunnels are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) since: Option<u64>,
+    pub since: Option<u64>,
     /// Why the device can still connect.
-    pub(crate) open_ways: Vec<WayIn>,
+    pub open_ways: Vec<WayIn>,
     /// What jeton cannot see.
     #[serde(deserialize_with = "plain")]
-    pub(crate) doubts: Vec<String>,
+    pub doubts: Vec<String>,
 }
 
 /// Asks which certificates root is to revoke in the PKI. It is no part of the admin API.
 #[derive(Debug, Default, Deserialize, Serialize)]
-pub(crate) struct PkiQuery {
+pub struct PkiQuery {
     /// The position of the sender's last answer. The answer is `null` while that is current.
-    pub(crate) has: Option<RevocationPosition>,
+    pub has: Option<RevocationPosition>,
     /// What the service `jeton enforce` could not revoke; `None` from any other sender.
-    pub(crate) obstacles: Option<Vec<PkiObstacle>>,
+    pub obstacles: Option<Vec<PkiObstacle>>,
 }
 
 /// The unexpired certificates whose revocation a command has recorded, the oldest request first.
 #[derive(Debug, Deserialize, Serialize)]
-pub(crate) struct PkiRequests {
-    pub(crate) position: RevocationPosition,
-    pub(crate) certificates: Vec<PkiDevice>,
+pub struct PkiRequests {
+    pub position: RevocationPosition,
+    pub certificates: Vec<PkiDevice>,
 }
 
 /// Why root has not revoked some certificates.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct PkiObstacle {
-    pub(crate) serials: Vec<PkiSerial>,
+pub struct PkiObstacle {
+    pub serials: Vec<PkiSerial>,
     #[serde(deserialize_with = "plain")]
-    pub(crate) cause: String,
+    pub cause: String,
     /// Whether `jeton enforce approve` gets past the obstacle.
     pub(crate) needs_approval: bool,
 }

@@ -1,7 +1,8 @@
-//! What each kind of profile is, for operators.
+//! The kinds of profile and the states of links, in words for operators.
 
 use jeton_core::profile::Passwords;
 use jeton_core::token::ProfileKind;
+use jeton_ledger::TokenState;
 
 /// A profile kind in words.
 #[derive(Clone, Copy, Debug)]
@@ -11,13 +12,6 @@ pub(crate) struct KindWords {
     pub(crate) asks: &'static str,
     /// Whether an admin must permit it first.
     pub(crate) needs_permission: bool,
-}
-
-impl ProfileKind {
-    /// Returns its name for people.
-    pub(crate) const fn title(self) -> &'static str {
-        KindWords::new(self).name
-    }
 }
 
 impl KindWords {
@@ -53,6 +47,29 @@ impl KindWords {
                 asks: "No certificate of its own, asks for name and password",
                 needs_permission: false,
             },
+        }
+    }
+}
+
+/// What has a name for people.
+pub(crate) trait Titled {
+    /// Returns that name.
+    fn title(self) -> &'static str;
+}
+
+impl Titled for ProfileKind {
+    fn title(self) -> &'static str {
+        KindWords::new(self).name
+    }
+}
+
+impl Titled for TokenState {
+    fn title(self) -> &'static str {
+        match self {
+            Self::Unused => "Unused",
+            Self::InUse => "In use",
+            Self::UsedUp => "Used up",
+            Self::Revoked => "Revoked",
         }
     }
 }

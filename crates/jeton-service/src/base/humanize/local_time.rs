@@ -8,18 +8,18 @@ const TO_THE_SECOND: &str = "%F %T %Z";
 
 /// Formats a time in UTC, and also in the local time zone if that differs:
 /// `2026-12-01T12:00:00Z (2026-12-01 13:00:00 CET)`.
-pub(crate) fn both(at: UnixSeconds) -> String {
+pub fn both(at: UnixSeconds) -> String {
     both_in(at, &TimeZone::system())
 }
 
 /// Formats a time in the local time zone: `2026-12-01 13:00:00 CET`.
-pub(crate) fn local(at: UnixSeconds) -> String {
+pub fn local(at: UnixSeconds) -> String {
     format_in(at, &TimeZone::system(), TO_THE_SECOND)
 }
 
 /// Formats a time for paper, in the local time zone and rounded down to the minute:
 /// `1 December 2026, 13:00 CET`.
-pub(crate) fn on_paper(at: UnixSeconds) -> String {
+pub fn on_paper(at: UnixSeconds) -> String {
     on_paper_in(at, &TimeZone::system())
 }
 

@@ -10,18 +10,18 @@ const MINUTE_S: u64 = 60;
 
 /// A time, in forms for people and for programs.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Moment {
+pub struct Moment {
     /// To the second, such as `2026-12-01T12:00:42Z`.
     pub(crate) exact: String,
     /// To the minute, such as `1 December 2026, 12:00 UTC`; for an event, to the second.
-    pub(crate) date: String,
+    pub date: String,
     /// Relative to now, such as `in 57 minutes` or `3 hours ago`.
-    pub(crate) relative: String,
+    pub relative: String,
 }
 
 impl Moment {
     /// Formats an end, past or future. Rounds down, so that the time left is never overstated.
-    pub(crate) fn end(at: UnixSeconds, now: UnixSeconds) -> Self {
+    pub fn end(at: UnixSeconds, now: UnixSeconds) -> Self {
         let relative = match at.get().checked_sub(now.get()) {
             Some(left) if left > 0 => format!("in {}", span(left)),
             _ => format!("{} ago", span(now.get().saturating_sub(at.get()))),
@@ -30,7 +30,7 @@ impl Moment {
     }
 
     /// Formats the time of an event, to the second.
-    pub(crate) fn event(at: UnixSeconds, now: UnixSeconds) -> Self {
+    pub fn event(at: UnixSeconds, now: UnixSeconds) -> Self {
         Self {
             date: format_in(at, &TimeZone::UTC, "%-d %B %Y, %H:%M:%S UTC"),
             ..Self::end(at, now)
@@ -38,7 +38,7 @@ impl Moment {
     }
 
     /// Formats a beginning. Rounds up, so that it is never announced too early.
-    pub(crate) fn beginning(at: UnixSeconds, now: UnixSeconds) -> Self {
+    pub fn beginning(at: UnixSeconds, now: UnixSeconds) -> Self {
         let rounded_up = |seconds: u64| seconds.div_ceil(MINUTE_S).saturating_mul(MINUTE_S);
         let wait = rounded_up(at.get().saturating_sub(now.get()));
         Self {

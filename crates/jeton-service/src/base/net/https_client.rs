@@ -12,7 +12,7 @@ use ureq::typestate::AgentScope;
 ///
 /// The client follows no redirect, because its target would receive a token or a secret. Every
 /// status is a response, not an error. The caller chooses the proxy and the trusted CAs.
-pub(crate) fn config(timeout: Duration) -> ConfigBuilder<AgentScope> {
+pub fn config(timeout: Duration) -> ConfigBuilder<AgentScope> {
     Agent::config_builder()
         .max_redirects(0)
         .max_redirects_will_error(false)

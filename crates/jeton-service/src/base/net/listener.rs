@@ -36,7 +36,7 @@ fn bind_dual_stack(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Returns `true` if IPv6 is switched on for this machine.
-pub(crate) fn has_ipv6() -> bool {
+pub fn has_ipv6() -> bool {
     TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_ok()
 }
 

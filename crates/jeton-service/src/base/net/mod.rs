@@ -1,12 +1,12 @@
 //! What the listeners share: the HTTP server, certificates, and the limits on connections and rates.
 
 pub(crate) mod connection_limit;
-pub(crate) mod http_server;
-pub(crate) mod https_client;
-pub(crate) mod listener;
+pub mod http_server;
+pub mod https_client;
+pub mod listener;
 pub(crate) mod rate_limit;
 pub mod tls;
-pub(crate) mod trusted_roots;
+pub mod trusted_roots;
 pub(crate) mod web_security;
 
 #[doc(hidden)]

@@ -93,7 +93,6 @@ struct Watched {
 
 /// Why a certificate or its key is rejected. Contains no part of the key.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum TlsError {
     /// A file cannot be read.
     #[error("cannot read {path}")]
@@ -214,7 +213,7 @@ impl ReloadingCertificate {
     }
 
     /// Returns what is wrong with the current certificate now.
-    pub(crate) fn fault(&self) -> Option<CertificateFault> {
+    pub fn fault(&self) -> Option<CertificateFault> {
         self.current.load().leaf.fault(self.clock.now())
     }
 
@@ -381,7 +380,7 @@ impl Leaf {
 
 impl CertificateFault {
     /// Returns `true` if clients refuse the certificate already.
-    pub(crate) const fn is_refused(self) -> bool {
+    pub const fn is_refused(self) -> bool {
         !matches!(self, Self::ExpiresSoon(_))
     }
 }
@@ -391,7 +390,7 @@ impl CertificateFault {
 /// # Errors
 ///
 /// Returns [`TlsError`] if the file contains no certificate.
-pub(crate) fn fault_of_file(
+pub fn fault_of_file(
     path: &Path,
     host: Option<&str>,
     now: UnixSeconds,
@@ -400,11 +399,7 @@ pub(crate) fn fault_of_file(
 }
 
 /// Does what [`fault_of_file`] does for the content of a file. Returns `None` if that is damaged.
-pub(crate) fn fault_of_pem(
-    pem: &[u8],
-    host: Option<&str>,
-    now: UnixSeconds,
-) -> Option<CertificateFault> {
+pub fn fault_of_pem(pem: &[u8], host: Option<&str>, now: UnixSeconds) -> Option<CertificateFault> {
     let leaf = Certificate::parse_pem(pem).next()?.ok()?;
     Leaf::parse(&leaf.der().into(), host).ok()?.fault(now)
 }
@@ -436,7 +431,7 @@ fn read_leaf(
 }
 
 /// Reads the certificates in a file, at least one. The file may have the key, too.
-pub(crate) fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+pub fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     // Root reads the ACME certificate in the service's directory, where a pipe could stall it.
     let bytes =
         input::regular_or_linked(path, input::KEY_MAX).map_err(|source| io_error(path, source))?;
@@ -463,7 +458,7 @@ fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
 }
 
 /// Returns the private key in `text`, which is from `path`.
-pub(crate) fn parse_key(path: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, TlsError> {
+pub fn parse_key(path: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, TlsError> {
     let none = || TlsError::NoKey { path: path.to_owned() };
     let text = encoding::decode_pem(text).map_err(|error| io_error(path, error.into()))?;
     PrivateKeyDer::from_pem_slice(text.as_bytes())

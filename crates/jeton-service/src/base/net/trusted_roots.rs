@@ -18,7 +18,7 @@ const ROOTS: [&str; 3] =
 
 /// Returns a configuration that trusts `more`, and the authorities that this machine trusts or those
 /// in the file that `SSL_CERT_FILE` names.
-pub(crate) fn with(more: &[CertificateDer<'_>]) -> TlsConfig {
+pub fn with(more: &[CertificateDer<'_>]) -> TlsConfig {
     only(&system_roots(), more)
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn remedy(error: &CertificateError, setting: &str) -> String {
 }
 
 /// Returns a configuration that trusts the certificates in `pem` and `more`, and no others.
-pub(crate) fn only(pem: &[u8], more: &[CertificateDer<'_>]) -> TlsConfig {
+pub fn only(pem: &[u8], more: &[CertificateDer<'_>]) -> TlsConfig {
     let certificates = parse_pem(pem).filter_map(|item| match item {
         Ok(PemItem::Certificate(certificate)) => Some(certificate),
         Ok(_) | Err(_) => None,

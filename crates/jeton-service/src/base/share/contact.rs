@@ -7,14 +7,14 @@ const PHONE_DIGITS_MIN: usize = 6;
 
 /// A line such as `help@example.com`, `https://help.example.com` or `IT desk, +49 30 123456`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Contact {
+pub struct Contact {
     text: String,
     link: Option<String>,
 }
 
 impl Contact {
     /// Takes a line. It leads to the first web or mail address in it, or is a telephone number.
-    pub(crate) fn new(line: &str) -> Self {
+    pub fn new(line: &str) -> Self {
         let text = line.strip_prefix("mailto:").or_else(|| line.strip_prefix("tel:"));
         let text = text.unwrap_or(line);
         let is_around = |c: char| "<>()[],;.".contains(c);
@@ -24,17 +24,17 @@ impl Contact {
     }
 
     /// Returns the line as it is shown.
-    pub(crate) fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         &self.text
     }
 
     /// Returns a link that begins with `https:`, `http:`, `mailto:` or `tel:`.
-    pub(crate) fn link(&self) -> Option<&str> {
+    pub fn link(&self) -> Option<&str> {
         self.link.as_deref()
     }
 
     /// Returns the mail address in it.
-    pub(crate) fn address(&self) -> Option<&str> {
+    pub fn address(&self) -> Option<&str> {
         self.link()?.strip_prefix("mailto:")
     }
 

@@ -11,7 +11,7 @@ use unic_langid::LanguageIdentifier;
 
 /// A language that jeton has texts in.
 #[derive(Clone, Copy)]
-pub(crate) struct Language(&'static Locale);
+pub struct Language(&'static Locale);
 
 /// The names and texts of a language.
 struct Locale {
@@ -64,14 +64,14 @@ static TRANSLATIONS: [Locale; 13] = [
 /// A text names none of the languages.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 #[error("expected one of {}", Language::all().map(Language::tag).collect::<Vec<_>>().join(", "))]
-pub(crate) struct UnknownLanguage;
+pub struct UnknownLanguage;
 
 impl Language {
     /// The language that the others are translated from.
     pub(crate) const ENGLISH: Self = Self(&ENGLISH);
 
     /// Returns all languages, English first.
-    pub(crate) fn all() -> impl Iterator<Item = Self> {
+    pub fn all() -> impl Iterator<Item = Self> {
         [Self::ENGLISH].into_iter().chain(TRANSLATIONS.iter().map(Self))
     }
 
@@ -87,7 +87,7 @@ impl Language {
     }
 
     /// Returns the direction of its script, as HTML names it: `ltr` or `rtl`.
-    pub(crate) fn direction(self) -> &'static str {
+    pub fn direction(self) -> &'static str {
         if self.tag() == "ar" { "rtl" } else { "ltr" }
     }
 

@@ -14,7 +14,7 @@ const LEN_MAX: usize = 256 << 10;
 
 /// An image in a format that browsers show.
 #[derive(Clone)]
-pub(crate) struct Logo {
+pub struct Logo {
     bytes: Arc<[u8]>,
     media_type: &'static str,
     data_url: Arc<str>,
@@ -35,7 +35,7 @@ impl Logo {
     }
 
     /// Returns the content of the file.
-    pub(crate) fn bytes(&self) -> &[u8] {
+    pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 

@@ -14,7 +14,7 @@ use super::language::Language;
 
 /// Markup that a template prints as it is.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Html(String);
+pub struct Html(String);
 
 impl Html {
     /// Returns `<NAME ATTRIBUTE="VALUE">TEXT</NAME>`, with values and text escaped.
@@ -50,7 +50,7 @@ fn escaped(text: &str) -> String {
 
 /// A message and its arguments.
 #[must_use]
-pub(crate) struct LocalizedText<'a> {
+pub struct LocalizedText<'a> {
     language: Language,
     id: &'a str,
     arguments: Vec<(&'static str, Filling)>,
@@ -67,12 +67,12 @@ enum Filling {
 
 impl Language {
     /// Returns the message `id`, to which arguments can be added.
-    pub(crate) const fn message(self, id: &str) -> LocalizedText<'_> {
+    pub const fn message(self, id: &str) -> LocalizedText<'_> {
         LocalizedText { language: self, id, arguments: Vec::new() }
     }
 
     /// Returns a message that has neither arguments nor markup.
-    pub(crate) fn text(self, id: &str) -> String {
+    pub fn text(self, id: &str) -> String {
         self.message(id).plain()
     }
 
@@ -88,7 +88,7 @@ impl Language {
     }
 
     /// Returns what a link is valid for, such as `3 imports or downloads`; `None` is unlimited.
-    pub(crate) fn uses(self, count: Option<u32>) -> String {
+    pub fn uses(self, count: Option<u32>) -> String {
         match count {
             Some(count) => self.message("uses").count("count", count.into()).plain(),
             None => self.text("any-uses"),
@@ -98,12 +98,12 @@ impl Language {
 
 impl LocalizedText<'_> {
     /// Adds a text from outside, such as a name.
-    pub(crate) fn with(self, name: &'static str, text: &str) -> Self {
+    pub fn with(self, name: &'static str, text: &str) -> Self {
         self.add(name, Filling::Foreign(text.to_owned()))
     }
 
     /// Adds a number, which selects a plural form.
-    pub(crate) fn count(self, name: &'static str, count: u64) -> Self {
+    pub fn count(self, name: &'static str, count: u64) -> Self {
         self.add(name, Filling::Count(count))
     }
 

@@ -22,8 +22,9 @@ mod tests;
 mod time;
 
 pub(crate) use contact::Contact;
-pub(crate) use language::Language;
+pub use language::Language;
 pub(crate) use message::Html;
 pub(crate) use offer::Languages;
-pub(crate) use sender::{Sender, ShareConfig, check_line};
+pub use sender::Sender;
+pub(crate) use sender::{ShareConfig, check_line};
 pub(crate) use time::LocalizedTime;

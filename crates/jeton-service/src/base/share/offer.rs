@@ -10,7 +10,7 @@ const FULL_WEIGHT: u16 = 1_000;
 
 /// The languages that are offered; all by default. The first is for everyone who reads none of them.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Languages(Vec<Language>);
+pub struct Languages(Vec<Language>);
 
 impl Default for Languages {
     fn default() -> Self {
@@ -20,12 +20,12 @@ impl Default for Languages {
 
 impl Languages {
     /// Offers `languages`. Returns `None` if there are none.
-    pub(crate) fn new(languages: Vec<Language>) -> Option<Self> {
+    pub fn new(languages: Vec<Language>) -> Option<Self> {
         (!languages.is_empty()).then_some(Self(languages))
     }
 
     /// Returns the language for a recipient whose own is unknown.
-    pub(crate) fn first(&self) -> Language {
+    pub fn first(&self) -> Language {
         self.0.first().copied().unwrap_or_default()
     }
 

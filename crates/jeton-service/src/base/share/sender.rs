@@ -11,26 +11,26 @@ use super::offer::Languages;
 
 /// The settings of `[share]`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct ShareConfig {
-    pub(crate) name: Option<String>,
-    pub(crate) contact: Option<Contact>,
-    pub(crate) logo: Option<PathBuf>,
-    pub(crate) languages: Languages,
+pub struct ShareConfig {
+    pub name: Option<String>,
+    pub contact: Option<Contact>,
+    pub logo: Option<PathBuf>,
+    pub languages: Languages,
 }
 
 /// Who sends the links. The default is anonymous, and offers all languages.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Sender {
+pub struct Sender {
     /// The name of the organization; without one, the host of the links stands for it.
-    pub(crate) name: Option<String>,
-    pub(crate) contact: Option<Contact>,
-    pub(crate) logo: Option<Logo>,
-    pub(crate) languages: Languages,
+    pub name: Option<String>,
+    pub contact: Option<Contact>,
+    pub logo: Option<Logo>,
+    pub languages: Languages,
 }
 
 impl ShareConfig {
     /// Reads the logo, and returns the sender.
-    pub(crate) fn open(&self) -> Result<Sender, Failure> {
+    pub fn open(&self) -> Result<Sender, Failure> {
         let logo = self.logo.as_deref().map(Logo::read).transpose()?;
         Ok(Sender { logo, ..self.without_logo() })
     }

@@ -11,17 +11,17 @@ const MINUTE_S: u64 = 60;
 
 /// A time on a page.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct LocalizedTime {
+pub struct LocalizedTime {
     /// A `<time>` with the date in UTC, to the minute.
-    pub(crate) date: Html,
+    pub date: Html,
     /// Such as `in 57 minutes` or `3 hours ago`.
-    pub(crate) relative: String,
+    pub relative: String,
 }
 
 impl Language {
     /// Formats a time in `zone`, rounded down to the minute: `1 December 2026, 13:00 CET`. One
     /// beyond the calendar is a number.
-    pub(crate) fn date(self, at: UnixSeconds, zone: &TimeZone) -> String {
+    pub fn date(self, at: UnixSeconds, zone: &TimeZone) -> String {
         let second = i64::try_from(at.get()).ok();
         let Some(timestamp) = second.and_then(|second| Timestamp::from_second(second).ok()) else {
             return at.to_string();
@@ -41,13 +41,13 @@ impl Language {
     }
 
     /// Formats an end, past or future. Rounds down, so that the time left is never overstated.
-    pub(crate) fn end(self, at: UnixSeconds, now: UnixSeconds) -> LocalizedTime {
+    pub fn end(self, at: UnixSeconds, now: UnixSeconds) -> LocalizedTime {
         let id = if at > now { "in-span" } else { "span-ago" };
         self.time(at, at, id, at.get().abs_diff(now.get()))
     }
 
     /// Formats a beginning. Rounds up, so that it is never announced too early.
-    pub(crate) fn beginning(self, at: UnixSeconds, now: UnixSeconds) -> LocalizedTime {
+    pub fn beginning(self, at: UnixSeconds, now: UnixSeconds) -> LocalizedTime {
         let rounded_up = |seconds: u64| seconds.div_ceil(MINUTE_S).saturating_mul(MINUTE_S);
         let wait = rounded_up(at.get().saturating_sub(now.get()));
         self.time(at, UnixSeconds::new(rounded_up(at.get())), "in-span", wait)

@@ -21,10 +21,10 @@ use std::path::PathBuf;
 pub use self::manager::Acme;
 pub use self::peers::{AcmePeers, PeerAnswers};
 pub use self::schedule::AcmeStatus;
-pub(crate) use self::server::check_settings;
+pub use self::server::check_settings;
 
 /// The default of `acme.directory`.
-pub(crate) const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
+pub const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 
 /// The ports on which an ACME server validates by TLS-ALPN-01 and by HTTP-01.
 pub(crate) const HTTPS_PORT: u16 = 443;

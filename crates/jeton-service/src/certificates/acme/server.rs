@@ -31,7 +31,7 @@ pub(super) struct AcmeServer<'a> {
 }
 
 /// Returns what is wrong with the files that the settings name.
-pub(crate) fn check_settings(settings: &AcmeSettings) -> Vec<String> {
+pub fn check_settings(settings: &AcmeSettings) -> Vec<String> {
     let errors = [network_client(settings).err(), external_account(settings).err()];
     errors.into_iter().flatten().map(|error| error.message).collect()
 }

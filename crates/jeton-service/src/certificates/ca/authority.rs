@@ -60,7 +60,7 @@ impl CertificateAuthority {
 
     /// Reads a CA that only certifies jeton's CA, and so need not sign CRLs. `passphrase` may ask
     /// the user: it is called only if the certificate is usable.
-    pub(crate) fn read_parent(
+    pub fn read_parent(
         certificate: &Path,
         key: &Path,
         passphrase: impl FnOnce() -> Result<Option<Zeroizing<String>>, CaError>,

@@ -106,12 +106,12 @@ impl CertificateChain {
     }
 
     /// Returns `true` if `request` is a certificate request for the key of this CA.
-    pub(crate) fn owns_request(&self, request: &[u8]) -> bool {
+    pub fn owns_request(&self, request: &[u8]) -> bool {
         let Ok(requested) = ClientPublicKey::from_request(request) else { return false };
         self.own.public_key().to_der().is_ok_and(|key| key == requested.der())
     }
 
-    pub(crate) const fn own(&self) -> &Certificate {
+    pub const fn own(&self) -> &Certificate {
         &self.own
     }
 
@@ -167,7 +167,7 @@ impl CertificateChain {
 }
 
 /// Reads a file of certificates in PEM.
-pub(crate) fn read_pem(path: &Path) -> Result<Zeroizing<String>, CaError> {
+pub fn read_pem(path: &Path) -> Result<Zeroizing<String>, CaError> {
     input::pem(path, input::KEY_MAX).map_err(|source| CaError::Io { path: path.to_owned(), source })
 }
 

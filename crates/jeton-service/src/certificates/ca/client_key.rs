@@ -9,6 +9,7 @@ use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1_SIGNING, ECDSA_P384_SHA384_ASN1_SIGNING, ECDSA_P521_SHA512_ASN1_SIGNING,
     EcdsaKeyPair, Ed25519KeyPair, KeyPair as _,
 };
+use jeton_core::x509::KeyCurve;
 use jeton_core::x509::{SignatureCheck, check_signature};
 use jeton_ledger::PublicKeyHash;
 use thiserror::Error;
@@ -19,18 +20,6 @@ use zeroize::Zeroizing;
 
 /// The most bytes of a certificate request: one for RSA with 8,192 bits has some 2,500 in DER.
 pub const REQUEST_LEN_MAX: usize = 8 * 1024;
-
-/// The curve of a client's key.
-#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(crate) enum KeyCurve {
-    /// Every client can use it.
-    #[default]
-    P256,
-    P384,
-    P521,
-    /// For a server that takes none of the others. Clients with mbed TLS cannot use it.
-    Ed25519,
-}
 
 /// A new private key of a client.
 pub struct ClientKey {
@@ -67,7 +56,7 @@ impl ClientKey {
     }
 
     /// Creates a key on `curve`. Fails if there is no randomness.
-    pub(crate) fn on(curve: KeyCurve) -> Result<Self, Unspecified> {
+    pub fn on(curve: KeyCurve) -> Result<Self, Unspecified> {
         let algorithm = match curve {
             KeyCurve::P256 => &ECDSA_P256_SHA256_ASN1_SIGNING,
             KeyCurve::P384 => &ECDSA_P384_SHA384_ASN1_SIGNING,

@@ -24,7 +24,7 @@ use super::{CaError, CertificateAuthority, CertificateChain, RequestError};
 const BACKDATED: u64 = 60 * 60;
 
 /// The most bytes of a name that certificates allow (RFC 5280, appendix A.1: `ub-common-name`).
-pub(crate) const NAME_LEN_MAX: usize = 64;
+pub const NAME_LEN_MAX: usize = 64;
 
 /// What a new CA is called.
 #[derive(Clone, Copy, Debug)]

@@ -43,9 +43,9 @@ pub(crate) enum Shortfall {
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct CrlChoice {
     /// The one CRL that the file gets; `None` if there is none to write.
-    pub(crate) write: Option<CrlSource>,
+    pub write: Option<CrlSource>,
     /// The CRLs that the writer's own copy gets, before the file is written.
-    pub(crate) keep: Vec<CrlSource>,
+    pub keep: Vec<CrlSource>,
     /// The CRLs that an issuer has to see before it can sign one that settles everything.
     pub(crate) to_adopt: Vec<CrlSource>,
     /// `None` if a server that reads the chosen CRL refuses all that any of the CRLs names.

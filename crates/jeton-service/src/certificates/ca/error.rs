@@ -10,7 +10,6 @@ use x509_cert::{builder, der};
 
 /// Why a CA cannot be used, or cannot issue a certificate.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum CaError {
     /// A file cannot be read or written.
     #[error("cannot use {path}")]

@@ -10,6 +10,7 @@
 //! crl_file     the file of revoked certificates that a VPN server reads
 //! revocation_list   the date, serial numbers and expiries in a CRL of this CA
 //! pki_crl      the CRL of an installer's PKI
+//! hints        what to do about each error
 //! signer       private keys of CAs, RSA, ECDSA or Ed25519
 //! client_key   the key of a client: made here, or in a certificate request of the client
 //! ```
@@ -25,21 +26,19 @@ mod creation;
 pub(crate) mod crl_choice;
 pub(crate) mod crl_file;
 mod error;
-pub(crate) mod params;
+mod hints;
 mod pki_crl;
 mod revocation_list;
-pub(crate) mod self_signed;
+pub mod self_signed;
 mod signer;
 
 pub use authority::CertificateAuthority;
 pub use chain::CertificateChain;
-pub(crate) use chain::read_pem;
-pub(crate) use client_key::KeyCurve;
+pub use chain::read_pem;
 pub use client_key::{ClientKey, ClientPublicKey, REQUEST_LEN_MAX, RequestError};
-pub(crate) use creation::NAME_LEN_MAX;
+pub use creation::NAME_LEN_MAX;
 pub use creation::{
     AuthorityName, NewAuthority, certificate_request, renew, request_renewal, sign_request,
 };
 pub use error::CaError;
 pub use revocation_list::RevocationList;
-pub(crate) use revocation_list::is_jeton_crl;

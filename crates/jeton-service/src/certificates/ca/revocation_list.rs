@@ -10,17 +10,11 @@
 use std::collections::BTreeMap;
 
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::{Certificate, Crl, SignatureCheck};
+use jeton_core::x509::{Certificate, Crl, EXPIRIES, SignatureCheck};
 use jeton_ledger::DownloadSerial;
-use x509_cert::der::asn1::{ObjectIdentifier, OctetString};
+use x509_cert::der::asn1::OctetString;
 use x509_cert::der::{self, Decode as _, Encode as _};
 use x509_cert::ext::Extension;
-
-/// The extension. It is a random UUID in the arc that Microsoft keeps for such identifiers. The arc
-/// 2.25 would need a number of 128 bits, which many parsers reject.
-const EXPIRIES: ObjectIdentifier = ObjectIdentifier::new_unwrap(
-    "1.2.840.113556.1.8000.2554.23280.1958.60067.18185.38809.8874929.464026",
-);
 
 /// The date and the serial numbers of a CRL.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -60,12 +54,6 @@ impl RevocationList {
         let valid = self.serials.iter().filter(move |(_, end)| end.is_none_or(|end| now < end));
         valid.map(|(serial, _)| *serial)
     }
-}
-
-/// Returns `true` if a CA of jeton has made `crl`. For jeton 0.1.0, only the name shows that.
-pub(crate) fn is_jeton_crl(crl: &Crl) -> bool {
-    crl.extension(EXPIRIES).is_some()
-        || crl.issuer_common_name().is_some_and(|name| name.starts_with("jeton CA"))
 }
 
 /// Returns the CRLs in `text` that the key of `ca` has signed.

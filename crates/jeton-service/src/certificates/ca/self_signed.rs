@@ -15,10 +15,7 @@ const BACKDATED: u64 = 60 * 60;
 
 /// Returns a certificate for `host`, or for `localhost` and both loopback addresses if `host` is
 /// one of them, and its private key; both PEM.
-pub(crate) fn create(
-    host: &str,
-    now: UnixSeconds,
-) -> Result<(String, Zeroizing<String>), rcgen::Error> {
+pub fn create(host: &str, now: UnixSeconds) -> Result<(String, Zeroizing<String>), rcgen::Error> {
     let valid = now.minus(BACKDATED)..now.plus(LIFETIME);
     let mut params = certificate_params("jeton, self-signed", IsCa::ExplicitNoCa, valid);
     params.subject_alt_names = names(host)?;

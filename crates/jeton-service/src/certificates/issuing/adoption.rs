@@ -16,7 +16,7 @@ const ADOPTED_AT_ONCE: usize = 100;
 
 /// Returns the changes after which `state` has all serial numbers of `crl` that are unexpired at
 /// `now`. A certificate whose expiry the CRL lacks is taken to last until `ca_expiry`.
-pub(crate) fn adoption_of_list(
+pub fn adoption_of_list(
     state: &State,
     crl: &RevocationList,
     now: UnixSeconds,
@@ -62,7 +62,7 @@ pub(crate) fn adoption_of_list(
 }
 
 /// Returns the changes after which `known` includes `rules`.
-pub(crate) fn adoption_of_rules(known: &DownloadRules, rules: &DownloadRules) -> Vec<AccessChange> {
+pub fn adoption_of_rules(known: &DownloadRules, rules: &DownloadRules) -> Vec<AccessChange> {
     // The ledger forgets the rule of `jeton doctor`.
     let is_doctors = |rule: &_| matches!(rule, DownloadRule::User { user, .. } if user.is_doctor());
     let lost = rules.iter().filter(|rule| !known.has(rule) && !is_doctors(rule));

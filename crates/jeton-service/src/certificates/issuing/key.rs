@@ -1,4 +1,7 @@
 //! The key of a download, while its client may repeat the request.
+//!
+//! A client's own public key identifies its request. A client that repeats the request gets the
+//! same certificate, and needs no second address.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};

@@ -43,12 +43,12 @@ use crate::certificates::ca::{CaError, ClientKey, ClientPublicKey};
 use crate::redeem::cache::digest::{DigestCache, KeyDigest};
 
 pub use adoption::adopt_rules;
-pub(crate) use adoption::{adoption_of_list, adoption_of_rules};
+pub use adoption::{adoption_of_list, adoption_of_rules};
 pub use error::IssuingError;
 pub use issuer::Issuer;
 pub use key::IssuedKey;
 pub use peers::{IssuerNeeds, IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
-pub(crate) use probe::ProbeCertificate;
+pub use probe::ProbeCertificate;
 
 /// How long a delivered key is kept: longer than a client may repeat its request.
 const KEPT: Duration = Duration::from_secs(RequestId::REPEATABLE + 30);

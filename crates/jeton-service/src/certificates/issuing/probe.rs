@@ -12,16 +12,16 @@ use super::issuer::Issuer;
 use crate::certificates::ca::ClientKey;
 
 /// The certificate of a probe, with its private key.
-pub(crate) struct ProbeCertificate {
-    pub(crate) serial: DownloadSerial,
-    pub(crate) not_after: UnixSeconds,
+pub struct ProbeCertificate {
+    pub serial: DownloadSerial,
+    pub not_after: UnixSeconds,
     certificate: String,
     key: Zeroizing<String>,
 }
 
 impl ProbeCertificate {
     /// Has `issuer` sign a certificate for `name` that is valid throughout `time`.
-    pub(crate) fn sign(
+    pub fn sign(
         issuer: &Issuer,
         name: &str,
         curve: KeyCurve,
@@ -38,7 +38,7 @@ impl ProbeCertificate {
         Ok(Self { serial, not_after, certificate, key: key.into_pem() })
     }
 
-    pub(crate) fn as_issued(&self) -> IssuedCertificate<'_> {
+    pub fn as_issued(&self) -> IssuedCertificate<'_> {
         IssuedCertificate { certificate: &self.certificate, key: Some(&self.key) }
     }
 }

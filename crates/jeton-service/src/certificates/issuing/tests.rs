@@ -85,7 +85,7 @@ fn world() -> World {
         Redeemer::new(keys, Box::new(profiles), ledger.clone(), sizes)
     };
     let issuer = Arc::new(node());
-    issuer.issuing().replace_issuer(Some(authority));
+    issuer.issuing.replace_issuer(Some(authority));
     let second = Arc::new(node().with_peers(Arc::new(Other(Arc::clone(&issuer)))));
     World { dir, ledger, clock, nodes: vec![issuer, second] }
 }
@@ -171,15 +171,15 @@ async fn only_a_granted_request_keeps_its_key() {
     let (node, text) = (&world.nodes[0], token(1, 1));
     for (id, is_granted) in [(request(1), true), (request(2), false)] {
         assert_eq!(redeem(node, &text, id).await.is_ok(), is_granted);
-        let digest = KeyDigest::from_key((id, node.verify(&text).unwrap().id()));
-        assert_eq!(node.issuing().keys.get(digest).is_some(), is_granted);
+        let digest = KeyDigest::from_key((id, node.keys.verify(&text).unwrap().id()));
+        assert_eq!(node.issuing.keys.get(digest).is_some(), is_granted);
     }
 }
 
 #[actix_web::test]
 async fn without_an_issuer_nothing_is_spent() {
     let world = world();
-    world.nodes[0].issuing().replace_issuer(None);
+    world.nodes[0].issuing.replace_issuer(None);
     let own = ClientKey::generate().unwrap();
     for node in &world.nodes {
         for public_key in [None, Some(own.public())] {
@@ -299,8 +299,8 @@ async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
     let world = world();
     for (seconds, is_ready) in [(60, false), (0, true)] {
         *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(seconds);
-        let authority = world.nodes[0].issuing().own_issuer(None).unwrap().authority.id();
-        let ready = world.nodes[1].issuing().ready(key().verifying_key().id(), authority).await;
+        let authority = world.nodes[0].issuing.own_issuer(None).unwrap().authority.id();
+        let ready = world.nodes[1].issuing.ready(key().verifying_key().id(), authority).await;
         assert_eq!(ready.is_ok(), is_ready, "{seconds} s");
     }
 }
@@ -310,11 +310,11 @@ async fn the_list_of_revoked_certificates_has_what_is_ended() {
     let world = world();
     let token = token(1, 2);
     assert!(redeem(&world.nodes[0], &token, request(1)).await.is_ok());
-    let before = world.nodes[1].issuing().crl().await.unwrap();
-    assert_eq!(world.nodes[1].issuing().crl().await.unwrap(), before);
+    let before = world.nodes[1].issuing.crl().await.unwrap();
+    assert_eq!(world.nodes[1].issuing.crl().await.unwrap(), before);
     let rule = DownloadRule::Token(Nonce([1; 16]));
     world.ledger.end_downloads(rule).await.unwrap();
-    let after = world.nodes[1].issuing().crl().await.unwrap();
+    let after = world.nodes[1].issuing.crl().await.unwrap();
     assert!(after.len() > before.len());
 }
 
@@ -324,11 +324,11 @@ async fn a_download_that_is_ended_in_advance_gets_no_certificate() {
     let [issuer, second] = &world.nodes[..] else { panic!() };
     let rule = DownloadRule::Download { token: Nonce([1; 16]), number: 1 };
     world.ledger.end_downloads(rule).await.unwrap();
-    issuer.issuing().crl().await.unwrap();
+    issuer.issuing.crl().await.unwrap();
     let refusal = redeem(issuer, &token(1, 2), request(1)).await.unwrap_err();
     assert!(matches!(refusal, Refusal::NotIssued(IssuingError::NotAllowed)), "{refusal}");
     assert_eq!(
-        crate::certificates::ca::RevocationList::from_pem(&second.issuing().crl().await.unwrap())
+        crate::certificates::ca::RevocationList::from_pem(&second.issuing.crl().await.unwrap())
             .unwrap()
             .serials
             .len(),
@@ -341,7 +341,7 @@ async fn spends_no_use_while_the_issuer_does_not_trust_the_key_of_the_link() {
     let world = world();
     let other = *SigningKey::from_seed(&[2; 32]).verifying_key();
     let other = TrustedKey { purpose: KeyPurpose::Profile, key: other };
-    world.nodes[0].replace_keys(Keyring::new([("other".into(), other)]).unwrap());
+    world.nodes[0].keys.replace(Keyring::new([("other".into(), other)]).unwrap());
     let refusal = redeem(&world.nodes[1], &token(1, 1), request(1)).await.unwrap_err();
     assert!(matches!(refusal, Refusal::NoIssuer(_)), "{refusal}");
     assert_eq!(issued(&world), []);
@@ -362,7 +362,7 @@ fn reads_the_questions_of_older_nodes() {
 #[actix_web::test]
 async fn spends_no_use_while_the_issuer_has_another_authority_than_the_profile() {
     let (world, elsewhere) = (world(), tempfile::tempdir().unwrap());
-    world.nodes[0].issuing().replace_issuer(Some(new_issuer(elsewhere.path())));
+    world.nodes[0].issuing.replace_issuer(Some(new_issuer(elsewhere.path())));
     for node in &world.nodes {
         let refusal = redeem(node, &token(1, 1), request(1)).await.unwrap_err();
         let Refusal::NoIssuer(why) = refusal else { panic!("{refusal}") };
@@ -385,9 +385,9 @@ async fn spends_no_use_between_a_new_authority_and_the_reload() {
 async fn lists_around_a_revocation(world: &World) -> [Arc<str>; 2] {
     let node = &world.nodes[0];
     assert!(redeem(node, &token(1, 2), request(1)).await.is_ok());
-    let before = node.issuing().crl().await.unwrap();
+    let before = node.issuing.crl().await.unwrap();
     world.ledger.end_downloads(DownloadRule::Token(Nonce([1; 16]))).await.unwrap();
-    [before, node.issuing().crl().await.unwrap()]
+    [before, node.issuing.crl().await.unwrap()]
 }
 
 #[actix_web::test]
@@ -402,7 +402,7 @@ async fn a_new_list_has_a_later_date_although_the_time_stands_still() {
 #[actix_web::test]
 async fn a_new_authority_signs_the_next_list() {
     let world = world();
-    let issuing = world.nodes[0].issuing();
+    let issuing = &world.nodes[0].issuing;
     let old = issuing.crl().await.unwrap();
     issuing.replace_issuer(Some(new_issuer(world.dir.path())));
     let authority = CertificateChain::read(&world.dir.path().join("ca.crt")).unwrap();
@@ -430,14 +430,14 @@ async fn a_list_of_revoked_certificates_is_as_new_as_the_node_that_returns_it() 
     let world = world();
     let [issuer, second] = &world.nodes[..] else { panic!() };
     assert!(redeem(issuer, &token(1, 2), request(1)).await.is_ok());
-    let old = issuer.issuing().crl().await.unwrap();
+    let old = issuer.issuing.crl().await.unwrap();
     world.ledger.end_downloads(DownloadRule::Token(Nonce([1; 16]))).await.unwrap();
     let peers = Lagging(Arc::clone(issuer), Mutex::new(Some(old)));
     let issuing = Issuing::new(world.ledger.clone(), Arc::new(peers));
-    assert_eq!(issuing.crl().await.unwrap(), issuer.issuing().crl().await.unwrap());
+    assert_eq!(issuing.crl().await.unwrap(), issuer.issuing.crl().await.unwrap());
 
     *world.ledger.cut_off.lock().unwrap() = Duration::from_secs(60);
     for node in [issuer, second] {
-        assert!(matches!(node.issuing().crl().await, Err(IssuingError::Stale)));
+        assert!(matches!(node.issuing.crl().await, Err(IssuingError::Stale)));
     }
 }

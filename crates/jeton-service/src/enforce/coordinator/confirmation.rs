@@ -119,7 +119,7 @@ impl Coordinator {
         state: &'a State,
     ) -> BTreeMap<ServerName, Option<&'a ServerReport>> {
         let mut servers = BTreeMap::new();
-        if !self.redeemer.has_download_keys() {
+        if !self.profiles.has_download_keys() {
             return servers;
         }
 
@@ -153,7 +153,7 @@ impl Coordinator {
         report: Option<&ServerReport>,
         range: RevokedRange,
     ) -> ServerInfo {
-        let mut info = judge(name.to_string(), report, range, self.redeemer.now());
+        let mut info = judge(name.to_string(), report, range, self.ledger.now());
         info.label = self.label(name).to_owned();
         if state.version() < StateVersion::ACCESS_CHANGES {
             info.cause =

@@ -42,7 +42,7 @@ impl Coordinator {
         let mut crl = None;
         let mut crl_error = None;
         if revoked_by == RevokedBy::Certificate {
-            match self.redeemer.issuing().crl().await {
+            match self.issuing.crl().await {
                 Ok(pem) => crl = Some(pem),
                 Err(error) => crl_error = Some(error_chain(&error)),
             }
@@ -79,8 +79,8 @@ impl Coordinator {
         match scope {
             StateScope::Crl => RevokedBy::Certificate,
             StateScope::Rules => RevokedBy::TlsKey,
-            StateScope::Server if self.redeemer.serves_any_user() => RevokedBy::Certificate,
-            StateScope::Server if self.redeemer.has_download_keys() => RevokedBy::TlsKey,
+            StateScope::Server if self.profiles.serves_any_user() => RevokedBy::Certificate,
+            StateScope::Server if self.profiles.has_download_keys() => RevokedBy::TlsKey,
             StateScope::Server => RevokedBy::Nothing,
         }
     }
@@ -101,7 +101,7 @@ impl Coordinator {
 
         if !request.crls.is_empty() {
             let crls = request.crls.concat();
-            let adopted = self.redeemer.issuing().take_back(&crls, request.now).await;
+            let adopted = self.issuing.take_back(&crls, request.now).await;
             adopted.map_err(EnforcementError::Issuing)?;
         }
         Ok(())

@@ -64,7 +64,7 @@ impl Coordinator {
 
         let secret = Zeroizing::new(hex::lower(secret));
         let credential = Zeroizing::new(format!("{CREDENTIAL_PREFIX}{name}:{}", *secret));
-        let stored = MachineCredential::new(&credential, self.redeemer.now());
+        let stored = MachineCredential::new(&credential, self.ledger.now());
         Ok((credential, server, stored))
     }
 

@@ -31,7 +31,7 @@ impl Coordinator {
     pub(super) fn control_profile(&self) -> Result<ProbeProfiles, String> {
         let base = self.base_profile()?;
         // With a date in the future, no revocation by `jeton doctor` covers the TLS key.
-        let key_date = self.redeemer.now().plus(UserName::DOCTOR_LIFETIME);
+        let key_date = self.ledger.now().plus(UserName::DOCTOR_LIFETIME);
         let certificate = self.probe_certificate(&base)?;
         Ok(ProbeProfiles {
             control: base.render(certificate.as_ref(), key_date),
@@ -50,7 +50,7 @@ impl Coordinator {
         let base = self.base_profile()?;
         let certificate = self.probe_certificate(&base)?;
         let revoked_until = self.ledger.download_rules().doctor_until();
-        let key_date = key_date(revoked_until, follows_revocation, self.redeemer.now());
+        let key_date = key_date(revoked_until, follows_revocation, self.ledger.now());
 
         let revocation = AccessChange::RevokeProbe {
             certificate: certificate.as_ref().map(|signed| (signed.serial, signed.not_after)),
@@ -68,15 +68,15 @@ impl Coordinator {
             return Err("jeton makes no test device while its clock is in doubt".to_owned());
         }
 
-        let users = if self.redeemer.serves_any_user() {
+        let users = if self.profiles.serves_any_user() {
             vec![UserName::doctor()]
         } else {
-            self.redeemer.users().unwrap_or_default()
+            self.profiles.users().unwrap_or_default()
         };
         for user in users.iter().take(USERS_MAX) {
             for kind in [ProfileKind::UserLocked, ProfileKind::Autologin, ProfileKind::ServerLocked]
             {
-                if let Ok(profile) = self.redeemer.load_profile(user, kind)
+                if let Ok(profile) = self.profiles.load(user, kind)
                     && profile.has_download_keys()
                 {
                     return Ok(BaseProfile { profile, kind });
@@ -88,7 +88,7 @@ impl Coordinator {
 
     fn probe_certificate(&self, base: &BaseProfile) -> Result<Option<ProbeCertificate>, String> {
         let Some(ca) = base.profile.authority() else { return Ok(None) };
-        match self.redeemer.issuing().probe_certificate(ca) {
+        match self.issuing.probe_certificate(ca) {
             Ok(certificate) => Ok(Some(certificate)),
             Err(IssuingError::NoIssuer) => {
                 Err("the jeton service to which the server reports has no `profiles.ca_key`"

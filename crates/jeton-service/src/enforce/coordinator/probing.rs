@@ -63,7 +63,7 @@ impl Coordinator {
         let is_allowed = self.allows_probes.load(Ordering::Relaxed);
         records.obstacle =
             if is_allowed { query.obstacle } else { Some(ProbeObstacle::SwitchedOff) };
-        if records.servers.is_empty() || !self.redeemer.has_download_keys() {
+        if records.servers.is_empty() || !self.profiles.has_download_keys() {
             return Ok(Vec::new());
         }
 

@@ -51,7 +51,7 @@ impl Coordinator {
         probed.address = machine.map(|(_, address)| address);
         probed.facts.clone_from(&report.facts);
         probed.facts.probe = Some(probed.status(obstacle, &state));
-        self.write_report(server, report.position, self.redeemer.now(), &probed.facts).await?;
+        self.write_report(server, report.position, self.ledger.now(), &probed.facts).await?;
 
         // jeton 0.2.0 sends no identity, and understands no answer.
         if report.facts.identity.is_none() {

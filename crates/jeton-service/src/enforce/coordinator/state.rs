@@ -11,7 +11,8 @@ use rustix::process::geteuid;
 
 use super::probe_records::ProbeRecords;
 use crate::base::api::enforcement::{EnforcementReport, ServerFacts};
-use crate::redeem::Redeemer;
+use crate::certificates::issuing::Issuing;
+use crate::redeem::ProfileStore;
 
 /// How long a node leaves a server to `jeton enforce` after the last report of that process.
 const TAKEOVER_AFTER: Duration = Duration::from_secs(25);
@@ -22,7 +23,8 @@ const STARTUP_GRACE: Duration = Duration::from_secs(5);
 /// Serves the enforcement loops of the node and of `jeton enforce`, and collects their reports.
 #[derive(Debug)]
 pub(crate) struct Coordinator {
-    pub(super) redeemer: Arc<Redeemer>,
+    pub(super) profiles: Arc<ProfileStore>,
+    pub(super) issuing: Arc<Issuing>,
     pub(super) ledger: Arc<dyn Ledger>,
     pub(super) cluster: Arc<dyn Membership>,
     /// The configured servers by name, each with the time of the last report of `jeton enforce`.
@@ -50,12 +52,14 @@ pub(super) struct GateFile {
 
 impl Coordinator {
     pub(crate) fn new(
-        redeemer: Arc<Redeemer>,
+        profiles: Arc<ProfileStore>,
+        issuing: Arc<Issuing>,
         ledger: Arc<dyn Ledger>,
         cluster: Arc<dyn Membership>,
     ) -> Self {
         Self {
-            redeemer,
+            profiles,
+            issuing,
             ledger,
             cluster,
             servers: Mutex::default(),
@@ -103,7 +107,7 @@ impl Coordinator {
     /// Returns the position that servers have to confirm for all revocations so far. Returns `None`
     /// if no server can tell one device from another.
     pub(crate) fn revoked_position(&self) -> Option<RevocationPosition> {
-        self.redeemer.has_download_keys().then(|| self.ledger.copy().state.access().position())
+        self.profiles.has_download_keys().then(|| self.ledger.copy().state.access().position())
     }
 
     /// Returns the lowest position that the next revocation can get.

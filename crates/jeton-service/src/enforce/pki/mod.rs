@@ -23,6 +23,6 @@ mod revoker;
 mod service;
 mod tunnels;
 
-pub(crate) use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, can_revoke_in};
-pub(crate) use service::PkiService;
-pub(crate) use tunnels::disconnect_users;
+pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, can_revoke_in};
+pub use service::PkiService;
+pub use tunnels::disconnect_users;

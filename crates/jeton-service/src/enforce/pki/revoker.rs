@@ -34,7 +34,7 @@ type AskPassphrase<'a> = &'a dyn Fn(&Path) -> Result<Option<Zeroizing<String>>, 
 
 /// Who wants the revocations.
 #[derive(Clone, Copy)]
-pub(crate) enum Authorization<'a> {
+pub enum Authorization<'a> {
     /// Only the service, so the daily limit applies.
     Service,
     /// An administrator who runs a command on this machine.
@@ -43,9 +43,9 @@ pub(crate) enum Authorization<'a> {
 
 /// A certificate to revoke. The index must list it under this user's name.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct PkiTarget {
-    pub(crate) serial: PkiSerial,
-    pub(crate) user: UserName,
+pub struct PkiTarget {
+    pub serial: PkiSerial,
+    pub user: UserName,
 }
 
 impl From<PkiDevice> for PkiTarget {
@@ -56,9 +56,9 @@ impl From<PkiDevice> for PkiTarget {
 
 /// What was done. A certificate that needed nothing is in neither list.
 #[derive(Debug, Default)]
-pub(crate) struct PkiOutcome {
-    pub(crate) revoked: Vec<PkiTarget>,
-    pub(crate) obstacles: Vec<PkiObstacle>,
+pub struct PkiOutcome {
+    pub revoked: Vec<PkiTarget>,
+    pub obstacles: Vec<PkiObstacle>,
 }
 
 impl PkiOutcome {
@@ -75,13 +75,13 @@ impl PkiOutcome {
 }
 
 /// The PKIs of this machine. No other jeton process changes them while this value lives.
-pub(crate) struct PkiRevoker {
+pub struct PkiRevoker {
     servers: Vec<VpnServer>,
     pkis: Vec<(PathBuf, Result<PkiRecords, Failure>)>,
 }
 
 /// Returns `true` if `jeton enforce` can revoke in `pki` without help.
-pub(crate) fn can_revoke_in(pki: &Path, now: UnixSeconds) -> bool {
+pub fn can_revoke_in(pki: &Path, now: UnixSeconds) -> bool {
     check_owner(pki).is_ok()
         && read_index(pki).is_ok()
         && open_authority(pki, Authorization::Service, now).is_ok()
@@ -89,7 +89,7 @@ pub(crate) fn can_revoke_in(pki: &Path, now: UnixSeconds) -> bool {
 
 impl PkiRevoker {
     /// Locks the PKIs in `dirs`, for the servers with the configuration `server_files`.
-    pub(crate) fn lock(dirs: &[PathBuf], server_files: &[PathBuf]) -> Self {
+    pub fn lock(dirs: &[PathBuf], server_files: &[PathBuf]) -> Self {
         // A second lock on the same directory would wait forever.
         let dirs: BTreeSet<_> = dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
         let mut pkis = Vec::new();
@@ -103,7 +103,7 @@ impl PkiRevoker {
     }
 
     /// Returns the `targets` that an index lists as valid.
-    pub(crate) fn still_valid(&self, targets: &[PkiTarget]) -> Vec<PkiTarget> {
+    pub fn still_valid(&self, targets: &[PkiTarget]) -> Vec<PkiTarget> {
         let indexes: Vec<_> =
             self.pkis.iter().filter_map(|(dir, _)| read_index(dir).ok()).collect();
         let is_valid = |target: &&PkiTarget| {
@@ -113,7 +113,7 @@ impl PkiRevoker {
     }
 
     /// Revokes the `targets` in their order, and gives the new CRL to the servers.
-    pub(crate) fn revoke(
+    pub fn revoke(
         &self,
         targets: &[PkiTarget],
         by: Authorization<'_>,

@@ -22,18 +22,18 @@ const RECHECK_EVERY: Duration = Duration::from_secs(60);
 const RETRY_EVERY: Duration = Duration::from_secs(5);
 
 /// What the thread works with. The paths come from root's configuration, never from the node.
-pub(crate) struct PkiService<'a> {
-    pub(crate) server_files: &'a [PathBuf],
-    pub(crate) management: &'a ManagementSettings,
-    pub(crate) find_pkis: &'a dyn Fn() -> Vec<PathBuf>,
-    pub(crate) ask_node: &'a dyn Fn(&PkiQuery) -> Result<Option<PkiRequests>, Failure>,
+pub struct PkiService<'a> {
+    pub server_files: &'a [PathBuf],
+    pub management: &'a ManagementSettings,
+    pub find_pkis: &'a dyn Fn() -> Vec<PathBuf>,
+    pub ask_node: &'a dyn Fn(&PkiQuery) -> Result<Option<PkiRequests>, Failure>,
     /// Gets each outcome, with the obstacles only if they have changed.
-    pub(crate) observe: &'a dyn Fn(&PkiOutcome),
+    pub observe: &'a dyn Fn(&PkiOutcome),
 }
 
 impl PkiService<'_> {
     /// Follows the requests of the node until `stop` is canceled.
-    pub(crate) fn run(&self, stop: &CancellationToken) {
+    pub fn run(&self, stop: &CancellationToken) {
         let mut has = None;
         let mut obstacles: Vec<PkiObstacle> = Vec::new();
         let mut checked_at = Instant::now();

@@ -17,7 +17,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Disconnects the clients with the names of `users`. Returns the servers at which that failed.
-pub(crate) fn disconnect_users(
+pub fn disconnect_users(
     server_files: &[PathBuf],
     management: &ManagementSettings,
     users: &BTreeSet<UserName>,

@@ -49,7 +49,7 @@ async fn desired_state(
 ) -> Result<Json<Option<DesiredState>>, AdminError> {
     admit(&request, &listener)?;
     let query = read(payload, REQUEST_LEN_MAX).await?;
-    Ok(Json(listener.coordinator.desired_state(&query, StateScope::Server).await?))
+    Ok(Json(listener.service.coordinator.desired_state(&query, StateScope::Server).await?))
 }
 
 /// Only root beside the node revokes in the PKI.
@@ -62,11 +62,15 @@ async fn pki_requests(
         return Err(EnforcementError::Credential.into());
     }
     // A node that is cut off may not know that a request was withdrawn.
-    if listener.ledger.status().staleness.is_stale() {
+    if listener.service.ledger.status().staleness.is_stale() {
         return Err(EnforcementError::Issuing(IssuingError::Stale).into());
     }
     let query = read(payload, input::LIST_MAX).await?;
-    Ok(Json(listener.access_sources.answer(query, &listener.ledger.copy().state, listener.now())))
+    Ok(Json(listener.service.access_sources.answer(
+        query,
+        &listener.service.ledger.copy().state,
+        listener.service.now(),
+    )))
 }
 
 async fn adopt(
@@ -76,7 +80,7 @@ async fn adopt(
 ) -> Result<Json<()>, AdminError> {
     let machine = admit(&request, &listener)?;
     let adoption = read(payload, input::LIST_MAX).await?;
-    listener.coordinator.adopt(machine.as_ref(), &adoption).await?;
+    listener.service.coordinator.adopt(machine.as_ref(), &adoption).await?;
     Ok(Json(()))
 }
 
@@ -88,10 +92,10 @@ async fn report(
     let machine = admit(&request, &listener)?;
     let report: EnforcementReport = read(payload, REQUEST_LEN_MAX).await?;
     if machine.is_none() {
-        listener.coordinator.note_external_enforcer(&report.server);
+        listener.service.coordinator.note_external_enforcer(&report.server);
     }
     let sender = machine.as_ref().map(|machine| (machine, client_address(&request)));
-    Ok(Json(listener.coordinator.store_report(sender, &report).await?))
+    Ok(Json(listener.service.coordinator.store_report(sender, &report).await?))
 }
 
 async fn probe_jobs(
@@ -101,7 +105,7 @@ async fn probe_jobs(
 ) -> Result<Json<Vec<ProbeJob>>, AdminError> {
     admit_this_machine(&request, &listener)?;
     let query = read(payload, REQUEST_LEN_MAX).await?;
-    Ok(Json(listener.coordinator.probe_jobs(ProberKind::External, query).await?))
+    Ok(Json(listener.service.coordinator.probe_jobs(ProberKind::External, query).await?))
 }
 
 async fn finish_probe(
@@ -111,7 +115,7 @@ async fn finish_probe(
 ) -> Result<Json<()>, AdminError> {
     admit_this_machine(&request, &listener)?;
     let result = read(payload, REQUEST_LEN_MAX).await?;
-    Ok(Json(listener.coordinator.finish_probe(result).await?))
+    Ok(Json(listener.service.coordinator.finish_probe(result).await?))
 }
 
 async fn knows_other_machines(
@@ -121,7 +125,7 @@ async fn knows_other_machines(
 ) -> Result<Json<bool>, AdminError> {
     admit_this_machine(&request, &listener)?;
     read::<()>(payload, REQUEST_LEN_MAX).await?;
-    Ok(Json(listener.coordinator.knows_other_machines()))
+    Ok(Json(listener.service.coordinator.knows_other_machines()))
 }
 
 /// Rejects the credentials of other machines, too.
@@ -142,7 +146,7 @@ async fn connections(
     if let Some(machine) = machine {
         report.server = format!("{machine}/{}", report.server);
     }
-    Ok(Json(listener.people_sources.connections.store(report, listener.now())))
+    Ok(Json(listener.service.people_sources.connections.store(report, listener.service.now())))
 }
 
 /// Returns the machine that sent a request; `None` for this one.
@@ -156,8 +160,11 @@ fn admit(
     if credential == LOCAL_CREDENTIAL && request.app_data::<AtSocket>().is_some() {
         return Ok(None);
     }
-    let machine =
-        listener.coordinator.authenticate(credential).ok_or(EnforcementError::Credential)?;
+    let machine = listener
+        .service
+        .coordinator
+        .authenticate(credential)
+        .ok_or(EnforcementError::Credential)?;
     http_server::exempt_connection(request);
     Ok(Some(machine))
 }

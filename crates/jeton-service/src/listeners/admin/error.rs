@@ -16,6 +16,7 @@ use crate::mint::MintError;
 use crate::people::PeopleError;
 use crate::people::binding::AdoptionError;
 use crate::redeem::Refusal;
+use crate::service::ServiceError;
 use crate::sign_in::SignInRefusal;
 
 /// Why a request failed.
@@ -97,7 +98,6 @@ pub(super) enum AdminError {
 
 /// Why no invitation was created.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum NoInvitation {
     /// The limit of open invitations is reached.
     #[error("too many invitations are open")]
@@ -111,6 +111,15 @@ pub enum NoInvitation {
 impl From<BlockingError> for AdminError {
     fn from(_: BlockingError) -> Self {
         LedgerError::Unavailable(Unavailable::Aborted).into()
+    }
+}
+
+impl From<ServiceError> for AdminError {
+    fn from(error: ServiceError) -> Self {
+        match error {
+            ServiceError::Ledger(error) => Self::Ledger(error),
+            ServiceError::Profiles(error) => Self::Profiles(error),
+        }
     }
 }
 

@@ -3,28 +3,18 @@
 //! It listens on an address of its own, by default on loopback, and on a Unix socket for the
 //! command line. It never delivers a profile. `listener` decides who may enter, with the help of
 //! `session` (signed-in browsers), `same_origin` (which site a request comes from) and `host`
-//! (which names this listener has). `error` and `request_fault` say why a request failed. `roster` (the
-//! users), `lists` (of tokens and downloads), `node_facts` (this node), `membership` (all nodes) and
-//! `revocation_matches` (what a revocation covers) collect what both `api`, for programs, and
-//! `pages`, for people, show. `enforcement` has the routes of `jeton enforce`, and `sign_in_test`
+//! (which names this listener has). `error` and `request_fault` say why a request failed. `api`, for
+//! programs, and `pages`, for people, translate requests into calls of the
+//! [`Service`](crate::service::Service). `enforcement` has the routes of `jeton enforce`, and `sign_in_test`
 //! that of `jeton sign-in test`.
 
-mod access;
 mod api;
 mod enforcement;
 mod error;
 mod host;
 mod listener;
-mod lists;
-mod loss;
-mod membership;
-mod node_facts;
-mod overview;
 mod pages;
-mod people;
 mod request_fault;
-mod revocation_matches;
-mod roster;
 mod same_origin;
 mod session;
 mod sign_in_test;
@@ -47,15 +37,12 @@ use rustls::ServerConfig;
 
 use crate::base::net::http_server::{HttpServer, TrustedProxies, run_until};
 use crate::base::net::web_security::security_headers;
-#[doc(hidden)]
-pub(crate) use access::sources::AccessSettings;
 pub use api::fuzzing;
 use error::AdminError;
 pub use error::NoInvitation;
 use host::{OwnHosts, check_host};
 use listener::Exposed;
-pub use listener::{AdminListener, Inviter, Operator, ServedCertificate};
-pub(crate) use lists::SOON_S;
+pub use listener::{AdminListener, Inviter, Operator};
 use session::Sessions;
 
 /// The most connections to the socket that are served at a time; further ones wait. Each holds a

@@ -18,7 +18,7 @@ async fn begin(
     listener: Data<AdminListener>,
 ) -> Result<Json<SignInTest>, AdminError> {
     enter(&request, &listener)?;
-    Ok(Json(listener.sign_in.begin_test().await.map_err(AdminError::SignIn)?))
+    Ok(Json(listener.service.sign_in.begin_test().await.map_err(AdminError::SignIn)?))
 }
 
 async fn show(
@@ -26,7 +26,7 @@ async fn show(
     listener: Data<AdminListener>,
 ) -> Result<Json<Option<SignInTest>>, AdminError> {
     enter(&request, &listener)?;
-    Ok(Json(listener.sign_in.latest_test()))
+    Ok(Json(listener.service.sign_in.latest_test()))
 }
 
 fn enter(request: &HttpRequest, listener: &AdminListener) -> Result<(), AdminError> {

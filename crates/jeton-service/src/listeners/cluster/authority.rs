@@ -6,6 +6,9 @@
 //! DIR/cluster/ca.pem      the certificate
 //! DIR/cluster/ca-key.pem  its key, accessible by the owner only
 //! ```
+//!
+//! This CA is created when a lone node first listens for others. So existing ledgers can grow, and
+//! a node that stays alone has no such key to lose.
 
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -76,7 +79,6 @@ pub struct AuthorityFingerprint(pub(super) [u8; 32]);
 
 /// Why an authority or a certificate cannot be created, read or written.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum AuthorityError {
     /// A file cannot be read or written.
     #[error("cannot use {path}")]

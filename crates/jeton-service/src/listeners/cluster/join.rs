@@ -33,7 +33,6 @@ const RESPONSE_TIME: Duration = Duration::from_secs(30);
 
 /// Why a node did not join.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum JoinError {
     /// No node answers there, or another one than intended.
     #[error("cannot reach the node at {address}: {why}")]

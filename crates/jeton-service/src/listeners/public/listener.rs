@@ -129,12 +129,12 @@ impl PublicListener {
 
     /// Returns the time by which tokens are judged.
     pub(super) fn now(&self) -> UnixSeconds {
-        self.redeemer.now()
+        self.ledger.now()
     }
 
     /// Returns why no profile can be delivered now, if so, in words that any client may see.
     pub(super) fn readiness(&self) -> Result<(), String> {
-        if !self.redeemer.trusts_keys_for(KeyPurpose::Profile) {
+        if !self.redeemer.keys.keyring().has(KeyPurpose::Profile) {
             return Err("no key for profiles is trusted".to_owned());
         }
         self.ledger.status().ready.map_err(|why| why.in_public())
@@ -158,12 +158,12 @@ impl PublicListener {
 
     /// Returns the list of revoked certificates, in PEM.
     pub(super) async fn crl(&self) -> Result<Arc<str>, IssuingError> {
-        self.redeemer.issuing().crl().await
+        self.redeemer.issuing.crl().await
     }
 
     /// Returns whether the VPN server asks for passwords.
     pub(super) fn passwords(&self) -> Passwords {
-        self.redeemer.passwords()
+        self.redeemer.profiles.passwords()
     }
 
     /// Admits one request for a profile, or returns how long to wait.

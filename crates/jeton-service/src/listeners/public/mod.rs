@@ -9,7 +9,7 @@
 //! health           whether the node is alive and ready
 //!
 //! dispatch         registers those with the router; route has their paths
-//! admission        from a request to a redemption
+//! attempt        from a request to a redemption
 //! listener         what all routes share; limits is what they allow
 //! agent            who asks: a bot, a VPN client, a browser; bots.txt has the names
 //! intent           whether a request may spend a use
@@ -20,9 +20,9 @@
 //! ```
 
 mod account;
-mod admission;
 mod agent;
 mod attachment;
+mod attempt;
 mod connect;
 mod crl;
 mod dispatch;

@@ -34,7 +34,7 @@ pub(super) async fn get(
     attachment::respond(
         request,
         listener,
-        admission::redeem(request, listener, id, intent, token).await,
+        attempt::redeem(request, listener, id, intent, token).await,
     )
 }
 

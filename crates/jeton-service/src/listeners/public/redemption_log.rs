@@ -15,8 +15,6 @@ use crate::base::activity::{Activity, Event, EventKind, TokenSeen};
 use crate::base::metrics::Metrics;
 use crate::redeem::{Delivery, Intent};
 
-const LOG_TARGET: &str = "jeton::public::redemption_log";
-
 /// Records decisions.
 #[derive(Clone, Debug)]
 pub struct RedemptionLog {
@@ -101,7 +99,7 @@ fn write_refusal(denial: &Denial, row: &RefusalRow, context: RequestContext, lef
     let token = denial.token();
     let cause = denial.cause();
     // The level of a tracing event must be a constant.
-    macro_rules! event {
+    macro_rules! log_at {
         ($level:ident) => {
             tracing::event!(
                 target: "jeton::redemption",
@@ -119,10 +117,10 @@ fn write_refusal(denial: &Denial, row: &RefusalRow, context: RequestContext, lef
         };
     }
     match row.severity {
-        Severity::Debug => event!(target: LOG_TARGET, DEBUG),
-        Severity::Info => event!(target: LOG_TARGET, INFO),
-        Severity::Warn => event!(target: LOG_TARGET, WARN),
-        Severity::Error => event!(target: LOG_TARGET, ERROR),
+        Severity::Debug => log_at!(DEBUG),
+        Severity::Info => log_at!(INFO),
+        Severity::Warn => log_at!(WARN),
+        Severity::Error => log_at!(ERROR),
     }
 }
 

@@ -2,6 +2,10 @@
 //!
 //! No arm is a `_`, so a new reason does not compile until it has a row. No row has status 401: a
 //! client that knows a password would repeat its request.
+//!
+//! An admin token gets 404, like a forged token: the answer must not reveal that a signature is
+//! valid. A profile that cannot be read gets 503, because the disk may recover and nothing was
+//! spent.
 
 use std::borrow::Cow;
 use std::error::Error;

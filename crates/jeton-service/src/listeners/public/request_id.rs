@@ -1,4 +1,7 @@
 //! Request ids: where they come from and how logs show them.
+//!
+//! Each request draws its id from the kernel. Ids that were drawn ahead would be used again by a
+//! restored snapshot of a virtual machine, and a repeated id is not counted.
 
 use std::fmt::Debug;
 use std::io;

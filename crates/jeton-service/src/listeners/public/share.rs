@@ -13,6 +13,9 @@
 //! R is the id of the download. Browsers hand downloads to other programs, which ask again, and
 //! transfers break: who asks again with R within two minutes gets the same download, and no further
 //! use is spent, on any node. After that, R leads back to the page.
+//!
+//! R needs no secret that all nodes share: anyone who invents an R has the link, and gets no more
+//! by it than by the button.
 
 use actix_web::dev::Payload;
 use actix_web::http::{Method, StatusCode};
@@ -76,7 +79,7 @@ pub(super) async fn show(
     token: Result<&str, Denial>,
 ) -> HttpResponse {
     let text = token.as_ref().ok().copied().unwrap_or_default();
-    let delivery = admission::redeem(request, listener, id, Intent::Look, token).await;
+    let delivery = attempt::redeem(request, listener, id, Intent::Look, token).await;
     match delivery.and_then(|delivery| render(request, listener, text, &delivery)) {
         Ok(page) => page,
         Err(denial) => response::refusal(request, listener, &denial),
@@ -98,7 +101,7 @@ pub(super) async fn press(
         Err(denial) => Err(denial),
     };
     let token = asked.and_then(|()| parts(request, listener).0);
-    match admission::redeem(request, listener, id, Intent::Look, token).await {
+    match attempt::redeem(request, listener, id, Intent::Look, token).await {
         Ok(_) => {
             // The address of the download is a secret, and the id of this request is in the log.
             let Ok(secret) = listener.request_ids.next() else {
@@ -132,7 +135,7 @@ async fn sign(
         let key = ClientPublicKey::from_request(&body?).map_err(Denial::CertificateRequest)?;
         Ok((parts(request, listener).0?, Some(key)))
     };
-    let delivery = admission::redeem_for_key(request, listener, id, Intent::Spend(id), asked).await;
+    let delivery = attempt::redeem_for_key(request, listener, id, Intent::Spend(id), asked).await;
     attachment::respond(request, listener, delivery)
 }
 
@@ -165,11 +168,11 @@ async fn download(
     }
     let is_head = *request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(begun) };
-    let mut delivery = admission::redeem(request, listener, id, intent, token).await;
+    let mut delivery = attempt::redeem(request, listener, id, intent, token).await;
     if is_head && delivery.as_ref().is_err_and(Denial::is_used_up) {
         // This download may have had the last use. It can be repeated, which spends nothing.
         let token = parts(request, listener).0;
-        delivery = admission::redeem(request, listener, id, Intent::Spend(begun), token).await;
+        delivery = attempt::redeem(request, listener, id, Intent::Spend(begun), token).await;
     }
     attachment::respond(request, listener, delivery)
 }

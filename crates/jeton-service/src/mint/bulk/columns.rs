@@ -26,23 +26,23 @@ const ENTRA_GUEST: &str = "#EXT#";
 
 /// The person who gets a link, as far as the table knows. The texts are not checked.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Recipient {
+pub struct Recipient {
     /// The line of the table; 0 without one.
-    pub(crate) line: u64,
-    pub(crate) email: Option<String>,
+    pub line: u64,
+    pub email: Option<String>,
     /// The name by which to address the person.
-    pub(crate) name: Option<String>,
-    pub(crate) language: Option<String>,
+    pub name: Option<String>,
+    pub language: Option<String>,
     /// The note with which the link is recorded.
-    pub(crate) note: Option<Note>,
+    pub note: Option<Note>,
 }
 
 /// An order, with what else its line says.
-pub(crate) struct OrderRow {
-    pub(crate) order: Order,
+pub struct OrderRow {
+    pub order: Order,
     /// The cells in the columns that are kept beside the links.
-    pub(crate) other_cells: Vec<String>,
-    pub(crate) recipient: Recipient,
+    pub other_cells: Vec<String>,
+    pub recipient: Recipient,
 }
 
 /// The values by which a line overrides the options of the command line.

@@ -18,17 +18,17 @@ const HEAD_LINES_MAX: usize = 50;
 
 /// What the command line says about a table.
 #[derive(Default)]
-pub(crate) struct TableOptions {
+pub struct TableOptions {
     /// The name of the users' column, or its number from 1.
-    pub(crate) user_column: Option<String>,
+    pub user_column: Option<String>,
     /// Whether the first line is a person.
-    pub(crate) has_no_header: bool,
+    pub has_no_header: bool,
     /// The sheet of a workbook.
-    pub(crate) worksheet: Option<String>,
+    pub worksheet: Option<String>,
     /// Whether the column `note` has the note of each link.
-    pub(crate) has_notes: bool,
+    pub has_notes: bool,
     /// Whether an invalid note is left out with a warning, instead of being an error.
-    pub(crate) skips_bad_notes: bool,
+    pub skips_bad_notes: bool,
 }
 
 /// The layout of a table.

@@ -10,13 +10,13 @@ mod columns;
 pub mod fuzzing;
 mod heading;
 mod name_remarks;
-pub(crate) mod orders_csv;
+pub mod orders_csv;
 mod people;
 mod people_table;
 mod records;
-pub(crate) mod sheet;
+pub mod sheet;
 mod spreadsheet;
-pub(crate) mod staff_table;
+pub mod staff_table;
 mod table_error;
 #[cfg(test)]
 mod tests;
@@ -25,8 +25,8 @@ mod workbook;
 
 use std::iter;
 
-pub(crate) use self::columns::{OrderRow, Recipient};
-pub(crate) use self::heading::TableOptions;
+pub use self::columns::{OrderRow, Recipient};
+pub use self::heading::TableOptions;
 use crate::mint::{Minted, Minter};
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
@@ -37,17 +37,17 @@ const PART_LEN: usize = 1_000;
 
 /// Some links of a batch.
 #[derive(Default)]
-pub(crate) struct MintedPart {
-    pub(crate) links: Vec<Minted>,
+pub struct MintedPart {
+    pub links: Vec<Minted>,
     /// For each link, its cells in the columns that jeton does not know.
-    pub(crate) other_cells: Vec<Vec<String>>,
+    pub other_cells: Vec<Vec<String>>,
     /// For each link, the person who gets it.
-    pub(crate) recipients: Vec<Recipient>,
+    pub recipients: Vec<Recipient>,
 }
 
 impl MintedPart {
     /// Adds the links of `part` at the end.
-    pub(crate) fn append(&mut self, part: Self) {
+    pub fn append(&mut self, part: Self) {
         self.links.extend(part.links);
         self.other_cells.extend(part.other_cells);
         self.recipients.extend(part.recipients);
@@ -55,10 +55,10 @@ impl MintedPart {
 }
 
 /// The links of one batch, in parts.
-pub(crate) type MintedParts<'a> = Box<dyn Iterator<Item = Result<MintedPart, Failure>> + Send + 'a>;
+pub type MintedParts<'a> = Box<dyn Iterator<Item = Result<MintedPart, Failure>> + Send + 'a>;
 
 /// Mints each part when it is asked for, so that any number of links needs little memory.
-pub(crate) fn mint_in_parts(
+pub fn mint_in_parts(
     minter: &Minter,
     mut rows: impl Iterator<Item = Result<OrderRow, Failure>>,
     batch: Batch,

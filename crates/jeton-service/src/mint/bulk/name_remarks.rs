@@ -78,12 +78,11 @@ impl NameRemarks {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mint::order_check::tests::users;
     use crate::mint::permission::Permissions;
-    use jeton::client::fake_node::{FakeNode, USERS};
 
     fn remarks(names: impl IntoIterator<Item: ToString>) -> Vec<String> {
-        let node = FakeNode::answering([(200, USERS)]);
-        let check = OrderCheck::from_users(node.client().users().unwrap(), Permissions::Unknown);
+        let check = OrderCheck::from_users(users(), Permissions::Unknown);
         let mut users = NameRemarks::default();
         names.into_iter().for_each(|name| users.add(name.to_string().parse().unwrap(), &check));
         users.remarks().collect()

@@ -4,6 +4,7 @@
 //! If any cell is bad, nothing is minted. Columns that jeton does not know are kept for the result.
 //!
 //! The table is read twice, to check it and to mint, so only its text is held in memory.
+//! A bad line must mean that nothing is minted, and stdin can be read only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -26,21 +27,21 @@ use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
 
 /// Orders that have all passed their checks.
-pub(crate) struct Orders<'a> {
+pub struct Orders<'a> {
     /// The orders of the command line.
     given: Vec<Order>,
     table: Option<OrderTable<'a>>,
-    pub(crate) count: usize,
+    pub count: usize,
     /// The names of the columns that are kept beside the links.
-    pub(crate) other_columns: Vec<String>,
+    pub other_columns: Vec<String>,
     /// Whether the table has a column of addresses, or logins that are addresses.
-    pub(crate) has_email: bool,
+    pub has_email: bool,
     /// The table's name for the column that the addresses are taken from.
-    pub(crate) email_column: String,
+    pub email_column: String,
     /// The first second without access, for each user with a cell in the column `access_until`.
-    pub(crate) last_days: BTreeMap<UserName, UnixSeconds>,
+    pub last_days: BTreeMap<UserName, UnixSeconds>,
     /// How the table was read, and what may be a mistake in it.
-    pub(crate) remarks: Vec<String>,
+    pub remarks: Vec<String>,
 }
 
 /// A table, with all that makes an order of a line.
@@ -70,7 +71,7 @@ struct TableSummary {
 
 impl Orders<'_> {
     /// Checks the orders of the command line.
-    pub(crate) fn given(given: Vec<Order>, check: &OrderCheck) -> Result<Self, Failure> {
+    pub fn given(given: Vec<Order>, check: &OrderCheck) -> Result<Self, Failure> {
         let mut names = NameRemarks::default();
         for order in &given {
             check.accept(order)?;
@@ -89,7 +90,7 @@ impl Orders<'_> {
     }
 
     /// Returns the orders, from the first one on.
-    pub(crate) fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
+    pub fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
         let given = self.given.iter().map(|order| Ok(order.clone().into()));
         given.chain(self.table.iter().flat_map(|table| table.rows()))
     }
@@ -97,7 +98,7 @@ impl Orders<'_> {
 
 /// Reads the orders in the file at `path`, or on stdin for `-`. `order_for` gives the defaults for
 /// empty cells. Spans count from `now`. Each order must pass `check`.
-pub(crate) fn read<'a>(
+pub fn read<'a>(
     path: &Path,
     options: &TableOptions,
     order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,

@@ -25,16 +25,16 @@ use crate::base::share::{Language, Sender};
 use crate::mint::{Links, Minted};
 
 /// The number of cards that browsers print without problems.
-pub(crate) const CARDS_EASY_MAX: usize = 5_000;
+pub const CARDS_EASY_MAX: usize = 5_000;
 
 const FOOT: &str = "</main>\n</body>\n</html>\n";
 
 /// What the cards of a sheet have in common.
-pub(crate) struct SheetDesign {
-    pub(crate) sender: Sender,
+pub struct SheetDesign {
+    pub sender: Sender,
     /// The language of recipients who have none of their own.
-    pub(crate) language: Language,
-    pub(crate) passwords: Passwords,
+    pub language: Language,
+    pub passwords: Passwords,
 }
 
 #[derive(Template)]
@@ -75,7 +75,7 @@ enum SheetError {
 
 /// Writes `minted` to a new file at `path`, completely or not at all. Each card is in the language
 /// of its recipient.
-pub(crate) fn write(
+pub fn write(
     path: &Path,
     minted: &[Minted],
     recipients: &[Recipient],
@@ -91,7 +91,7 @@ pub(crate) fn write(
 
 /// Returns a warning if some recipients have a language that jeton lacks. This is no error, because
 /// the export of a directory can have any language.
-pub(crate) fn unknown_languages(recipients: &[Recipient], instead: Language) -> Option<String> {
+pub fn unknown_languages(recipients: &[Recipient], instead: Language) -> Option<String> {
     let unknown = recipients.iter().filter_map(|recipient| {
         let text = recipient.language.as_deref()?;
         Some((recipient.line, text, text.parse::<Language>().err()?))

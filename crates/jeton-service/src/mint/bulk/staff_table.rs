@@ -16,15 +16,15 @@ use super::table_error::{FirstFew, LineError, TableError};
 
 /// The accounts that a table lists.
 #[derive(Debug, Default)]
-pub(crate) struct StaffTable {
-    pub(crate) enabled: Vec<UserName>,
-    pub(crate) disabled: Vec<UserName>,
+pub struct StaffTable {
+    pub enabled: Vec<UserName>,
+    pub disabled: Vec<UserName>,
     /// How the table was read.
-    pub(crate) remarks: Vec<String>,
+    pub remarks: Vec<String>,
 }
 
 /// Reads the file at `path`, or stdin for `-`.
-pub(crate) fn read(path: &Path, options: &TableOptions) -> Result<StaffTable, Failure> {
+pub fn read(path: &Path, options: &TableOptions) -> Result<StaffTable, Failure> {
     people_table::read_file(path, "no one was blocked", |file| parse(file, options))
 }
 

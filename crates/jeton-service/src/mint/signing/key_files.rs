@@ -7,7 +7,7 @@ use jeton_core::token::{KeyId, KeyPurpose, VerifyingKey};
 
 /// A key file.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct KeyFile {
+pub struct KeyFile {
     /// The id of the key; `None` if it is encrypted and its file name has no id.
     pub id: Option<KeyId>,
     /// The SHA-256 of the public key in hex; `None` if it is encrypted.
@@ -24,7 +24,7 @@ pub(crate) struct KeyFile {
 
 /// What a key file is for.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Place {
+pub enum Place {
     /// A private key that signs.
     Signing,
     /// A public key that verifies.
@@ -35,7 +35,7 @@ pub(crate) enum Place {
 
 impl Place {
     /// Returns the word that `jeton key list` prints.
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Signing => "signing",
             Self::Trusted => "trusted",
@@ -46,7 +46,7 @@ impl Place {
 
 /// Lists all key files of the directories of trusted and signing keys, sorted by purpose, place and
 /// id.
-pub(crate) fn list(trusted: &Path, signing: Option<&Path>) -> Result<Vec<KeyFile>, KeyringError> {
+pub fn list(trusted: &Path, signing: Option<&Path>) -> Result<Vec<KeyFile>, KeyringError> {
     let mut files = public(trusted)?;
     if let Some(signing) = signing {
         files.extend(private(signing, Place::Signing)?);
@@ -60,7 +60,7 @@ pub(crate) fn list(trusted: &Path, signing: Option<&Path>) -> Result<Vec<KeyFile
 }
 
 /// Lists the signing keys in `directory`.
-pub(crate) fn signing(directory: &Path) -> Result<Vec<KeyFile>, KeyringError> {
+pub fn signing(directory: &Path) -> Result<Vec<KeyFile>, KeyringError> {
     private(directory, Place::Signing)
 }
 

@@ -3,6 +3,6 @@
 //! [`key_files`] lists the files of [`jeton_core::keyring`], [`signing_key`] chooses the key that signs,
 //! and [`passphrase`] reads its passphrase.
 
-pub(crate) mod key_files;
-pub(crate) mod passphrase;
-pub(crate) mod signing_key;
+pub mod key_files;
+pub mod passphrase;
+pub mod signing_key;

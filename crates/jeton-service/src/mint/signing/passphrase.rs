@@ -27,22 +27,22 @@ const BOM: &str = "\u{feff}";
 
 /// The passphrase, if there is one. It is wiped when dropped.
 #[derive(Clone)]
-pub(crate) struct Passphrase(Option<Zeroizing<String>>);
+pub struct Passphrase(Option<Zeroizing<String>>);
 
 impl Passphrase {
     /// Returns no passphrase, regardless of the environment.
-    pub(crate) const fn none() -> Self {
+    pub const fn none() -> Self {
         Self(None)
     }
 
     /// Returns the passphrase without the byte order mark of its file.
-    pub(crate) fn as_str(&self) -> Option<&str> {
+    pub fn as_str(&self) -> Option<&str> {
         self.0.as_deref().map(|text| text.strip_prefix(BOM).unwrap_or(text))
     }
 
     /// Returns the passphrase that opens the private key in `path`, of any algorithm. If the key
     /// needs one and there is none, asks for it on the terminal, if there is one.
-    pub(crate) fn opening(&self, path: &Path) -> Result<Self, KeyringError> {
+    pub fn opening(&self, path: &Path) -> Result<Self, KeyringError> {
         let mut attempts = 1;
         loop {
             let opened = self.or_typed(|passphrase| {
@@ -65,7 +65,7 @@ impl Passphrase {
     }
 
     /// Returns how to encrypt a new key with this passphrase.
-    pub(crate) fn encryption(&self) -> Result<Encryption<'_>, Failure> {
+    pub fn encryption(&self) -> Result<Encryption<'_>, Failure> {
         let passphrase = self.as_str().ok_or_else(|| {
             Failure::say(
                 "the passphrase to encrypt the key with is missing",
@@ -106,7 +106,7 @@ impl Passphrase {
 
 /// The options that say where the passphrase is.
 #[derive(Debug, Default, clap::Args)]
-pub(crate) struct PassphraseArgs {
+pub struct PassphraseArgs {
     /// File whose first line is the passphrase of an encrypted signing key [default: the variable
     /// JETON_PASSPHRASE]
     #[arg(long, global = true, value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -115,17 +115,17 @@ pub(crate) struct PassphraseArgs {
 
 impl PassphraseArgs {
     /// Returns what `--passphrase-file` with `path` gives.
-    pub(crate) const fn file(path: PathBuf) -> Self {
+    pub const fn file(path: PathBuf) -> Self {
         Self { passphrase_file: Some(path) }
     }
 
     /// Returns `true` if the command line names a passphrase file.
-    pub(crate) const fn names_a_file(&self) -> bool {
+    pub const fn names_a_file(&self) -> bool {
         self.passphrase_file.is_some()
     }
 
     /// Reads the passphrase, unless it comes from a pipe, which can be read only once.
-    pub(crate) fn peek(&self) -> Result<Passphrase, Failure> {
+    pub fn peek(&self) -> Result<Passphrase, Failure> {
         if self.passphrase_file.as_ref().is_some_and(|path| !path.is_file()) {
             return Ok(Passphrase::none());
         }
@@ -133,7 +133,7 @@ impl PassphraseArgs {
     }
 
     /// Reads the passphrase, if there is one.
-    pub(crate) fn read(&self) -> Result<Passphrase, Failure> {
+    pub fn read(&self) -> Result<Passphrase, Failure> {
         let passphrase = match &self.passphrase_file {
             Some(path) => Some(from_file(path)?),
             None => from_variable(std::env::var_os(VARIABLE))?,

@@ -1,17 +1,16 @@
 //! Chooses the key that signs, and reads it.
 
-use std::io::ErrorKind;
 use std::path::Path;
 
 use jeton_core::failure::Failure;
-use jeton_core::keyring::{self, KeyFileError, KeyringError, SigningKeys};
+use jeton_core::keyring::{self, KeyringError, SigningKeys};
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
 
 use super::key_files::{self, KeyFile};
 use super::passphrase::Passphrase;
 
 /// Reads the signing key for `purpose` with `id` in `directory`, or without an id the newest one.
-pub(crate) fn load(
+pub fn load(
     directory: &Path,
     purpose: KeyPurpose,
     id: Option<KeyId>,
@@ -38,7 +37,7 @@ fn by_id(
 }
 
 /// Reads the newest signing key for `purpose`. Never asks for a passphrase.
-pub(crate) fn newest(
+pub fn newest(
     directory: &Path,
     purpose: KeyPurpose,
     passphrase: &Passphrase,
@@ -49,7 +48,7 @@ pub(crate) fn newest(
 }
 
 /// Reads the signing key for `purpose` from one file.
-pub(crate) fn load_file(
+pub fn load_file(
     path: &Path,
     purpose: KeyPurpose,
     passphrase: &Passphrase,
@@ -61,62 +60,6 @@ pub(crate) fn load_file(
         ));
     }
     Ok(passphrase.or_typed(|passphrase| keyring::read_private(path, passphrase.as_str()))?)
-}
-
-impl From<KeyringError> for Failure {
-    fn from(error: KeyringError) -> Self {
-        Self::new(&error, hint(&error))
-    }
-}
-
-/// Returns the hint if there is no key for `purpose`.
-fn no_key(purpose: KeyPurpose) -> String {
-    format!(
-        "`jeton key list` lists all keys; `jeton key new --purpose {purpose}` makes one: copy its \
-         public key into the directory {purpose} of `keys.trusted` on each machine that serves \
-         links, and reload the service"
-    )
-}
-
-fn hint(error: &KeyringError) -> String {
-    let hint = match error {
-        KeyringError::NoSigningKey { purpose, .. } => return no_key(*purpose),
-        KeyringError::File { source: KeyFileError::PassphraseNeeded, .. } => {
-            "give the passphrase with --passphrase-file FILE or in the variable JETON_PASSPHRASE, \
-             or choose another key with `--key ID`"
-        }
-        KeyringError::File { source: KeyFileError::WrongPassphrase, .. } => {
-            "is it the passphrase of another key? `--key ID` chooses a key, `jeton key list` lists all"
-        }
-        KeyringError::Io { source, .. } if source.kind() == ErrorKind::PermissionDenied => {
-            "run this as the user that owns the keys, or as root"
-        }
-        KeyringError::Io { source, .. } if source.kind() == ErrorKind::NotFound => {
-            "`jeton init` creates the directories and first keys; for a node that joined, copy them \
-             from another machine; [keys] in the configuration names the directories"
-        }
-        KeyringError::Io { .. } => "check the disk and the permissions",
-        KeyringError::Exposed { .. } | KeyringError::Writable { .. } => {
-            "find out who could have read or changed it; after a theft, make a new key and revoke this one"
-        }
-        KeyringError::NoPrivateKey { .. } => "`jeton key list` lists all keys",
-        KeyringError::Ambiguous { .. } => {
-            "`--key ID` chooses one, `jeton key retire ID` retires one"
-        }
-        KeyringError::File { source: KeyFileError::Pem, .. } => {
-            "the key itself may be intact: remove blanks at the ends of its lines and any text \
-             around the block, restore lost line ends, or copy the file again"
-        }
-        KeyringError::File { .. }
-        | KeyringError::NotAFile { .. }
-        | KeyringError::TooLarge { .. }
-        | KeyringError::NoPurpose { .. }
-        | KeyringError::Duplicate { .. }
-        | KeyringError::Exists { .. } => {
-            "move the file out of the key directories; `jeton key new` makes a new key"
-        }
-    };
-    hint.to_owned()
 }
 
 #[cfg(test)]

@@ -41,7 +41,7 @@ pub enum ConfigError {
 
 impl ConfigError {
     /// Returns `true` if there is no configuration yet.
-    pub(crate) fn is_missing(&self) -> bool {
+    pub fn is_missing(&self) -> bool {
         match self {
             Self::NotFound => true,
             Self::Io { source, .. } => source.kind() == io::ErrorKind::NotFound,

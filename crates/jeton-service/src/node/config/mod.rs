@@ -22,7 +22,7 @@ mod setting;
 mod share;
 mod sign_in;
 mod signing_dir;
-pub(crate) mod source;
+pub mod source;
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -77,7 +77,7 @@ pub struct Config {
     /// The public listener.
     pub public: Public,
     /// What recipients see of the sender.
-    pub(crate) share: ShareConfig,
+    pub share: ShareConfig,
     /// Where its certificate comes from, unless from files.
     pub acme: Option<AcmeSettings>,
     /// The admin listener.
@@ -107,7 +107,7 @@ pub struct Config {
     /// How links are mailed, if they are.
     pub mail: Option<MailConfig>,
     /// How people sign in with a company account, if they do.
-    pub(crate) sign_in: Option<SignInSettings>,
+    pub sign_in: Option<SignInSettings>,
     /// A line for each unknown `JETON_*` variable that is ignored.
     pub warnings: Vec<String>,
 }
@@ -162,13 +162,13 @@ pub struct LedgerConfig {
 
 impl Config {
     /// Returns what messages call the configuration: the path of the file, or its variables.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         let of_file = self.file.as_ref().map(|file| file.display().to_string());
         of_file.unwrap_or_else(|| "the JETON_* variables".to_owned())
     }
 
     /// Returns the failure of a command that needs `key`, such as `public_url`.
-    pub(crate) fn missing(&self, key: &str) -> Failure {
+    pub fn missing(&self, key: &str) -> Failure {
         let variable = document::variable(key);
         let place = if self.file.is_some() { "it there or in " } else { "" };
         Failure::say(
@@ -178,13 +178,13 @@ impl Config {
     }
 
     /// Opens what mails the links to `public_url`.
-    pub(crate) fn mailer(&self, public_url: &PublicUrl) -> Result<Mailer, Failure> {
+    pub fn mailer(&self, public_url: &PublicUrl) -> Result<Mailer, Failure> {
         let mail = self.mail.as_ref().ok_or_else(|| self.missing("mail.host"))?;
         Mailer::open(mail, self.share.open()?, public_url.host())
     }
 
     /// Returns the file of the certificate that the public listener presents, if it has TLS.
-    pub(crate) fn certificate_file(&self) -> Option<PathBuf> {
+    pub fn certificate_file(&self) -> Option<PathBuf> {
         if self.public.plain_http {
             return None;
         }
@@ -195,7 +195,7 @@ impl Config {
 
     /// Returns the users who, like root, may change what the node trusts: the one that runs this
     /// program, and the one that runs the node, who owns its ledger.
-    pub(crate) fn users(&self) -> Vec<u32> {
+    pub fn users(&self) -> Vec<u32> {
         // A symbolic link must not choose whom root trusts.
         let direct_owner = || fs::symlink_metadata(&self.ledger.dir).map(|ledger| ledger.uid());
         let owner = self.service_user().or_else(|_| direct_owner());
@@ -206,7 +206,7 @@ impl Config {
     ///
     /// The service usually owns the directory above the ledger, and could put a link to another
     /// user's directory there. So only the owner and root may control the way to the ledger.
-    pub(crate) fn service_user(&self) -> Result<u32, Failure> {
+    pub fn service_user(&self) -> Result<u32, Failure> {
         let ledger = &self.ledger.dir;
         let unknown = format!("cannot tell which user runs jeton from {}", ledger.display());
         let owner = fs::metadata(ledger).map(|data| data.uid()).map_err(|error| {
@@ -230,13 +230,13 @@ impl Config {
     }
 
     /// Returns the file with the certificate of the authority, if downloads have certificates.
-    pub(crate) fn ca_cert(&self) -> Option<&Path> {
+    pub fn ca_cert(&self) -> Option<&Path> {
         let Some(ProfilesConfig::Issue { ca_cert, .. }) = &self.profiles else { return None };
         Some(ca_cert)
     }
 
     /// Returns where the PKIs of the clients are.
-    pub(crate) fn pki_places(&self) -> PkiPlaces {
+    pub fn pki_places(&self) -> PkiPlaces {
         let from_profiles = match &self.profiles {
             Some(ProfilesConfig::EasyRsa { pki, fingerprints: None, .. }) => Some(pki.as_path()),
             Some(ProfilesConfig::Directory { crl: Some(file), .. })

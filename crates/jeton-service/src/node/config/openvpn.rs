@@ -25,7 +25,7 @@ pub struct OpenVpnConfig {
     /// Whether root revokes certificates in the PKI of the clients.
     pub revoke_in_pki: bool,
     /// The management sockets to use in place of the servers' own.
-    pub(crate) management: ManagementSettings,
+    pub management: ManagementSettings,
 }
 
 impl OpenVpnConfig {

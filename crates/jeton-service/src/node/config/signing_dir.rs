@@ -9,13 +9,13 @@ use super::Keys;
 
 impl Keys {
     /// Returns the directory where private keys are created and retired.
-    pub(crate) fn signing_dir(&self) -> Result<&Path, Failure> {
+    pub fn signing_dir(&self) -> Result<&Path, Failure> {
         let hint = "set `signing` in [keys], on machines that mint and nowhere else";
         self.signing.as_deref().ok_or_else(|| no_dir(hint))
     }
 
     /// Returns the directory of the private keys, to sign with a key for `purpose`.
-    pub(crate) fn dir_to_sign_with(&self, purpose: KeyPurpose) -> Result<&Path, Failure> {
+    pub fn dir_to_sign_with(&self, purpose: KeyPurpose) -> Result<&Path, Failure> {
         self.signing.as_deref().ok_or_else(|| no_dir(&no_key_here(purpose)))
     }
 }

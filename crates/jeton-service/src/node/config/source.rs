@@ -18,7 +18,7 @@ const DAY: u64 = 24 * 60 * 60;
 /// # Errors
 ///
 /// The first problem that affects every profile.
-pub(crate) fn open(profiles: &ProfilesConfig) -> Result<Box<dyn ProfileSource>, ProfileError> {
+pub fn open(profiles: &ProfilesConfig) -> Result<Box<dyn ProfileSource>, ProfileError> {
     match profiles {
         ProfilesConfig::Directory { root, crl, passwords } => {
             let source = Directory::open(root)?.with_crl(crl.clone());
@@ -44,7 +44,7 @@ pub(crate) fn open(profiles: &ProfilesConfig) -> Result<Box<dyn ProfileSource>, 
 }
 
 /// Returns all problems that affect every profile, or, if there are none, those of single profiles.
-pub(crate) fn check(profiles: &ProfilesConfig, now: UnixSeconds) -> Vec<ProfileError> {
+pub fn check(profiles: &ProfilesConfig, now: UnixSeconds) -> Vec<ProfileError> {
     // `open` makes all the checks of a directory.
     if let ProfilesConfig::EasyRsa { pki, template, control_key, fingerprints, .. } = profiles {
         let of_all = easy_rsa(pki, template, control_key.as_ref(), fingerprints.as_deref()).check();

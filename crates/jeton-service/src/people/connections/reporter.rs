@@ -33,7 +33,7 @@ const SEARCH_EVERY: Duration = Duration::from_secs(5);
 
 /// Reports the connections of one server.
 #[derive(Debug)]
-pub(crate) struct ConnectionReporter {
+pub struct ConnectionReporter {
     name: String,
     config: Option<PathBuf>,
     management: ManagementSettings,
@@ -49,11 +49,7 @@ pub(crate) struct ConnectionReporter {
 
 impl ConnectionReporter {
     /// Creates the reporter of the server with the configuration file `config`.
-    pub(crate) fn for_server(
-        name: String,
-        config: PathBuf,
-        management: ManagementSettings,
-    ) -> Self {
+    pub fn for_server(name: String, config: PathBuf, management: ManagementSettings) -> Self {
         Self { config: Some(config), management, ..Self::new(name) }
     }
 
@@ -78,7 +74,7 @@ impl ConnectionReporter {
 
     /// Reports until `stop` is canceled. `deliver` returns whether the node wants a fresh list, or
     /// `None` if the node has not taken the report.
-    pub(crate) fn run(
+    pub fn run(
         mut self,
         stop: &CancellationToken,
         deliver: impl Fn(ConnectionReport) -> Option<bool>,

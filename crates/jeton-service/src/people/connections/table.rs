@@ -31,7 +31,7 @@ const NAME_LEN_MAX: usize = 256;
 
 /// The clients of the servers that report to this node.
 #[derive(Debug, Default)]
-pub(crate) struct ConnectionTable(Mutex<Inner>);
+pub struct ConnectionTable(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -57,7 +57,7 @@ impl ReportingServer {
 
 impl ConnectionTable {
     /// Stores a report. Returns `true` if a request waits for a fresh list of that server.
-    pub(crate) fn store(&self, report: ConnectionReport, now: UnixSeconds) -> bool {
+    pub fn store(&self, report: ConnectionReport, now: UnixSeconds) -> bool {
         let Inner { servers, last_listed } = &mut *self.0.lock();
         servers.retain(|_, server| server.heard_at.elapsed() < CURRENT_FOR);
         let has_room = servers.len() < SERVERS_MAX || servers.contains_key(&report.server);
@@ -85,7 +85,7 @@ impl ConnectionTable {
     }
 
     /// Asks the reporters for fresh lists, and waits at most a second for them.
-    pub(crate) async fn refresh(&self) {
+    pub async fn refresh(&self) {
         for server in self.0.lock().servers.values_mut() {
             server.is_wanted = server.heard_at.elapsed() < 2 * ANSWER_WITHIN;
         }
@@ -96,7 +96,7 @@ impl ConnectionTable {
         }
     }
 
-    pub(crate) fn names(&self) -> ClientNames {
+    pub fn names(&self) -> ClientNames {
         let inner = self.0.lock();
         let mut names = ClientNames { connected: None, last_listed: inner.last_listed.clone() };
         for clients in inner.servers.values().filter_map(ReportingServer::current_clients) {

@@ -1,11 +1,10 @@
 //! What each server admits, and what a user holds. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiSerial;
-use serde::{Deserialize, Serialize};
+use jeton_openvpn::findings::ServerAdmission;
 
 use crate::base::api::ways_in::PkiObstacle;
 
@@ -52,79 +51,6 @@ pub(crate) enum PkiRevoking {
     Silent,
     /// `jeton enforce` runs, and has met these obstacles.
     Running(Vec<PkiObstacle>),
-}
-
-/// Which clients one server admits.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ServerAdmission {
-    pub(crate) name: String,
-    /// Whether the server checks certificates against a CA.
-    pub(crate) has_ca: bool,
-    /// The PKI that the server trusts, if jeton has found it near the server.
-    pub(crate) pki: Option<PathBuf>,
-    /// The certificates of that PKI that the server refuses.
-    pub(crate) revoked: BTreeSet<PkiSerial>,
-    /// What must change before a revocation in the PKI can reach the server.
-    pub(crate) crl_prerequisite: Option<String>,
-    pub(crate) former_cas: Vec<FormerCa>,
-    /// The names of trusted CAs that are neither the PKI's nor jeton's.
-    pub(crate) foreign_cas: Vec<String>,
-    /// The fingerprints that are enough to connect, each with the file that has it.
-    pub(crate) fingerprints: BTreeMap<String, PathBuf>,
-    /// The line that lets clients connect without a certificate.
-    pub(crate) password_line: Option<String>,
-    /// Whether the running server is older than its configuration.
-    pub(crate) needs_restart: bool,
-    pub(crate) files: AccessFiles,
-}
-
-/// A CA that jeton had before, known by the CRL that it has left at a server.
-#[derive(Clone, Debug)]
-pub(crate) struct FormerCa {
-    pub(crate) name: String,
-    /// The CA has signed no certificate after this time, as far as its last CRL shows.
-    pub(crate) used_until: UnixSeconds,
-    /// The serial numbers in that CRL.
-    pub(crate) revoked: BTreeSet<PkiSerial>,
-    /// Whether the server refuses the CA itself.
-    pub(crate) is_revoked: bool,
-}
-
-impl FormerCa {
-    /// Returns `true` if the CA may have signed `device`, and has not revoked it. The ledger does not
-    /// say which CA has signed a device, so the time of the download decides.
-    pub(super) fn may_vouch_for(&self, device: &HeldDevice) -> bool {
-        device.created_at <= self.used_until && !self.revoked.contains(&device.serial)
-    }
-}
-
-/// The facts about a server that only root can read. Root publishes them for the service.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct AccessFiles {
-    /// The names that belong to each fingerprint: from a comment, or from the certificate.
-    pub(super) fingerprint_owners: BTreeMap<String, BTreeSet<String>>,
-    /// The fingerprints whose certificates jeton has not found. A comment may say anything.
-    pub(super) unverified_fingerprints: usize,
-    pub(super) easy_rsa: Option<EasyRsaRecipe>,
-}
-
-impl AccessFiles {
-    pub(crate) fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
-/// The shell commands that revoke a certificate with easy-rsa, for one server.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct EasyRsaRecipe {
-    /// Changes to the directory of easy-rsa.
-    pub(super) enter: String,
-    /// How a call of easy-rsa begins.
-    pub(super) call: String,
-    /// Makes the CRL, and gives it to the server.
-    pub(super) finish: Vec<String>,
-    /// The names that `easyrsa revoke` accepts.
-    pub(super) issued: BTreeSet<String>,
 }
 
 /// What one user holds.

@@ -7,11 +7,11 @@
 use jeton_core::text::counted;
 use jeton_core::text::shell;
 use jeton_ledger::PkiSerial;
+use jeton_openvpn::findings::blank_fingerprint;
 
-use super::facts::{
-    AccessFacts, FormerCa, HeldCertificate, HeldDevice, HeldProfile, Holdings, ServerAdmission,
-};
+use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use jeton_openvpn::findings::{FormerCa, ServerAdmission};
 
 impl AccessFacts {
     /// Returns how the user with `holdings` can connect although the user is blocked.
@@ -82,7 +82,9 @@ impl AccessFacts {
     }
 
     fn former_ca_way(&self, device: &HeldDevice) -> Option<WayIn> {
-        let ca = self.former_cas().find(|ca| !ca.is_revoked && ca.may_vouch_for(device))?;
+        let ca = self
+            .former_cas()
+            .find(|ca| !ca.is_revoked && ca.may_vouch_for(device.serial, device.created_at))?;
         let cause = format!(
             "the device {} dates from jeton's former CA {:?}, for which jeton signs no CRL",
             device.name, ca.name
@@ -156,7 +158,10 @@ impl AccessFacts {
         }
         for device in &holdings.devices {
             // The PKI's index has only the revoked certificates of that CA, not all of them.
-            if self.former_cas().any(|ca| ca.is_revoked && ca.may_vouch_for(device)) {
+            if self
+                .former_cas()
+                .any(|ca| ca.is_revoked && ca.may_vouch_for(device.serial, device.created_at))
+            {
                 doubts.push(format!(
                     "the device {} dates from a former CA of jeton; if you ever renewed that CA, the \
                      device is refused only if you have revoked each of the CA's certificates",
@@ -212,12 +217,6 @@ impl AccessFacts {
         }
         doubts
     }
-}
-
-/// Returns what replaces a user's fingerprint. The line has to stay: OpenVPN does not start without
-/// any fingerprint, and an installer deletes whichever line follows the user's name.
-pub(super) fn blank_fingerprint() -> String {
-    ["00"; 32].join(":")
 }
 
 fn fingerprint_ways(server: &ServerAdmission, holdings: &Holdings) -> Vec<WayIn> {

@@ -4,19 +4,16 @@
 //! facts     what each server admits, and what a user holds
 //! judge     the open ways in and the doubts that follow from these facts
 //! remedy    the commands that revoke a certificate of the PKI
-//! files     the facts that only root can read
 //! ```
 //!
 //! Devices from jeton's present CA are not judged here: each server confirms that it refuses them.
 
 mod facts;
-mod files;
 mod judge;
 mod remedy;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use facts::{
-    AccessFacts, AccessFiles, FormerCa, HeldCertificate, HeldDevice, HeldProfile, Holdings,
-    PkiRevoking, ServerAdmission,
+    AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
 };

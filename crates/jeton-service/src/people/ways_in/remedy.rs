@@ -2,8 +2,9 @@
 
 use jeton_core::text::shell;
 
-use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking, ServerAdmission};
+use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking};
 use crate::base::api::ways_in::{WayIn, WayInKind};
+use jeton_openvpn::findings::ServerAdmission;
 
 /// Sets `openvpn.revoke_in_pki` for one command.
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";

@@ -8,9 +8,9 @@ use jeton_ledger::PkiSerial;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::facts::EasyRsaRecipe;
 use super::*;
 use crate::base::api::ways_in::{PkiObstacle, WayInKind};
+use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission};
 
 const CA_REPLACED_AT: UnixSeconds = UnixSeconds::new(1_000_000);
 

@@ -18,10 +18,10 @@ use jeton_core::token::{
     self, Claims, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
     VerifyError,
 };
-use jeton_ledger::{PkiSerial, ProfileBasis};
 use zeroize::Zeroizing;
 
 use self::digest::{DigestCache, KeyDigest};
+use super::profile_facts::{ProfileFacts, profile_facts};
 use crate::base::qr::QrDrawing;
 
 /// How many entries each cache may hold.
@@ -150,25 +150,15 @@ pub(crate) struct Rendered {
     facts: OnceLock<ProfileFacts>,
 }
 
-/// What the ledger stores of a profile when it is downloaded.
-#[derive(Clone, Debug)]
-pub(crate) struct ProfileFacts {
-    pub(crate) basis: Arc<ProfileBasis>,
-    /// The serial number and expiry of the certificate, unless each download gets its own.
-    pub(crate) certificate: Option<(PkiSerial, UnixSeconds)>,
-}
-
-/// Reads the facts of a profile. That takes the model of a VPN client, from a higher layer.
-pub(crate) type FactsReader = fn(&Profile) -> ProfileFacts;
-
 impl RenderedProfiles {
     pub(crate) fn new(source: Box<dyn ProfileSource>, sizes: CacheSizes) -> Self {
         Self { source, rendered: DigestCache::new(sizes.profiles), shared: ArcSwapOption::empty() }
     }
 
-    /// Returns the facts of a loaded profile. Calls `read` only if they are not cached.
-    pub(crate) fn facts(&self, rendered: &Arc<Rendered>, read: FactsReader) -> ProfileFacts {
-        let facts = |from: &Rendered| from.facts.get_or_init(|| read(&from.profile)).clone();
+    /// Returns the facts of a loaded profile, which are read once.
+    pub(crate) fn facts(&self, rendered: &Arc<Rendered>) -> ProfileFacts {
+        let facts =
+            |from: &Rendered| from.facts.get_or_init(|| profile_facts(&from.profile)).clone();
         if rendered.profile.authority().is_some() {
             match self.shared.load().as_ref() {
                 Some(shared) if shared.files == rendered.files => return facts(shared),

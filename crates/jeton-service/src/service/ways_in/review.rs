@@ -3,41 +3,41 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::web;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_ledger::{LastDay, LastDayState, RevocationPosition};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::view::{AccessView, read_profile};
 use crate::base::api::servers::ServerInfo;
 use crate::base::api::ways_in::{UserAccess, WayIn};
-use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::AdminListener;
 use crate::people::{Device, People, Person};
+use crate::service::Service;
+use crate::service::ServiceError;
 
 /// How often to look again while root is about to close a way in.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-impl AdminListener {
+impl Service {
     /// Reads what the servers admit, and the profiles of `users`.
     async fn access_view<'a>(
         &self,
         people: &'a People,
         users: Vec<UserName>,
-    ) -> Result<AccessView<'a>, AdminError> {
+    ) -> Result<AccessView<'a>, ServiceError> {
         let sources = Arc::clone(&self.access_sources);
-        let redeemer = Arc::clone(&self.redeemer);
+        let store = Arc::clone(&self.profiles);
         let now = people.now;
-        let (mut facts, profiles) = web::block(move || {
-            let with_profile = |user| read_profile(&redeemer, &user).map(|profile| (user, profile));
+        let (mut facts, profiles) = spawn_blocking(move || {
+            let with_profile = |user| read_profile(&store, &user).map(|profile| (user, profile));
             (sources.read(now), users.into_iter().filter_map(with_profile).collect())
         })
         .await?;
 
         facts.assign_pkis(&people.pki_dirs);
-        facts.can_revoke_downloads = self.redeemer.has_download_keys();
+        facts.can_revoke_downloads = self.profiles.has_download_keys();
         facts.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
         facts.blind_spots.extend(people.pki_doubts.iter().cloned());
         for name in self.coordinator.servers_elsewhere() {
@@ -55,7 +55,7 @@ impl AdminListener {
         users: &[UserName],
         deadline: Instant,
         judge: impl Fn(&AccessView<'_>, &UserName) -> UserAccess,
-    ) -> Result<Vec<UserAccess>, AdminError> {
+    ) -> Result<Vec<UserAccess>, ServiceError> {
         loop {
             let people = self.people().await?;
             let view = self.access_view(&people, users.to_vec()).await?;

@@ -41,7 +41,13 @@ impl AccessSources {
         let AccessSettings { config_file, servers, ca_cert, revokes_in_pki } =
             self.settings.lock().clone();
         let publication = config_file.as_deref().map(published_path);
-        let mut facts = read_admission(&servers, publication.as_deref(), ca_cert.as_deref(), now);
+        let read = read_admission(&servers, publication.as_deref(), ca_cert.as_deref(), now);
+        let mut facts = AccessFacts {
+            servers: read.servers,
+            blind_spots: read.blind_spots,
+            ca_since: read.ca_since,
+            ..AccessFacts::default()
+        };
         if servers.is_empty() {
             let doubt = "`openvpn.config` names no VPN server, so jeton cannot see who can connect";
             facts.blind_spots.push(doubt.to_owned());

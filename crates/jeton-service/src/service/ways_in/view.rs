@@ -9,7 +9,7 @@ use jeton_ledger::{DeviceId, PkiDevice, PkiSerial};
 use crate::base::api::ways_in::{UserAccess, WayIn};
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People, Person};
-use crate::redeem::Redeemer;
+use crate::redeem::ProfileStore;
 
 pub(crate) struct AccessView<'a> {
     pub(super) people: &'a People,
@@ -100,14 +100,14 @@ pub(crate) fn meant_instead(
 }
 
 /// Returns what all downloads of `user` have in common. This blocks.
-pub(super) fn read_profile(redeemer: &Redeemer, user: &UserName) -> Option<HeldProfile> {
-    if redeemer.serves_any_user() {
+pub(super) fn read_profile(store: &ProfileStore, user: &UserName) -> Option<HeldProfile> {
+    if store.serves_any_user() {
         return None;
     }
 
     let mut held = None;
     for kind in ProfileKind::ALL {
-        let Ok(profile) = redeemer.load_profile(user, kind) else { continue };
+        let Ok(profile) = store.load(user, kind) else { continue };
         if let Some((_, block)) = profile.text().rsplit_once("<cert>")
             && let Some(Ok(certificate)) = Certificate::parse_pem(block.as_bytes()).next()
             && let Some(serial) = PkiSerial::from_bytes(certificate.serial())

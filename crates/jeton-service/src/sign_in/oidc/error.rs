@@ -5,7 +5,7 @@ use thiserror::Error;
 
 /// Why the provider has not vouched for an account.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
-pub(crate) enum OidcError {
+pub enum OidcError {
     #[error("{0}")]
     Unreachable(String),
     #[error("the sign-in provider answers the request for its {0} with the status {1}")]
@@ -41,7 +41,7 @@ pub(crate) enum OidcError {
 
 /// Why an ID token is not accepted, in the order of the checks.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-pub(crate) enum IdTokenFault {
+pub enum IdTokenFault {
     #[error("is malformed, encrypted, or another type of token")]
     Malformed,
     #[error("is not signed with an RSA, EC or Ed25519 key")]

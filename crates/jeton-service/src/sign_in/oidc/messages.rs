@@ -118,7 +118,7 @@ impl Discovery {
 /// The query with which the browser comes back. It holds a code, so there is no `Debug`.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct Callback {
-    pub(crate) state: String,
+    pub state: String,
     code: Option<Zeroizing<String>>,
     iss: Option<String>,
     error: Option<String>,

@@ -55,7 +55,7 @@ const ALL_FAILURES: Rate =
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(10_000).unwrap();
 
 /// The provider. Nothing is fetched before it is needed, so jeton starts while it is down.
-pub(crate) struct OidcProvider {
+pub struct OidcProvider {
     settings: Arc<SignInSettings>,
     secret: Zeroizing<String>,
     transport: Arc<dyn ProviderTransport>,
@@ -98,7 +98,7 @@ impl<T> Fetched<T> {
 
 impl OidcProvider {
     /// Reads the client secret and `sign_in.ca_file`, but connects to nothing.
-    pub(crate) fn open(settings: Arc<SignInSettings>) -> Result<Self, Failure> {
+    pub fn open(settings: Arc<SignInSettings>) -> Result<Self, Failure> {
         let secret = read_secret(&settings)?;
         let transport = Arc::new(network_client(&settings)?);
         Ok(Self::new(settings, secret, transport))
@@ -126,7 +126,7 @@ impl OidcProvider {
     }
 
     /// Checks that the provider sends its configuration and keys, and has not refused the secret.
-    pub(crate) async fn check(&self) -> Result<(), OidcError> {
+    pub async fn check(&self) -> Result<(), OidcError> {
         let discovery = self.discovery(KEPT_BRIEFLY).await?;
         self.keys(&discovery, KEPT_BRIEFLY).await?;
         if self.is_client_refused.load(Ordering::Relaxed) {

@@ -176,10 +176,14 @@ fn world() -> World {
     let redeemer =
         Arc::new(Redeemer::new(keys, Box::new(profiles), ledger.clone(), CacheSizes::default()));
     let days_max = NonZeroU32::new(365).unwrap();
-    redeemer.issuing().replace_issuer(Some(Issuer { authority, duplicate_cn: false, days_max }));
+    redeemer.issuing.replace_issuer(Some(Issuer { authority, duplicate_cn: false, days_max }));
     let sources = AccountSources {
-        people: Arc::new(PeopleSources::new(redeemer.clone(), ledger.clone(), Arc::default())),
-        redeemer: redeemer.clone(),
+        people: Arc::new(PeopleSources::new(
+            redeemer.profiles.clone(),
+            ledger.clone(),
+            Arc::default(),
+        )),
+        keys: redeemer.keys.clone(),
         ledger: ledger.clone(),
         activity: Arc::default(),
     };

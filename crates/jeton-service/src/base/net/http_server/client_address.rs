@@ -23,7 +23,7 @@ pub struct TrustedProxies {
 
 /// Why the client behind a listed proxy is unknown.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-pub(crate) enum UnknownClient {
+pub enum UnknownClient {
     #[error("the address is in public.trusted_proxies, but sent no X-Forwarded-For")]
     NoHeader,
     /// Reading these would hide that the proxy passes on the `X-Forwarded-For` of its clients.
@@ -66,7 +66,7 @@ impl TrustedProxies {
     }
 
     /// Returns `true` if a connection from `address` begins with the address of its client.
-    pub(crate) fn announces(&self, address: IpAddr) -> bool {
+    pub fn announces(&self, address: IpAddr) -> bool {
         self.announce && self.is_trusted(address)
     }
 
@@ -76,7 +76,7 @@ impl TrustedProxies {
     /// If there is none, or if it cannot be parsed, that is an error. The proxy's own address must
     /// not replace it, because a token may be bound to the proxy's network, and all clients of the
     /// proxy would share one rate limit.
-    pub(crate) fn client(&self, request: &HttpRequest) -> Result<IpAddr, UnknownClient> {
+    pub fn client(&self, request: &HttpRequest) -> Result<IpAddr, UnknownClient> {
         let peer = request.peer_addr().ok_or(UnknownClient::NoHeader)?.ip();
         self.behind(peer, request.headers())
     }

@@ -6,7 +6,7 @@ use super::*;
 use crate::certificates::ca::RevocationList;
 
 async fn list_of(node: &Redeemer) -> RevocationList {
-    RevocationList::from_pem(&node.issuing().crl().await.unwrap()).unwrap()
+    RevocationList::from_pem(&node.issuing.crl().await.unwrap()).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -21,7 +21,7 @@ async fn an_unchanged_list_is_renewed_each_minute_and_lasts_as_long_as_its_autho
         assert_eq!(list_of(node).await.date, before.date.plus(60));
     }
     let list: CertificateList =
-        CertificateList::from_pem(&*world.nodes[0].issuing().crl().await.unwrap()).unwrap();
+        CertificateList::from_pem(&*world.nodes[0].issuing.crl().await.unwrap()).unwrap();
     let end = list.tbs_cert_list.next_update.unwrap().to_unix_duration().as_secs();
     assert_eq!(end, NOW.plus(100 * DAY).get());
 }
@@ -56,11 +56,11 @@ async fn any_node_has_the_issuer_adopt_the_unexpired_serials_of_a_list() {
     let revoked = [(0x40, NOW.minus(100)), (0x41, NOW.plus(DAY))].map(|(byte, not_after)| {
         (DownloadSerial([byte; 16]), RevokedDates { ended_at: NOW, not_after })
     });
-    let issuer = world.nodes[0].issuing().own_issuer(None).unwrap();
+    let issuer = world.nodes[0].issuing.own_issuer(None).unwrap();
     let held = issuer.authority.crl(&revoked.into(), NOW.minus(20)).unwrap();
     assert!(list_of(&world.nodes[1]).await.serials.is_empty());
     for _ in 0..2 {
-        world.nodes[1].issuing().take_back(&held, NOW).await.unwrap();
+        world.nodes[1].issuing.take_back(&held, NOW).await.unwrap();
     }
     let serials = [(revoked[1].0, Some(NOW.plus(DAY)))].into();
     assert_eq!(list_of(&world.nodes[1]).await, RevocationList { date: NOW.minus(19), serials });

@@ -27,7 +27,7 @@ pub(super) async fn list(
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
 
-    let state = listener.ledger.copy().state;
+    let state = listener.service.ledger.copy().state;
     let blocked = state.access().blocked().iter().cloned().collect();
     let last_days = state.registry().last_days();
     let last_days = last_days.map(|(user, day)| AccessEnd { user: user.clone(), until: day.until });

@@ -49,7 +49,7 @@ pub(super) async fn set(
         return blocks.pop().map(Json).ok_or(AdminError::NotFound);
     }
 
-    let was_blocked = listener.ledger.copy().state.access().blocked().contains(&user);
+    let was_blocked = listener.service.ledger.copy().state.access().blocked().contains(&user);
     let info = BlockInfo::unblocked(user.clone(), was_blocked);
     let what = format!("unblocked user {user}");
     let unblock = |node: Changeable| async move {
@@ -86,15 +86,17 @@ async fn block_all(
     deadline: Instant,
 ) -> Result<Vec<BlockInfo>, AdminError> {
     // The block is recorded even if the profiles cannot be read.
-    let people = listener.people().await.ok();
+    let people = listener.service.people().await.ok();
     let mut blocks = Vec::new();
     for user in users {
         blocks.push(record(listener, operator, user, people.as_ref()).await?);
     }
 
     let position = blocks.last().and_then(|info| info.position);
-    let unconfirmed = listener.unconfirmed_ways(position, deadline).await;
-    let judged = listener.settled_access(users, deadline, |view, user| view.judge(user)).await;
+    let unconfirmed = listener.service.unconfirmed_ways(position, deadline).await;
+    let judged =
+        listener.service.settled_access(users, deadline, |view, user| view.judge(user)).await;
+    let judged = judged.map_err(AdminError::from);
     for (info, access) in blocks.iter_mut().zip(judged.iter().flatten()) {
         info.open_ways.extend_from_slice(&access.open_ways);
         info.doubts.clone_from(&access.doubts);
@@ -123,22 +125,23 @@ async fn record(
     user: &UserName,
     people: Option<&People>,
 ) -> Result<BlockInfo, AdminError> {
-    let before = listener.ledger.copy().state;
-    let now = listener.now();
+    let before = listener.service.ledger.copy().state;
+    let now = listener.service.now();
     let own = before.downloads().iter().filter(|device| device.user == *user);
-    let serves_any_user = listener.redeemer.serves_any_user();
+    let serves_any_user = listener.service.profiles.serves_any_user();
     let mut info = BlockInfo {
         blocked: true,
-        ends_downloads: listener.redeemer.has_download_keys(),
+        ends_downloads: listener.service.profiles.has_download_keys(),
         certificates: own
             .filter(|device| device.ended_at.is_none() && now < device.not_after)
             .count(),
-        since: listener.coordinator.next_position(),
+        since: listener.service.coordinator.next_position(),
         known: Some(people.is_none_or(|people| people.user(user).is_some())),
         did_you_mean: people.and_then(|people| meant_instead(people, user, serves_any_user)),
         ..BlockInfo::unblocked(user.clone(), before.access().blocked().contains(user))
     };
-    info.unendable = listener.unendable(&NewRevocation::user(user.clone()).with_downloads()).await;
+    info.unendable =
+        listener.service.unendable(&NewRevocation::user(user.clone()).with_downloads()).await;
     if let Some(why) = &info.unendable {
         info.open_ways.push(WayIn::new(WayInKind::Unlisted, why, REVOKE_UNLISTED));
     }
@@ -163,7 +166,7 @@ async fn record(
         Ok::<_, LedgerError>(issued_until)
     };
     info.issued_until = Some(listener.change(operator.clone(), what, change).await?);
-    info.position = listener.coordinator.revoked_position().map(|position| position.0);
+    info.position = listener.service.coordinator.revoked_position().map(|position| position.0);
     Ok(info)
 }
 

@@ -29,8 +29,8 @@ pub(super) async fn trust(
 ) -> Result<Json<TrustedClock>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
     Fields::from_body(&request, &body)?.finish()?;
-    let log_time_before = listener.ledger.status().log_time;
+    let log_time_before = listener.service.ledger.status().log_time;
     let trust = |node: Changeable| async move { node.ledger.trust_clock().await };
     listener.change(operator, "trusted the clock of a node".to_owned(), trust).await?;
-    Ok(Json(TrustedClock { now: listener.now(), log_time_before }))
+    Ok(Json(TrustedClock { now: listener.service.now(), log_time_before }))
 }

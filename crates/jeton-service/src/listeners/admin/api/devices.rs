@@ -43,8 +43,8 @@ pub(super) async fn list(
     let only_due = fields.flag("due")?;
     fields.finish()?;
 
-    listener.people_sources.connections.refresh().await;
-    let people = listener.people_within(ViewScope::Devices).await?;
+    listener.service.people_sources.connections.refresh().await;
+    let people = listener.service.people_within(ViewScope::Devices).await?;
     let mut devices = match (&name, &user) {
         (Some(name), _) => vec![people.find_device(name)?],
         (None, Some(user)) => {
@@ -83,7 +83,7 @@ pub(super) async fn label(
     let NewLabel { name, label } = Fields::from_body(&request, &body)?.read(|fields| {
         Ok(NewLabel { name: fields.required("name")?, label: fields.required("label")? })
     })?;
-    let people = listener.people_within(ViewScope::Devices).await?;
+    let people = listener.service.people_within(ViewScope::Devices).await?;
     let device = people.find_device(&name)?;
 
     let change = RegistryChange::SetLabel { device: device.to_ref(), label: label.clone() };

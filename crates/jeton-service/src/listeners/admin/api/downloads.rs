@@ -39,8 +39,9 @@ pub(super) async fn list(
     listener: Data<AdminListener>,
 ) -> Result<Json<DownloadList>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
-    let query = Fields::from_query(&request)?.read(|fields| read(fields, listener.now()))?;
-    Ok(Json(listener.downloads(query).await))
+    let query =
+        Fields::from_query(&request)?.read(|fields| read(fields, listener.service.now()))?;
+    Ok(Json(listener.service.downloads(query).await))
 }
 
 fn read(fields: &mut Fields, now: UnixSeconds) -> Result<DownloadQuery, AdminError> {

@@ -40,11 +40,11 @@ pub(super) async fn ready(
     listener: Data<AdminListener>,
 ) -> Result<HttpResponse, AdminError> {
     listener.enter_to_monitor(&request)?;
-    Ok(match listener.ledger.status().ready {
+    Ok(match listener.service.ledger.status().ready {
         Ok(()) => text(StatusCode::OK, "ok\n"),
         Err(why) => {
             let reasons =
-                [vec![why.to_string()], listener.cluster.peer_errors()].concat().join("; ");
+                [vec![why.to_string()], listener.service.cluster.peer_errors()].concat().join("; ");
             text(StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reasons}\n"))
         }
     })

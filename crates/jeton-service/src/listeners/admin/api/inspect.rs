@@ -39,7 +39,7 @@ pub(super) async fn inspect(
         public_key: None,
         platform: Platform::Unknown,
     };
-    let forecast = match listener.redeemer.redeem(attempt).await {
+    let forecast = match listener.service.redeemer.redeem(attempt).await {
         Ok(delivery) => Forecast {
             would: Would::Deliver,
             uses_left: delivery.uses_left,

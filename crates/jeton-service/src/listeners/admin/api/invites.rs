@@ -35,5 +35,5 @@ pub(super) async fn invite(
         inviter.invite(by).map_err(AdminError::from)
     };
     let (line, seconds) = listener.change(operator, "invited a node".to_owned(), invite).await?;
-    Ok(Json(Invite { line, expires_at: listener.now().plus(seconds) }))
+    Ok(Json(Invite { line, expires_at: listener.service.now().plus(seconds) }))
 }

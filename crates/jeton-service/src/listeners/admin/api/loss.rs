@@ -30,7 +30,7 @@ pub(super) async fn acknowledge(
 ) -> Result<Json<AcknowledgedLoss>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
     Fields::from_body(&request, &body)?.finish()?;
-    let state = listener.ledger.copy().state;
+    let state = listener.service.ledger.copy().state;
     let loss = state.access().loss();
     let restored = loss.gap.is_some() || state.registry().may_lack_bindings();
     let clear = |node: Changeable| async move {

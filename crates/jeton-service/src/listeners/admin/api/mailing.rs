@@ -30,7 +30,11 @@ impl MailRequest {
         to: MailAddress,
         language: Option<Language>,
     ) -> Result<Self, AdminError> {
-        Ok(Self { mailer: listener.mailer.load_full().ok_or(AdminError::NoMail)?, to, language })
+        Ok(Self {
+            mailer: listener.service.mailer.load_full().ok_or(AdminError::NoMail)?,
+            to,
+            language,
+        })
     }
 
     /// Tries once, because an operator is waiting. A failure is no failure of the request: the token

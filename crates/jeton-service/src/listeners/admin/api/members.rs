@@ -37,7 +37,7 @@ pub(super) async fn list(
 ) -> Result<Json<Members>, AdminError> {
     listener.enter_to_look(&request)?;
     Fields::none(&request)?;
-    Ok(Json(listener.membership().await))
+    Ok(Json(listener.service.membership().await))
 }
 
 /// Promote, demote, replace or remove nodes
@@ -58,11 +58,11 @@ pub(super) async fn change(
 ) -> Result<Json<MembersChanged>, AdminError> {
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
     let change = Fields::from_body(&request, &body)?.read(NewMemberChange::read)?;
-    let mut list = listener.cluster.members().await;
+    let mut list = listener.service.cluster.members().await;
     // A leader that was paused or cut off does not know of its successor's changes.
     if change.clone().split_done(&list).1.is_some() {
-        listener.cluster.confirm().await?;
-        list = listener.cluster.members().await;
+        listener.service.cluster.confirm().await?;
+        list = listener.service.cluster.members().await;
     }
     // With the two nodes swapped, this would remove the new one for good.
     if let NewMemberChange::Replace(Replacement { by, .. }) = change

@@ -3,16 +3,10 @@
 
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
-use jeton_core::problem::Level;
-use jeton_core::token::KeyPurpose;
-use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
-use jeton_openvpn::findings::FindingName;
 
-use crate::base::api::servers::{Proof, ServerConfirmation, ServerState};
-use crate::base::metrics::{CONTENT_TYPE, ClusterReadings, MemberReading, Readings};
+use crate::base::metrics::CONTENT_TYPE;
 use crate::listeners::admin::AdminError;
 use crate::listeners::admin::listener::AdminListener;
-use crate::service::membership::is_reachable;
 
 /// Show the metrics of this node
 ///
@@ -30,91 +24,8 @@ pub(super) async fn show(
     listener: Data<AdminListener>,
 ) -> Result<HttpResponse, AdminError> {
     listener.enter_to_monitor(&request)?;
-    Ok(match listener.metrics.show(&listener.readings()) {
+    Ok(match listener.service.metrics.show(&listener.service.readings()) {
         Ok(text) => HttpResponse::Ok().content_type(CONTENT_TYPE).body(text),
         Err(std::fmt::Error) => HttpResponse::InternalServerError().finish(),
     })
-}
-
-impl AdminListener {
-    fn readings(&self) -> Readings {
-        let ledger = self.ledger.status();
-        let keys = self.redeemer.keys();
-        let lookups = self.redeemer.verify_cache_lookups();
-        let count =
-            |purpose| (purpose, keys.iter().filter(|(_path, key)| key.purpose == purpose).count());
-        let (certificates, expiring) = self.count_downloads();
-        let loss = self.ledger.copy().state.access().loss();
-        let ServerConfirmation { servers, files, .. } = self.coordinator.confirmation(None);
-        let proofs = Proof::ALL.map(|proof| {
-            (proof.as_str(), servers.iter().filter(|server| server.proof == proof).count())
-        });
-        let servers = |state: ServerState| {
-            (state.as_str(), servers.iter().filter(|server| server.state == state).count())
-        };
-        let renewal = self.renewal();
-        let people = self.people_sources.summary.load();
-        Readings {
-            verify_cache_hits: lookups.hits,
-            verify_cache_misses: lookups.misses,
-            certificate_expires_at: self.certificate_expires_at(),
-            certificate_refused: self.certificate.as_ref().map(|served| served.is_refused()),
-            acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
-            acme_failed: renewal.map(|renewal| renewal.last_error.is_some()),
-            trusted_keys: KeyPurpose::ALL.map(count).into(),
-            ledger_ready: ledger.ready.is_ok(),
-            ledger_disk_fault: ledger.disk,
-            ledger_set_back: loss.adopted_at.is_some(),
-            revocations_adopted: loss.adopted,
-            ledger_applied_index: ledger.applied,
-            download_certificates: certificates as u64,
-            download_certificates_expiring: expiring as u64,
-            devices: people.devices.clone(),
-            devices_due: people.devices_due as u64,
-            vpn_connections: self.people_sources.connections.total().map(|count| count as u64),
-            audit_lines_lost: self.activity.audit_loss().lines,
-            vpn_faults: self.count_findings(Level::Fault),
-            vpn_warnings: self.count_findings(Level::Warning),
-            vpn_servers: ServerState::ALL.map(servers).into(),
-            vpn_server_proofs: proofs.into(),
-            gate_file_faults: files.iter().filter(|file| file.state == ServerState::Failed).count()
-                as u64,
-            cluster: self.cluster_readings(&ledger),
-        }
-    }
-
-    /// Returns how many findings of `level` there are of each name.
-    fn count_findings(&self, level: Level) -> Vec<(&'static str, usize)> {
-        let all = self.findings.load();
-        let count = |name| all.iter().filter(|one| (one.name, one.level) == (name, level)).count();
-        FindingName::ALL.iter().map(|name| (name.as_str(), count(*name))).collect()
-    }
-
-    /// Returns what this node knows by itself, without asking the leader.
-    fn cluster_readings(&self, ledger: &LedgerStatus) -> ClusterReadings {
-        let list = self.cluster.members_known_here();
-        let count = |role| list.members.iter().filter(|member| member.role == role).count();
-        let member = |member: &MemberStatus| MemberReading {
-            node: member.node_id.to_string(),
-            is_reachable: is_reachable(member, &list, ledger.node_id) == Some(true),
-            lag: member.lag,
-            clock_offset_s: member.clock_offset,
-        };
-        ClusterReadings {
-            voters: count(MemberRole::Voter),
-            learners: count(MemberRole::Learner),
-            is_leader: ledger.leader == Some(ledger.node_id),
-            knows_leader: ledger.leader.is_some(),
-            staleness: ledger.staleness.age,
-            is_stale: ledger.staleness.is_stale(),
-            term: ledger.term,
-            clock_offset_s: ledger.clock_fault.map(ClockFault::offset),
-            spends_forwarded: self.cluster.spends_forwarded(),
-            members: if list.is_by_leader {
-                list.members.iter().map(member).collect()
-            } else {
-                Vec::new()
-            },
-        }
-    }
 }

@@ -55,7 +55,7 @@ pub(super) async fn mint(
     let mail =
         new.email.clone().map(|to| MailRequest::new(&listener, to, new.language)).transpose()?;
 
-    let people = if new.renews.is_some() { Some(listener.people().await?) } else { None };
+    let people = if new.renews.is_some() { Some(listener.service.people().await?) } else { None };
     let renewed = match (&people, &new.renews) {
         (Some(people), Some(name)) => {
             Some(renewed_device(&listener, people, new.user.name(), name)?)
@@ -95,7 +95,7 @@ async fn mint_and_record(
     mail: Option<MailRequest>,
     renewed: Option<&Device>,
 ) -> Result<HttpResponse, AdminError> {
-    let minter = listener.minter.load_full().ok_or(AdminError::NoSigningKey)?;
+    let minter = listener.service.minter.load_full().ok_or(AdminError::NoSigningKey)?;
     let (minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
     let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
     let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
@@ -119,7 +119,7 @@ async fn mint_and_record(
     if let Some(mail) = &mail
         && mail.sent
         && let Err(error) =
-            store_mailing(&*listener.ledger, minted.token.id(), mail.to.clone()).await
+            store_mailing(&*listener.service.ledger, minted.token.id(), mail.to.clone()).await
     {
         tracing::warn!(
             target: LOG_TARGET,
@@ -139,17 +139,17 @@ async fn mint_usable(
     minter: &Minter,
     order: Order,
 ) -> Result<(Minted, Option<UnixSeconds>), AdminError> {
-    let mut minted = minter.mint_one(&order, listener.now(), random::fill)?;
+    let mut minted = minter.mint_one(&order, listener.service.now(), random::fill)?;
     let mut decision = look(listener, &minted).await;
     if let Err(Refusal::Revoked) = decision {
-        if listener.ledger.copy().state.access().blocked().contains(&minted.claims.user) {
+        if listener.service.ledger.copy().state.access().blocked().contains(&minted.claims.user) {
             return Err(AdminError::Blocked);
         }
         // The user's tokens may have been revoked within this second, which includes all that are
         // issued until its end. A token of the next second would outlive a second revocation in
         // this one, so wait until the second is over.
         tokio::time::sleep(A_SECOND).await;
-        minted = minter.mint_one(&order, listener.now(), random::fill)?;
+        minted = minter.mint_one(&order, listener.service.now(), random::fill)?;
         decision = look(listener, &minted).await;
     }
     Ok((minted, decision.map_err(unusable)?.valid_until))
@@ -165,7 +165,7 @@ async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Ref
         public_key: None,
         platform: Platform::Unknown,
     };
-    listener.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
+    listener.service.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
 }
 
 /// Returns why a new token would give no profile.

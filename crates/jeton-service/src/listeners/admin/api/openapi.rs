@@ -49,7 +49,7 @@ struct Api;
 pub(super) async fn show() -> HttpResponse {
     HttpResponse::Ok()
         .content_type(ContentType::json())
-        .body(include_str!("../../../../../../docs/openapi.json"))
+        .body(include_str!("../../../../openapi.json"))
 }
 
 /// Adds the security scheme.

@@ -10,6 +10,7 @@ use crate::base::api::people::Overview;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 use crate::people::ViewScope;
+use crate::service::ServiceError;
 
 /// Show the service, its VPN servers, its users and all problems
 ///
@@ -26,10 +27,12 @@ pub(super) async fn show(
 ) -> Result<Json<Overview>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
-    let people = match listener.people_live().await {
+    let people = match listener.service.people_live().await {
         // The finding `profiles-unreadable` reports this error.
-        Err(AdminError::Profiles(_)) => listener.people_within(ViewScope::Devices).await?,
+        Err(ServiceError::Profiles(_)) => {
+            listener.service.people_within(ViewScope::Devices).await?
+        }
         result => result?,
     };
-    Ok(Json(listener.overview(&people).await))
+    Ok(Json(listener.service.overview(&people).await))
 }

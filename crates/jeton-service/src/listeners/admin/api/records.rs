@@ -50,11 +50,11 @@ pub(super) async fn record(
     let is_one = matches!(asked, RecordRequest::One(_));
     let links = asked.into_links();
     let has_renewals = links.iter().any(|link| link.renews.is_some());
-    let people = if has_renewals { Some(listener.people().await?) } else { None };
+    let people = if has_renewals { Some(listener.service.people().await?) } else { None };
 
     // The listener has one thread, and signatures take most of this request's time.
-    let redeemer = Arc::clone(&listener.redeemer);
-    let verify = move |link: LinkRecord| (redeemer.verify(&link.token), link);
+    let redeemer = Arc::clone(&listener.service.redeemer);
+    let verify = move |link: LinkRecord| (redeemer.keys.verify(&link.token), link);
     let verified: Vec<_> = web::block(move || links.into_iter().map(verify).collect()).await?;
 
     let mut changes = Vec::new();
@@ -159,10 +159,10 @@ fn check(
     let Purpose::Profile(kind) = token.claims().purpose else {
         return Err(AdminError::NotAProfileToken);
     };
-    if let Err(TimeError::Expired(at)) = token.claims().validate_time(listener.now()) {
+    if let Err(TimeError::Expired(at)) = token.claims().validate_time(listener.service.now()) {
         return Err(AdminError::Dead(Refusal::Expired(at)));
     }
-    if listener.ledger.standing(&token)?.before_ledger {
+    if listener.service.ledger.standing(&token)?.before_ledger {
         return Err(AdminError::Dead(Refusal::BeforeLedger));
     }
     Ok((token, kind))

@@ -19,7 +19,6 @@ use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::renewal::{self, NextProfile};
 use crate::people::{Device, People, PeopleError, Person, ViewScope};
-use crate::sign_in::ACCOUNT_PATH;
 
 /// List the devices that need a new profile
 ///
@@ -50,16 +49,16 @@ pub(super) async fn plan(
         })
     })?;
 
-    let people = listener.people_live().await?;
+    let people = listener.service.people_live().await?;
     if let Some(user) = &query.user {
         people.find_user(user)?;
     }
 
-    let redeemer = Arc::clone(&listener.redeemer);
-    let has_sign_in = listener.sign_in.admits_users();
+    let redeemer = Arc::clone(&listener.service.redeemer);
+    let has_sign_in = listener.service.sign_in.admits_users();
     let plan = move || {
         renewal::plan(&people, &query, has_sign_in, |user, kind| {
-            let profile = redeemer.load_profile(user, kind).ok()?;
+            let profile = redeemer.profiles.load(user, kind).ok()?;
             let issued_until = profile.certificate_until(people.now);
             let expires_at = issued_until.or_else(|| profile.not_after());
             Some(NextProfile { expires_at, is_issued: issued_until.is_some() })
@@ -89,7 +88,7 @@ pub(super) async fn remind(
     let new = Fields::from_body(&request, &body)?.read(|fields| {
         Ok(NewReminder { device: fields.required("device")?, send: fields.boolean("send")? })
     })?;
-    let people = listener.people_within(ViewScope::Devices).await?;
+    let people = listener.service.people_within(ViewScope::Devices).await?;
     let device = people.find_device(&new.device)?;
     let person = people.find_user(&device.user)?;
 
@@ -113,24 +112,13 @@ async fn mail_reminder(
     }
     let to = person.settings.email.clone();
     let to = to.ok_or_else(|| PeopleError::NoAddress(person.name.clone()))?;
-    let page = listener.account_page().ok_or(AdminError::NoSigningKey)?;
-    MailRequest::new(listener, to, None)?.remind(device, page, listener.now()).await
-}
-
-impl AdminListener {
-    /// Returns the address of the page where users sign in; `None` if no user can, or if this
-    /// node does not mint.
-    pub(in crate::listeners::admin) fn account_page(&self) -> Option<String> {
-        if !self.sign_in.admits_users() {
-            return None;
-        }
-        Some(format!("{}{ACCOUNT_PATH}", self.minter.load_full()?.public_url()))
-    }
+    let page = listener.service.account_page().ok_or(AdminError::NoSigningKey)?;
+    MailRequest::new(listener, to, None)?.remind(device, page, listener.service.now()).await
 }
 
 /// Returns `true` if `person` replaces devices by signing in.
 fn signs_in(listener: &AdminListener, person: &Person) -> bool {
-    listener.sign_in.admits_users() && person.is_self_service()
+    listener.service.sign_in.admits_users() && person.is_self_service()
 }
 
 /// Returns the device that a link for `user` is to renew. It must be a device of that user.

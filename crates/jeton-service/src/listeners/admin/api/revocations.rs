@@ -1,5 +1,8 @@
 //! `POST /api/v1/revocations`: revokes a token, a batch, a user's tokens or a key's, and ends
 //! downloads. `GET /api/v1/ended-downloads`: which the VPN server has to refuse.
+//!
+//! Only admins revoke keys, and never the key of their own token: a revocation is final, and could
+//! lock everyone out.
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
@@ -51,22 +54,23 @@ pub(super) async fn revoke(
             return Err(AdminError::OwnKey);
         }
     }
-    if new.ends_downloads() && !listener.redeemer.has_download_keys() {
+    if new.ends_downloads() && !listener.service.profiles.has_download_keys() {
         return Err(AdminError::SharedTlsKey);
     }
     if new.ends_downloads() {
-        listener.note_keys().await?;
+        listener.service.note_keys().await?;
     }
-    let unendable = listener.unendable(&new).await;
-    let now = listener.now();
+    let unendable = listener.service.unendable(&new).await;
+    let now = listener.service.now();
     let what = format!("revoked {}", new.info(now).revoked);
-    let since = new.ends_downloads().then(|| listener.coordinator.next_position()).flatten();
+    let since =
+        new.ends_downloads().then(|| listener.service.coordinator.next_position()).flatten();
     let owned = new.clone();
     let revoke = |node: Changeable| async move { owned.carry_out(&*node.ledger, now).await };
     let is_test = matches!(&new, NewRevocation::User(RevokeUser { user, .. }) if user.is_doctor());
     let operator = if is_test { operator.unlisted() } else { operator };
     let info = listener.change(operator, what, revoke).await?;
-    Ok(Json(listener.complete(RevocationInfo { unendable, since, ..info }, &new).await))
+    Ok(Json(listener.service.complete(RevocationInfo { unendable, since, ..info }, &new).await))
 }
 
 /// Show which devices are revoked
@@ -84,7 +88,7 @@ pub(super) async fn ended_downloads(
 ) -> Result<Json<EndedDownloads>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
-    let rules = listener.ledger.download_rules().to_string();
+    let rules = listener.service.ledger.download_rules().to_string();
     Ok(Json(EndedDownloads { rules }))
 }
 
@@ -93,11 +97,15 @@ impl AdminListener {
     /// lock out the admins. The ledger lists links only, so an id or a batch that it does not list
     /// may be that of an admin token.
     pub(super) async fn check_revocation(&self, new: &NewRevocation) -> Result<(), AdminError> {
-        let state = self.ledger.copy().state;
+        let state = self.service.ledger.copy().state;
         let is_listed = match new {
             NewRevocation::Token(RevokeToken { token: nonce, .. }) => {
                 let id = |key: &TrustedKey| TokenId { key_id: key.key.id(), nonce: *nonce };
-                self.redeemer.keys().iter().any(|(_path, key)| state.token(id(key)).is_some())
+                self.service
+                    .keys
+                    .keyring()
+                    .iter()
+                    .any(|(_path, key)| state.token(id(key)).is_some())
             }
             NewRevocation::Batch(RevokeBatch { batch, .. }) => {
                 let query = TokenQuery {
@@ -106,7 +114,7 @@ impl AdminListener {
                     limit: 1,
                     ..TokenQuery::default()
                 };
-                !self.tokens(query).await.tokens.is_empty()
+                !self.service.tokens(query).await.tokens.is_empty()
             }
             // The admin tokens of that name stay valid.
             NewRevocation::User(_) | NewRevocation::Download(_) => true,

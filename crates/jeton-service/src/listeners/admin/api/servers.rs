@@ -47,10 +47,14 @@ pub(super) async fn list(
         let first = position(fields, "since")?;
         Ok((last, first, fields.number("wait", 0..=WAIT_MAX_S)?))
     })?;
-    let last = last.unwrap_or_else(|| listener.ledger.copy().state.access().position());
+    let last = last.unwrap_or_else(|| listener.service.ledger.copy().state.access().position());
     let wait = Duration::from_secs(wait.unwrap_or_default().into());
     Ok(Json(
-        listener.coordinator.confirmation_within(Some((first.unwrap_or(last), last)), wait).await,
+        listener
+            .service
+            .coordinator
+            .confirmation_within(Some((first.unwrap_or(last), last)), wait)
+            .await,
     ))
 }
 
@@ -82,7 +86,8 @@ pub(super) async fn add(
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
     let name = Fields::from_body(&request, &body)?.read(|fields| fields.required("name"))?;
     let secret = Zeroizing::new(random::bytes().map_err(MintError::from)?);
-    let (credential, server, stored) = listener.coordinator.new_credential(&name, &secret)?;
+    let (credential, server, stored) =
+        listener.service.coordinator.new_credential(&name, &secret)?;
 
     let add = |node: Changeable| async move {
         if node.ledger.copy().state.version() < StateVersion::REGISTRY {
@@ -117,7 +122,7 @@ pub(super) async fn remove(
     let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
     let name: String =
         Fields::from_body(&request, &body)?.read(|fields| fields.required("name"))?;
-    let servers = listener.coordinator.servers_to_remove(&name)?;
+    let servers = listener.service.coordinator.servers_to_remove(&name)?;
     let removed: Vec<_> = servers.iter().map(ToString::to_string).collect();
 
     let remove = |node: Changeable| async move {

@@ -28,7 +28,7 @@ pub(super) async fn show(
         user: name.clone(),
         role: *role,
         expires_at: *expires_at,
-        can_mint: listener.mints_with().is_some(),
+        can_mint: listener.service.mints_with().is_some(),
         version: env!("CARGO_PKG_VERSION"),
     }))
 }

@@ -36,7 +36,7 @@ pub(super) async fn plan(
     let body = RequestBody::read(body.into_inner(), BODY_MAX).await?;
     let list = Fields::from_body(&request, &body)?.read(read)?;
 
-    let people = listener.people().await?;
+    let people = listener.service.people().await?;
     Ok(Json(web::block(move || staff::plan(&people, &list)).await?))
 }
 

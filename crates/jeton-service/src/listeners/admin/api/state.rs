@@ -29,7 +29,7 @@ pub(super) async fn show(
 ) -> Result<Json<StateHash>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     Fields::none(&request)?;
-    let StateAt { applied, state } = listener.ledger.copy();
+    let StateAt { applied, state } = listener.service.ledger.copy();
     // Millions of tokens take a while, and other requests must not wait for it.
     let hash = web::block(move || snapshot::state_hash(&state)).await?;
     let hash = hex::lower(&hash);
@@ -56,11 +56,11 @@ pub(super) async fn backup(
 ) -> Result<HttpResponse, AdminError> {
     listener.enter(&request, AdminRole::Admin)?;
     Fields::none(&request)?;
-    let own = listener.ledger.status().node_id;
-    let members = listener.cluster.members_known_here().members.into_iter();
+    let own = listener.service.ledger.status().node_id;
+    let members = listener.service.cluster.members_known_here().members.into_iter();
     let others = members.filter(|member| member.node_id != own).map(|member| member.address);
     let others = others.collect::<Vec<_>>();
-    let state = listener.ledger.copy().state;
+    let state = listener.service.ledger.copy().state;
     let bytes = web::block(move || encode_backup(&state, &others)).await?;
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }

@@ -23,5 +23,5 @@ pub(super) async fn show(
 ) -> Result<Json<StatusReport>, AdminError> {
     listener.enter_to_look(&request)?;
     Fields::none(&request)?;
-    Ok(Json(listener.status()))
+    Ok(Json(listener.service.status()))
 }

@@ -43,7 +43,7 @@ pub(super) async fn list(
 ) -> Result<Json<CountedTokenList>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     let query = Fields::from_query(&request)?.read(read)?;
-    let page = listener.tokens(query.clone()).await;
+    let page = listener.service.tokens(query.clone()).await;
     // A header, because a node of 0.1.0 rejects an unknown query key.
     let is_minimal = request.headers().get("prefer").is_some_and(|p| p == "return=minimal");
     let total =

@@ -55,11 +55,11 @@ impl Totals {
 
 /// Returns how many tokens match, and whether counting was costly. Other requests continue meanwhile.
 async fn count(listener: &AdminListener, mut query: TokenQuery) -> (usize, bool) {
-    let now = listener.now();
+    let now = listener.service.now();
     let mut total = 0;
     let mut scans = 0;
     loop {
-        let page = listener.ledger.tokens(&query, now);
+        let page = listener.service.ledger.tokens(&query, now);
         total += page.tokens.len();
         scans += 1;
         query.after = page.next;

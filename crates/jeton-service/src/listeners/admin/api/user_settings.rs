@@ -40,7 +40,7 @@ pub(super) async fn set(
     let user = user_in_path(&request, "/settings")?;
     let new = Fields::from_body(&request, &body)?.read(read)?;
 
-    let people = listener.people().await?;
+    let people = listener.service.people().await?;
     let before = people.user(&user);
     if before.is_none() || user.is_doctor() {
         NewUserName::try_from(user.clone()).map_err(AdminError::UnsafeName)?;
@@ -73,7 +73,7 @@ pub(super) async fn set(
         listener.change(operator, what, register).await?;
     }
 
-    let state = listener.ledger.copy().state;
+    let state = listener.service.ledger.copy().state;
     let settings = state.registry().user(&user).cloned().unwrap_or_default();
     let until = state.registry().access_until(&user);
     let ending_early = before.into_iter().flat_map(|person| person.left_behind_by(until));
@@ -99,7 +99,7 @@ async fn adopt(
     let code =
         code.parse::<AccountCode>().map_err(|error| AdoptionError::Code(error.to_string()))?;
     let AccountCode(account) = code;
-    binding::check_adoption(&listener.ledger.copy().state, account, &user)?;
+    binding::check_adoption(&listener.service.ledger.copy().state, account, &user)?;
 
     let what = format!("bound the account {code} to {user}");
     let bind = move |node: Changeable| async move {

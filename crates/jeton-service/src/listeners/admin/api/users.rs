@@ -46,13 +46,17 @@ pub(super) async fn list(
     fields.finish()?;
 
     let is_live = ready || idle.is_some();
-    let people = if is_live { listener.people_live().await? } else { listener.people().await? };
+    let people = if is_live {
+        listener.service.people_live().await?
+    } else {
+        listener.service.people().await?
+    };
     let users = people
         .users()
         .filter(|person| idle.is_none_or(|seconds| people.is_idle(person, seconds)))
         .map(|person| person.to_api(&people, sees_email(&operator)))
         .collect();
-    let users = if ready { listener.with_readiness(users).await } else { users };
+    let users = if ready { listener.service.with_readiness(users).await } else { users };
 
     let mut warnings = people.warnings();
     if idle.is_some_and(|seconds| !people.has_watched_for(seconds)) {
@@ -83,7 +87,7 @@ pub(super) async fn show(
     let name = user_in_path(&request, "")?;
     Fields::none(&request)?;
 
-    let people = listener.people_live().await?;
+    let people = listener.service.people_live().await?;
     let person = people.find_user(&name)?;
     let row = person.to_api(&people, sees_email(&operator));
     Ok(Json(UserDetails {

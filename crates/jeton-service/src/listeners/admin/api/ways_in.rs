@@ -56,7 +56,8 @@ pub(super) async fn list(
 ) -> Result<Json<UserAccessList>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     let (users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
-    let users = listener.settled_access(&users, deadline, |view, user| view.judge(user)).await?;
+    let users =
+        listener.service.settled_access(&users, deadline, |view, user| view.judge(user)).await?;
     Ok(Json(UserAccessList { users }))
 }
 
@@ -79,7 +80,7 @@ pub(super) async fn revoke_device(
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let (name, deadline) = Fields::from_body(&request, &body)?
         .read(|fields| Ok((fields.required::<String>("device")?, read_deadline(fields)?)))?;
-    let people = listener.people().await?;
+    let people = listener.service.people().await?;
     let device = people.find_device(&name)?;
 
     let mut done = DeviceRevocation {
@@ -90,14 +91,14 @@ pub(super) async fn revoke_device(
         open_ways: Vec::new(),
         doubts: Vec::new(),
     };
-    let since = listener.coordinator.next_position();
+    let since = listener.service.coordinator.next_position();
     record_revocation(&listener, operator, device).await?;
 
     let is_from_pki = device.pki_certificate().is_some();
     if !is_from_pki {
         done.since = since;
-        done.position = listener.coordinator.revoked_position().map(|position| position.0);
-        done.open_ways = listener.unconfirmed_ways(done.position, deadline).await;
+        done.position = listener.service.coordinator.revoked_position().map(|position| position.0);
+        done.open_ways = listener.service.unconfirmed_ways(done.position, deadline).await;
     }
     let judge = |view: &AccessView<'_>, user: &UserName| UserAccess {
         user: user.clone(),
@@ -105,7 +106,9 @@ pub(super) async fn revoke_device(
         doubts: if is_from_pki { view.facts.blind_spots.clone() } else { Vec::new() },
         pki_certificate: None,
     };
-    for access in listener.settled_access(slice::from_ref(&device.user), deadline, judge).await? {
+    for access in
+        listener.service.settled_access(slice::from_ref(&device.user), deadline, judge).await?
+    {
         done.open_ways.extend(access.open_ways);
         done.doubts = access.doubts;
     }
@@ -129,7 +132,7 @@ async fn record_revocation(
             let record = |node: Changeable| async move { node.ledger.register(vec![change]).await };
             listener.change(operator, what, record).await
         }
-        DeviceRef::Jeton(_) if !listener.redeemer.has_download_keys() => {
+        DeviceRef::Jeton(_) if !listener.service.profiles.has_download_keys() => {
             Err(AdminError::SharedTlsKey)
         }
         DeviceRef::Jeton(id) => {
@@ -161,9 +164,10 @@ pub(super) async fn confirm_last_days(
 ) -> Result<Json<LastDayConfirmation>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
     let (mut users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
-    let people = listener.people().await?;
-    let last_day = |user: &UserName| listener.ledger.copy().state.registry().user(user)?.last_day;
-    let since = listener.coordinator.next_position();
+    let people = listener.service.people().await?;
+    let last_day =
+        |user: &UserName| listener.service.ledger.copy().state.registry().user(user)?.last_day;
+    let since = listener.service.coordinator.next_position();
 
     for user in &users {
         let Some(LastDay { until, state: LastDayState::Held }) = last_day(user) else { continue };
@@ -180,7 +184,8 @@ pub(super) async fn confirm_last_days(
     }
 
     users.retain(|user| last_day(user).is_some_and(|day| day.state == LastDayState::Enforced));
-    let position = listener.coordinator.revoked_position().map(|position| position.0);
-    let users = listener.settled_access(&users, deadline, |view, user| view.judge(user)).await?;
+    let position = listener.service.coordinator.revoked_position().map(|position| position.0);
+    let users =
+        listener.service.settled_access(&users, deadline, |view, user| view.judge(user)).await?;
     Ok(Json(LastDayConfirmation { users, position, since }))
 }

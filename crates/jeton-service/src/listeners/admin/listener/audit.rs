@@ -43,8 +43,8 @@ impl AdminListener {
         Failed: Into<AdminError>,
     {
         let changed = change(Changeable {
-            ledger: Arc::clone(&self.ledger),
-            cluster: Arc::clone(&self.cluster),
+            ledger: Arc::clone(&self.service.ledger),
+            cluster: Arc::clone(&self.service.cluster),
             inviter: self.inviter.clone(),
         });
         let task = tokio::spawn(async move {
@@ -77,6 +77,7 @@ impl AdminListener {
         };
 
         let mut events = self
+            .service
             .activity
             .recent(max, |event| may_see(event) && is_listed(event) && filter.accepts(event));
         if viewer == AdminRole::Viewer {

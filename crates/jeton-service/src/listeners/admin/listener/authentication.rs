@@ -133,7 +133,7 @@ impl AdminListener {
             // A proxy in between may have judged another one.
             ([], _) | ([_, _, ..], _) => return Err(RequestFault::TwoTokens.into()),
         };
-        let token = self.redeemer.verify(text).map_err(|_| AdminError::NotAdmitted)?;
+        let token = self.service.keys.verify(text).map_err(|_| AdminError::NotAdmitted)?;
         Ok(self.admit(request, &token, knowledge)?)
     }
 
@@ -142,9 +142,9 @@ impl AdminListener {
         request: &HttpRequest,
         knowledge: Knowledge,
     ) -> Result<Operator, AdminError> {
-        let session = self.sessions.find(request, self.now()).ok_or(AdminError::NoToken)?;
+        let session = self.sessions.find(request, self.service.now()).ok_or(AdminError::NoToken)?;
         if let Session::Token { key, .. } = &session
-            && self.redeemer.keys().find(key.key.id()) != Some(&**key)
+            && self.service.keys.keyring().find(key.key.id()) != Some(&**key)
         {
             return Err(AdminError::NotAdmitted);
         }
@@ -175,9 +175,9 @@ impl AdminListener {
         knowledge: Knowledge,
     ) -> Result<Operator, AdminError> {
         if knowledge == Knowledge::Fresh {
-            self.ledger.status().check_fresh()?;
+            self.service.ledger.status().check_fresh()?;
         }
-        if !self.sign_in.still_admits(account, &self.ledger.copy().state) {
+        if !self.service.sign_in.still_admits(account, &self.service.ledger.copy().state) {
             return Err(AdminError::NotAdmitted);
         }
         let name = account.user.clone();
@@ -193,9 +193,9 @@ impl AdminListener {
         request: &HttpRequest,
         text: &str,
     ) -> Result<(StaleViewer, Session), TokenFault> {
-        let token = self.redeemer.verify(text).map_err(|_| TokenFault::Unverified)?;
+        let token = self.service.keys.verify(text).map_err(|_| TokenFault::Unverified)?;
         let viewer = StaleViewer(self.admit(request, &token, Knowledge::LastKnown)?);
-        let key = self.redeemer.keys().find(token.id().key_id).copied();
+        let key = self.service.keys.keyring().find(token.id().key_id).copied();
         Ok((viewer, Session::Token { token, key: Box::new(key.ok_or(TokenFault::Unverified)?) }))
     }
 
@@ -214,8 +214,8 @@ impl AdminListener {
             return Err(TokenFault::Network);
         }
         let standing = match knowledge {
-            Knowledge::Fresh => self.ledger.standing(token),
-            Knowledge::LastKnown => self.ledger.last_known_standing(token),
+            Knowledge::Fresh => self.service.ledger.standing(token),
+            Knowledge::LastKnown => self.service.ledger.last_known_standing(token),
         };
         let standing = standing.map_err(TokenFault::Ledger)?;
         if standing.revoked {
@@ -237,11 +237,11 @@ impl AdminListener {
         http_server::exempt_connection(request);
         Operator {
             token,
-            ledger: Arc::clone(&self.ledger),
+            ledger: Arc::clone(&self.service.ledger),
             holder,
             client: client_address(request),
-            redeemer: Arc::clone(&self.redeemer),
-            activity: Arc::clone(&self.activity),
+            keys: Arc::clone(&self.service.keys),
+            activity: Arc::clone(&self.service.activity),
             is_listed: true,
         }
     }
@@ -251,7 +251,7 @@ impl AdminListener {
     /// wrong clock locks out the operator.
     fn may_be_revoked_by_lost_ledger(&self, claims: &Claims) -> bool {
         claims.lifetime.seconds() > SHORT_LIFETIME_S
-            && claims.issued_at.plus(CLOCK_ALLOWANCE.into()) < self.ledger.status().born_at
+            && claims.issued_at.plus(CLOCK_ALLOWANCE.into()) < self.service.ledger.status().born_at
     }
 
     /// Checks that an admin token is valid now.
@@ -260,7 +260,7 @@ impl AdminListener {
     /// valid at the earliest time. So an operator can always revoke. A longer one is not: setting a
     /// clock back must not revive a link in a browser's history.
     fn check_time(&self, claims: &Claims) -> Result<(), TimeError> {
-        let TimeRange { earliest, latest } = self.ledger.time();
+        let TimeRange { earliest, latest } = self.service.ledger.time();
         claims.validate_time(latest).or_else(|error| {
             let is_short = claims.lifetime.seconds() <= SHORT_LIFETIME_S;
             if is_short { claims.validate_time(earliest) } else { Err(error) }

@@ -8,7 +8,7 @@ use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserNam
 use jeton_ledger::Ledger;
 
 use crate::base::activity::{Activity, Event, EventKind};
-use crate::redeem::Redeemer;
+use crate::redeem::KeyStore;
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin
 /// token or the session.
@@ -19,7 +19,7 @@ pub struct Operator {
     pub(super) ledger: Arc<dyn Ledger>,
     pub(super) holder: Holder,
     pub(super) client: IpAddr,
-    pub(super) redeemer: Arc<Redeemer>,
+    pub(super) keys: Arc<KeyStore>,
     pub(super) activity: Arc<Activity>,
     /// Whether actions appear among the recent events. The audit log has all actions.
     pub(super) is_listed: bool,
@@ -70,7 +70,7 @@ impl Operator {
     /// The token may have expired: one of the command line lives for a minute.
     pub(crate) fn is_trusted(&self) -> bool {
         let Some(token) = &self.token else { return false };
-        self.redeemer.keys().find(token.id().key_id).is_some()
+        self.keys.keyring().find(token.id().key_id).is_some()
             && self.ledger.last_known_standing(token).is_ok_and(|standing| !standing.revoked)
     }
 
@@ -88,7 +88,7 @@ impl Operator {
         let role = *role;
         let did = did.to_owned();
         let kind = EventKind::Operation { operator, role, did };
-        let event = Event::new(self.redeemer.now(), Some(self.client), kind);
+        let event = Event::new(self.ledger.now(), Some(self.client), kind);
         if self.is_listed {
             self.activity.record(event);
         } else {

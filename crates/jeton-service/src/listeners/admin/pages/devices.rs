@@ -13,6 +13,7 @@ use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
+use super::link::HasPage as _;
 use super::link::{DEVICES, link};
 use super::link_form::LinkForm;
 use super::query::{parse_choice, parse_optional, parse_query};
@@ -78,7 +79,7 @@ pub(super) async fn show(
     let token: Option<Nonce> = parse_optional(&query.token, "link ID", DEVICES)?;
     let skipped: usize = parse_optional(&query.after, "list position", DEVICES)?.unwrap_or(0);
 
-    let people = listener.people_live().await?;
+    let people = listener.service.people_live().await?;
     let matching: Vec<_> = filter
         .select(&people)
         .filter(|device| user.as_ref().is_none_or(|user| device.user == *user))

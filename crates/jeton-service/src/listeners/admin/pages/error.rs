@@ -9,6 +9,7 @@ use super::link::{FIRST, NODES, SIGN_IN, Section, link};
 use super::response::{html, see_other};
 use crate::listeners::admin::AdminError;
 use crate::listeners::admin::session::SessionError;
+use crate::service::ServiceError;
 
 /// Why a page cannot be shown.
 #[derive(Debug, Error)]
@@ -113,5 +114,11 @@ fn title(status: StatusCode) -> &'static str {
         StatusCode::NOT_FOUND => "Page not found",
         StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => "Try again later",
         _ => "Something went wrong",
+    }
+}
+
+impl From<ServiceError> for PageError {
+    fn from(error: ServiceError) -> Self {
+        AdminError::from(error).into()
     }
 }

@@ -56,7 +56,7 @@ impl Frame {
         }
         let reader = entered?;
         let Holder { name, role, expires_at, .. } = reader.holder();
-        let now = listener.now();
+        let now = listener.service.now();
         let expires = Moment::end(*expires_at, now);
         Ok(Self { section, name: name.to_string(), role: *role, expires, now })
     }

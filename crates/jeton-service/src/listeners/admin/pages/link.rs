@@ -58,9 +58,14 @@ pub(super) fn user_at(path: &str) -> Option<UserName> {
     UserName::new(percent::decode(name, Plus::Plus)?).ok()
 }
 
-impl UserName {
-    /// Returns the address of the user's page.
-    pub(super) fn page(&self) -> String {
+/// What has a page of its own.
+pub(super) trait HasPage {
+    /// Returns the address of that page.
+    fn page(&self) -> String;
+}
+
+impl HasPage for UserName {
+    fn page(&self) -> String {
         format!("{}/{}", USERS.path, percent::encode(self.as_str()))
     }
 }

@@ -32,14 +32,14 @@ impl LinkForm {
     pub(super) const HOURS_MAX: u32 = Lifetime::MAX.seconds() / 3_600;
 
     pub(super) fn new(listener: &AdminListener) -> Self {
-        let passwords = listener.redeemer.passwords();
+        let passwords = listener.service.profiles.passwords();
         let kinds = ProfileKind::ALL.into_iter().filter(|kind| passwords.allow(*kind));
         Self {
             minting: Minting::new(listener),
-            serves_any_user: listener.redeemer.serves_any_user(),
+            serves_any_user: listener.service.profiles.serves_any_user(),
             kinds: kinds.map(|kind| (kind, KindWords::at(kind, passwords))).collect(),
-            mail_language: listener.mailer.load().as_ref().map(|mailer| mailer.language()),
-            account_page: listener.account_page(),
+            mail_language: listener.service.mailer.load().as_ref().map(|mailer| mailer.language()),
+            account_page: listener.service.account_page(),
         }
     }
 
@@ -50,9 +50,11 @@ impl LinkForm {
 
 impl Minting {
     pub(super) fn new(listener: &AdminListener) -> Self {
-        match listener.mints_with() {
+        match listener.service.mints_with() {
             None => Self::NoKey,
-            Some(key_id) if listener.redeemer.keys().find(key_id).is_none() => Self::Untrusted,
+            Some(key_id) if listener.service.keys.keyring().find(key_id).is_none() => {
+                Self::Untrusted
+            }
             Some(_) => Self::Possible,
         }
     }

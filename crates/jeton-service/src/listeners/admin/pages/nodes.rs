@@ -45,8 +45,8 @@ pub(super) async fn show(
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter_stale(&request, &listener, NODES)?;
     let Members { members, is_by_leader, is_stale, last_heard, alarms, servers } =
-        listener.membership().await;
-    let node = listener.status();
+        listener.service.membership().await;
+    let node = listener.service.status();
     let page = NodesPage {
         alarms: alarms.iter().map(|alarm| sentence(alarm)).collect(),
         stale: is_stale.then(|| last_heard.map(|at| Moment::event(at, frame.now))),
@@ -56,7 +56,7 @@ pub(super) async fn show(
         is_by_leader,
         is_leader: node.leader == Some(node.node_id),
         node,
-        mints_with: listener.mints_with(),
+        mints_with: listener.service.mints_with(),
         minting: Minting::new(&listener),
         frame,
     };

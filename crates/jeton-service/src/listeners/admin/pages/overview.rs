@@ -9,6 +9,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use super::devices::ShownDevices;
 use super::error::PageError;
 use super::frame::Frame;
+use super::link::HasPage as _;
 use super::link::OVERVIEW;
 use super::link_form::LinkForm;
 use super::response::html;
@@ -66,9 +67,9 @@ pub(super) async fn show(
     listener: Data<AdminListener>,
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter(&request, &listener, OVERVIEW)?;
-    let people = listener.people_live().await?;
+    let people = listener.service.people_live().await?;
 
-    let Overview { problems, sign_in, .. } = listener.overview(&people).await;
+    let Overview { problems, sign_in, .. } = listener.service.overview(&people).await;
     let mut problems: Vec<_> = problems.into_iter().map(ProblemRow::from).collect();
     let more_problems = problems.len().saturating_sub(PROBLEMS);
     problems.truncate(PROBLEMS);

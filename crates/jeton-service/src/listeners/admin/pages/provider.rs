@@ -41,7 +41,7 @@ pub(super) async fn begin(
         Ok(attempt) => attempt,
         Err(error) => return refused(&listener, next, &error.into()),
     };
-    let mut response = match listener.sign_in.begin_operator(&attempt, redirect).await {
+    let mut response = match listener.service.sign_in.begin_operator(&attempt, redirect).await {
         Ok(provider) => see_other(&provider),
         Err(refusal) => return refused(&listener, next, &refusal),
     };
@@ -63,11 +63,12 @@ pub(super) async fn finish(
     let next = own_address(&attempt.memo).unwrap_or_default().to_owned();
 
     let client = client_address(&request);
-    let finished = listener.sign_in.finish_operator(attempt, callback, redirect, client).await;
+    let finished =
+        listener.service.sign_in.finish_operator(attempt, callback, redirect, client).await;
     let mut response = match finished {
         Ok(account) => {
             let (operator, session) = listener.sign_in_account(&request, account)?;
-            let cookie = listener.sessions.open(session, listener.now(), random::bytes)?;
+            let cookie = listener.sessions.open(session, listener.service.now(), random::bytes)?;
             operator.did("signed in with a company account");
             let mut response = html(StatusCode::OK, &SignedInPage { next: after_sign_in(&next) })?;
             set_cookie(&mut response, &cookie);
@@ -90,7 +91,7 @@ fn find_attempt(request: &HttpRequest) -> Option<(SignInAttempt, Callback)> {
 fn redirect_address(request: &HttpRequest, listener: &AdminListener) -> Result<String, PageError> {
     let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     match host {
-        Some(host) if listener.sign_in.admits_operators() => {
+        Some(host) if listener.service.sign_in.admits_operators() => {
             Ok(operator_callback(host, request.app_data::<Exposed>().is_some()))
         }
         Some(_) | None => Err(PageError::NotFound),

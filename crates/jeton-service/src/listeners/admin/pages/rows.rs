@@ -8,6 +8,7 @@ use super::frame::Frame;
 use crate::base::api::people::{DeviceSource, DeviceState, ProblemInfo};
 use crate::base::api::users::ProfileReadiness;
 use crate::base::humanize::Moment;
+use crate::base::humanize::Titled as _;
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People, Person, Sighting};
 
@@ -99,7 +100,7 @@ impl UserRow {
         frame: &Frame,
     ) -> Vec<Self> {
         let infos = users.iter().map(|person| person.to_api(people, false)).collect();
-        let infos = listener.with_readiness(infos).await;
+        let infos = listener.service.with_readiness(infos).await;
         let rows = users.iter().zip(infos).map(|(person, info)| {
             let has_way_in = faults.iter().any(|(user, _)| *user == person.name);
             Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame)

@@ -128,14 +128,16 @@ pub(super) async fn submit(
     let next = own_address(&form.next).unwrap_or_default();
     let (status, problem) = match listener.sign_in(&request, &token_in(&form.token)) {
         Ok((viewer, session)) => {
-            let cookie = listener.sessions.open(session, listener.now(), random::bytes)?;
+            let cookie = listener.sessions.open(session, listener.service.now(), random::bytes)?;
             viewer.did("signed in");
             let mut response = see_other(&after_sign_in(next));
             set_cookie(&mut response, &cookie);
             return Ok(response);
         }
         Err(TokenFault::Ledger(error)) => return Err(PageError::Listener(error.into())),
-        Err(fault) => (StatusCode::UNAUTHORIZED, SignInProblem::from_fault(&fault, listener.now())),
+        Err(fault) => {
+            (StatusCode::UNAUTHORIZED, SignInProblem::from_fault(&fault, listener.service.now()))
+        }
     };
     form_page(&listener, status, next, Some(problem))
 }
@@ -149,7 +151,7 @@ pub(super) async fn sign_out(
         return Err(AdminError::CrossSite.into());
     }
     // A bearer token has no session to end, and could fill the audit log.
-    if listener.sessions.find(&request, listener.now()).is_some()
+    if listener.sessions.find(&request, listener.service.now()).is_some()
         && let Ok(viewer) = listener.enter_to_look(&request)
     {
         viewer.did("signed out");
@@ -181,7 +183,8 @@ pub(super) fn form_page(
     next: &str,
     problem: Option<SignInProblem>,
 ) -> Result<HttpResponse, PageError> {
-    let provider = listener.sign_in.admits_operators().then(|| link(PROVIDER, &[("next", next)]));
+    let provider =
+        listener.service.sign_in.admits_operators().then(|| link(PROVIDER, &[("next", next)]));
     Ok(html(status, &SignInPage { next, provider, problem })?)
 }
 

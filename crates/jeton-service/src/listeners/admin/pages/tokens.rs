@@ -11,10 +11,12 @@ use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
+use super::link::HasPage as _;
 use super::link::{DEVICES, TOKENS, link};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use crate::base::api::tokens::TokenInfo;
+use crate::base::humanize::Titled as _;
 use crate::listeners::admin::AdminListener;
 
 /// The most links that are counted.
@@ -61,19 +63,19 @@ pub(super) async fn show(
     let frame = Frame::enter(&request, &listener, TOKENS)?;
     let query: TokensPageQuery = parse_query(&request)?;
     let filter = query.to_token_query()?;
-    let list = listener.tokens(filter.clone()).await;
+    let list = listener.service.tokens(filter.clone()).await;
     let whole = TokenQuery { after: None, limit: COUNTED_MAX, ..filter.clone() };
     let is_whole = filter.after.is_none() && list.next.is_none();
-    let whole = if is_whole { list.clone() } else { listener.tokens(whole).await };
+    let whole = if is_whole { list.clone() } else { listener.service.tokens(whole).await };
     let is_empty = whole.tokens.is_empty();
     let every = TokenQuery { state: StateFilter::All, after: None, limit: 1, ..filter.clone() };
-    let has_more = is_empty && !listener.tokens(every).await.tokens.is_empty();
+    let has_more = is_empty && !listener.service.tokens(every).await.tokens.is_empty();
     // A user without links in the ledger may have links that were minted offline.
     let is_known = |user: &UserName| {
         !is_empty
             || has_more
-            || listener.ledger.autologin_users().contains(user)
-            || listener.redeemer.users().is_ok_and(|users| users.contains(user))
+            || listener.service.ledger.autologin_users().contains(user)
+            || listener.service.profiles.users().is_ok_and(|users| users.contains(user))
     };
     let page = TokensPage {
         first: query.link(&query.state, ""),
@@ -91,7 +93,7 @@ pub(super) async fn show(
         query: &query,
         links: list.tokens.into_iter().map(TokenInfo::from_listed).collect(),
         total: total(&whole),
-        has_devices: listener.ledger.copy().state.downloads().iter().next().is_some(),
+        has_devices: listener.service.ledger.copy().state.downloads().iter().next().is_some(),
     };
     Ok(html(StatusCode::OK, &page)?)
 }
@@ -148,15 +150,4 @@ impl TokenInfo {
 fn total(list: &TokenPage) -> String {
     let links = counted(list.tokens.len(), "link");
     if list.next.is_some() { format!("more than {links}") } else { links }
-}
-
-impl TokenState {
-    pub(super) const fn title(self) -> &'static str {
-        match self {
-            Self::Unused => "Unused",
-            Self::InUse => "In use",
-            Self::UsedUp => "Used up",
-            Self::Revoked => "Revoked",
-        }
-    }
 }

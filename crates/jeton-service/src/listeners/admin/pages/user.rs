@@ -9,11 +9,13 @@ use jeton_ledger::{LastDayState, StateFilter, TokenQuery};
 
 use super::error::PageError;
 use super::frame::Frame;
+use super::link::HasPage as _;
 use super::link::{ACTIVITY, DEVICES, Section, TOKENS, USERS, link, user_at};
 use super::link_form::LinkForm;
 use super::response::html;
 use super::rows::{DeviceRow, LastConnection, ProblemRow, ROWS, UserRow};
 use crate::base::api::tokens::TokenInfo;
+use crate::base::humanize::Titled as _;
 use crate::base::share::Language;
 use crate::listeners::admin::AdminError;
 use crate::listeners::admin::AdminListener;
@@ -51,10 +53,10 @@ pub(super) async fn show(
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter(&request, &listener, USERS)?;
     let name = user_at(request.uri().path()).ok_or(PageError::NotFound)?;
-    let people = listener.people_live().await?;
+    let people = listener.service.people_live().await?;
     let person = people.find_user(&name).map_err(AdminError::from)?;
 
-    let mut faults = listener.access_faults(&people).await;
+    let mut faults = listener.service.access_faults(&people).await;
     faults.retain(|(user, _)| *user == name);
     let mut rows = UserRow::load(&listener, &people, &[person], &faults, &frame).await;
     let faults = faults.into_iter().map(|(_, fault)| ProblemRow::from(fault));
@@ -67,7 +69,7 @@ pub(super) async fn show(
         limit: ROWS,
         ..TokenQuery::default()
     };
-    let links = listener.tokens(query).await;
+    let links = listener.service.tokens(query).await;
 
     let all_in = |list: Section| link(list.path, &[("user", name.as_str()), ("state", "all")]);
     let settings = &person.settings;
@@ -77,7 +79,7 @@ pub(super) async fn show(
         namesakes: people.namesakes(&name).iter().map(|other| other.name.clone()).collect(),
         closed_elsewhere: (!person.has_access(frame.now)).then_some(settings.closed_elsewhere),
         is_last_day_held: settings.last_day.is_some_and(|day| day.state == LastDayState::Held),
-        has_sign_in: listener.sign_in.settings().is_some(),
+        has_sign_in: listener.service.sign_in.settings().is_some(),
         account: settings.account.map(AccountCode),
         devices: devices
             .iter()

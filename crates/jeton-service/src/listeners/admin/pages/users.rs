@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
+use super::link::HasPage as _;
 use super::link::{USERS, link};
 use super::link_form::LinkForm;
 use super::query::{parse_choice, parse_optional, parse_query};
@@ -72,8 +73,11 @@ pub(super) async fn show(
     let part = query.q.trim().to_lowercase();
 
     // A search runs at each keystroke, so it does not wait for the VPN servers.
-    let people =
-        if part.is_empty() { listener.people_live().await? } else { listener.people().await? };
+    let people = if part.is_empty() {
+        listener.service.people_live().await?
+    } else {
+        listener.service.people().await?
+    };
     let has_part = |person: &&Person| person.name.as_str().to_lowercase().contains(&part);
     let mut users: Vec<_> = filter.select(&people).filter(has_part).collect();
     let total = users.len();
@@ -81,7 +85,7 @@ pub(super) async fn show(
     let has_more = users.len() > ROWS;
     users.truncate(ROWS);
 
-    let faults = listener.access_faults(&people).await;
+    let faults = listener.service.access_faults(&people).await;
     let last = if has_more { users.last() } else { None };
     let page = UsersPage {
         q: &query.q,

@@ -159,7 +159,7 @@ async fn the_node_accepts_the_names_and_notes_that_the_document_allows() {
 /// `make snapshots` updates it.
 #[test]
 fn the_copy_in_docs_is_current() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/openapi.json");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/openapi.json");
     if std::env::var("SNAPSHOTS").is_ok_and(|mode| mode == "overwrite") {
         fs::write(&path, DOCUMENT.as_str()).unwrap();
     }

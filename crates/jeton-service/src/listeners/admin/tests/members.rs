@@ -10,8 +10,7 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{
-    self, MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
-    OutcomeUnknown,
+    MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId, OutcomeUnknown,
 };
 use serde_json::{Value, json};
 use tokio::sync::Notify;
@@ -32,7 +31,7 @@ pub(in crate::listeners::admin) struct TwoNodes {
 }
 
 impl TwoNodes {
-    fn does(&self, what: String) -> MembershipFuture<'_, ()> {
+    fn does(&what: String) -> MembershipFuture<'_, ()> {
         self.done.lock().unwrap().push(what);
         Box::pin(ready(Ok(())))
     }
@@ -55,10 +54,11 @@ impl Membership for TwoNodes {
             version: Some("0.1.0".to_owned()),
         };
         let second = match self.is_outdated.load(Ordering::Relaxed) {
-            true => ledger::MemberRole::Voter,
-            false => ledger::MemberRole::Learner,
+            true => jeton_ledger::MemberRole::Voter,
+            false => jeton_ledger::MemberRole::Learner,
         };
-        let members = vec![member(1, ledger::MemberRole::Voter, true), member(2, second, false)];
+        let members =
+            vec![member(1, jeton_ledger::MemberRole::Voter, true), member(2, second, false)];
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
@@ -75,34 +75,34 @@ impl Membership for TwoNodes {
         Box::pin(ready(Ok(())))
     }
 
-    fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
+    fn add_learner(&node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
         self.does(format!("add {node_id} {address}"))
     }
 
-    fn set_address(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
+    fn set_address(&node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
         self.does(format!("address {node_id} {address}"))
     }
 
-    fn promote(&self, nodes: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
+    fn promote(&nodes: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
         self.does(format!("promote {nodes:?}"))
     }
 
-    fn demote(&self, _: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
+    fn demote(&_: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
         Box::pin(ready(Err(MembershipError::EvenVoters(2))))
     }
 
-    fn replace(&self, old: NodeId, new: NodeId) -> MembershipFuture<'_, ()> {
+    fn replace(&old: NodeId, new: NodeId) -> MembershipFuture<'_, ()> {
         Box::pin(async move {
             self.proceed.notified().await;
             self.does(format!("replace {} {}", old.0, new.0)).await
         })
     }
 
-    fn remove(&self, _: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
+    fn remove(&_: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
         Box::pin(ready(Err(MembershipError::OutcomeUnknown(OutcomeUnknown::TimedOut))))
     }
 
-    fn transfer_leader(&self, to: Option<NodeId>) -> MembershipFuture<'_, ()> {
+    fn transfer_leader(&to: Option<NodeId>) -> MembershipFuture<'_, ()> {
         self.does(format!("lead {to:?}"))
     }
 }
@@ -111,7 +111,7 @@ impl Membership for TwoNodes {
 pub(super) struct Invites;
 
 impl Inviter for Invites {
-    fn invite(&self, _by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
+    fn invite(&_by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         Ok((Zeroizing::new("jeton-join:1:x".to_owned()), 900))
     }
 }
@@ -171,7 +171,7 @@ async fn nodes_that_are_as_requested_are_neither_changed_nor_logged() {
         let (status, answer) = world.change(request).await;
         assert_eq!((status, &answer["changed"]), (StatusCode::OK, &changed.into()));
     }
-    assert!(world.listener.activity.recent(1, |_| true).is_empty());
+    assert!(world.listener.service.activity.recent(1, |_| true).is_empty());
     assert_eq!(*world.cluster.done.lock().unwrap(), [""; 0]);
     let (status, answer) = world.change(json!({ "promote": [ONE, TWO] })).await;
     let changed = format!("promoted {TWO}; {ONE} is a voter already");
@@ -190,14 +190,14 @@ async fn an_outdated_list_does_not_show_that_nothing_is_to_change() {
 }
 
 impl World {
-    async fn change(&self, request: Value) -> (StatusCode, Value) {
+    async fn change(&request: Value) -> (StatusCode, Value) {
         self.post("/api/v1/cluster/changes", &admin(AdminRole::Admin), request).await
     }
 
     /// Waits for an event of an operator and returns what was done.
     pub(super) async fn last_done(&self) -> String {
         for _ in 0..1_000 {
-            if let Some(event) = self.listener.activity.recent(1, |_| true).first()
+            if let Some(event) = self.listener.service.activity.recent(1, |_| true).first()
                 && let EventKind::Operation { did, .. } = &event.kind
             {
                 return did.clone();
@@ -224,7 +224,7 @@ async fn a_change_is_recorded_after_its_client_disconnects() {
     let response = world.change(json!({ "replace": ONE, "by": TWO }));
     let dropped = tokio::time::timeout(Duration::from_millis(50), response).await;
     assert!(dropped.is_err(), "the change is still running");
-    assert!(world.listener.activity.recent(1, |_| true).is_empty());
+    assert!(world.listener.service.activity.recent(1, |_| true).is_empty());
     world.cluster.proceed.notify_one();
     assert_eq!(world.last_done().await, format!("cluster: replaced {ONE} by {TWO}"));
     assert_eq!(*world.cluster.done.lock().unwrap(), ["replace 1 2"]);
@@ -255,6 +255,6 @@ async fn an_invitation_expires_after_15_minutes() {
     let (status, answer) = world.post("/api/v1/cluster/invites", &bearer, json!({})).await;
     assert_eq!(status, StatusCode::OK, "{answer}");
     assert_eq!(answer["line"], "jeton-join:1:x");
-    assert_eq!(answer["expires_at"], world.listener.now().plus(900).to_string());
+    assert_eq!(answer["expires_at"], world.listener.service.now().plus(900).to_string());
     assert_eq!(world.last_done().await, "invited a node");
 }

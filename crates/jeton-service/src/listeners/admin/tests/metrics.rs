@@ -21,7 +21,7 @@ fn metric_names(text: &str) -> BTreeSet<&str> {
 async fn metrics_are_open_documented_and_free_of_personal_data() {
     let world = world();
     world.permit("alice", true).await;
-    let sources = &world.listener.people_sources;
+    let sources = &world.listener.service.people_sources;
     let clients = Some(vec!["alice".to_owned()]);
     let report = ConnectionReport { server: "server.conf".to_owned(), clients, is_answer: false };
     sources.connections.store(report, UnixSeconds::new(NOW));

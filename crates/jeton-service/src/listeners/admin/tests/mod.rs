@@ -1,6 +1,6 @@
 //! The admin listener over HTTP, on a ledger in memory.
 
-mod admission;
+mod authentication;
 mod document;
 mod downloads;
 mod invalid_requests;
@@ -34,7 +34,7 @@ use crate::mint::Minter;
 use crate::redeem::Redeemer;
 use crate::redeem::cache::CacheSizes;
 use crate::redeem::fake_profiles::FakeProfiles;
-use crate::service::ServedCertificate;
+use crate::service::Service;
 
 pub(super) const NOW: u64 = 1_790_000_000;
 
@@ -86,16 +86,16 @@ pub(super) fn world() -> World {
         CacheSizes::default(),
     ));
     let cluster = Arc::new(members::TwoNodes::default());
+    let service = Service::new(
+        redeemer,
+        ledger.clone(),
+        cluster.clone(),
+        Arc::default(),
+        Arc::default(),
+        Some(Arc::new(ValidUntil2100)),
+    );
     World {
-        listener: Arc::new(AdminListener::new(
-            redeemer,
-            ledger.clone(),
-            cluster.clone(),
-            Some(Arc::new(members::Invites)),
-            Arc::default(),
-            Arc::default(),
-            Some(Arc::new(ValidUntil2100)),
-        )),
+        listener: Arc::new(AdminListener::new(Arc::new(service), Some(Arc::new(members::Invites)))),
         ledger,
         cluster,
         clock,
@@ -107,7 +107,7 @@ pub(super) fn minting_world() -> World {
     let world = world();
     let public_url = "https://vpn.example.com".parse().unwrap();
     let minter = Minter::new(&key(KeyPurpose::Profile), public_url);
-    world.listener.mint_with(Some(minter));
+    world.listener.service.mint_with(Some(minter));
     world
 }
 

@@ -106,7 +106,7 @@ async fn only_admins_see_that_an_admin_token_was_used_as_a_link() {
         EventKind::Viewed { token: token.clone(), found: Err(reason) },
         EventKind::Refused { token, reason },
     ] {
-        world.listener.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
+        world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
     }
     for (role, events) in [(AdminRole::Viewer, 0), (AdminRole::Operator, 0), (AdminRole::Admin, 2)]
     {

@@ -165,7 +165,7 @@ fn health_checks_return_ok_or_one_reason() {
     assert_eq!(get("/readyz"), (200, "ok\n".to_owned()));
     assert_eq!(server.head("/readyz").status, 200);
     assert_eq!(server.ask("POST", "/readyz", &[]).status, 405);
-    fixture.redeemer.replace_keys(Keyring::new([]).unwrap());
+    fixture.redeemer.keys.replace(Keyring::new([]).unwrap());
     assert_eq!(get("/healthz"), (200, "ok\n".to_owned()));
     assert_eq!(get("/readyz"), (503, "not ready: no key for profiles is trusted\n".to_owned()));
 }

@@ -5,7 +5,6 @@ mod workbooks;
 
 use std::path::Path;
 
-use jeton::cli::terminal::table::{Column, Table};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{NewUserName, ProfileKind, UseLimit};
 use proptest::prelude::*;
@@ -197,20 +196,6 @@ fn skips_what_spreadsheets_add() {
     }
     let error = parsed("user,uses\nalice,2,x\n").unwrap_err();
     assert_eq!(error, "line 2: 3 cells, but the first line has 2");
-}
-
-#[test]
-fn reads_the_tables_that_jeton_writes() {
-    let names = ["=1+1", "+49151", "-rf", "@home", "'quoted'", "'+49151", "a=b", "J\u{fc}rgen"];
-    let columns: [Column<&str>; 3] = [
-        ("id", |_| "AQEBAQICAgICAgICAgICAg".into()),
-        ("user", |name| (*name).into()),
-        ("expires_at", |_| "2026-11-23T13:00:00Z".into()),
-    ];
-    let csv = Table::from_items(&names, &columns).to_csv().unwrap();
-    let orders = parsed(&csv).unwrap();
-    let users: Vec<_> = orders.iter().map(|order| order.user.name().as_str()).collect();
-    assert_eq!(users, names);
 }
 
 #[test]

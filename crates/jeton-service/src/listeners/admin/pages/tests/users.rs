@@ -4,6 +4,7 @@ use jeton_core::profile::UseNumber;
 
 use super::*;
 use crate::base::activity::TokenSeen;
+use crate::listeners::admin::pages::link::HasPage as _;
 
 #[actix_web::test]
 async fn the_overview_shows_invited_users_and_expiring_devices() {
@@ -60,7 +61,7 @@ async fn the_doctor_is_listed_only_on_request() {
     let id = TokenId { key_id: KeyId([1; 4]), nonce: Nonce([1; 16]) };
     let token = TokenSeen { id, user, kind: Some(ProfileKind::UserLocked) };
     let kind = EventKind::Delivered { token, uses_left: Some(0), number: UseNumber::Counted(1) };
-    world.listener.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
+    world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
 
     for uri in ["/users", "/tokens?state=all", "/downloads?state=all", "/activity"] {
         assert!(!world.page(uri, &cookie).await.body.contains("doctor"), "{uri}");

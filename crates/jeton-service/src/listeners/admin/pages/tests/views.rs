@@ -28,7 +28,7 @@ async fn a_node_that_cannot_mint_says_why() {
     let users = world.page("/users", &cookie).await.body;
     assert!(users.contains(r#"data-task="newLink" disabled aria-describedby="no-key""#), "{users}");
     assert!(users.contains("admin.signing_key"));
-    world.listener.mint_with(Some(minter()));
+    world.listener.service.mint_with(Some(minter()));
     let users = world.page("/users", &cookie).await.body;
     assert!(users.contains("does not trust its own signing key"), "{users}");
 }
@@ -90,7 +90,7 @@ async fn the_nodes_page_shows_faults_and_warnings_about_the_vpn_server() {
     let world = world();
     let warning = VpnFinding::warning(FindingName::PortDiffers, "<port>", "mend it");
     let fault = VpnFinding::fault(FindingName::CrlExpired, "too old", "renew it");
-    world.listener.findings.store(vec![fault, warning].into());
+    world.listener.service.findings.store(vec![fault, warning].into());
     let nodes = world.page("/nodes", &world.signed_in(AdminRole::Viewer).await).await.body;
     assert!(nodes.contains("too old: renew it") && nodes.contains("port-differs"), "{nodes}");
     assert!(!nodes.contains("<port>"), "{nodes}");

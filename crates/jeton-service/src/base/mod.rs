@@ -1,0 +1,10 @@
+//! What the other folders build on. Nothing here decides about a link or a user.
+
+pub mod activity;
+pub mod api;
+pub mod cell;
+pub mod humanize;
+pub mod metrics;
+pub mod net;
+pub mod qr;
+pub mod share;

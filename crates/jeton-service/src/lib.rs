@@ -1,0 +1,44 @@
+//! The running service of jeton: it redeems links, and takes access away.
+//!
+//! Start reading at [`redeem::Redeemer::redeem`], which makes the whole decision about a download.
+//! Then read [`service::Service`], which holds the parts and answers the questions of operators.
+//!
+//! A folder imports only from folders below it in this table.
+//!
+//! | folder | does |
+//! |---|---|
+//! | [`node`] | reads `jeton.toml`; opens, reloads and stops all the rest |
+//! | [`listeners`] | translate HTTP: the public, admin and cluster listener |
+//! | [`service`] | the state of the service, its rules, and its background work |
+//! | [`sign_in`] | signs users and operators in with a company account |
+//! | [`enforce`] | makes revocations take effect at the VPN servers |
+//! | [`people`] | the one view of users and devices |
+//! | [`mail`] | mails links |
+//! | [`mint`] | turns requests and tables into tokens and links |
+//! | [`redeem`] | turns a token into a profile |
+//! | [`certificates`] | jeton's CA, a certificate for each device, and ACME |
+//! | [`base`] | the JSON of the API, HTTP and TLS, the audit log, metrics, and texts for people |
+//!
+//! This crate is internal to jeton, and may change with every version.
+
+#![cfg_attr(
+    test,
+    allow(clippy::disallowed_methods, clippy::too_many_lines, reason = "these bind no test")
+)]
+#![expect(missing_docs, clippy::missing_errors_doc, reason = "only jeton's own crates call it")]
+
+// Code that is shared with the tests of other crates imports this crate by its name.
+#[cfg(test)]
+extern crate self as jeton_service;
+
+pub mod base;
+pub mod certificates;
+pub mod enforce;
+pub mod listeners;
+pub mod mail;
+pub mod mint;
+pub mod node;
+pub mod people;
+pub mod redeem;
+pub mod service;
+pub mod sign_in;

@@ -1,0 +1,93 @@
+//! The profiles that this node delivers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use jeton_core::profile::{Passwords, Profile, ProfileError, ProfileSource};
+use jeton_core::token::{ProfileKind, UserName};
+use jeton_ledger::{Ledger, ProfileBasis};
+use jeton_openvpn::findings::Stops;
+
+use super::cache::{CacheSizes, RenderedProfiles};
+
+/// The source of profiles, which a reload replaces, and the profiles that cannot connect.
+#[derive(Debug)]
+pub struct ProfileStore {
+    pub(super) rendered: ArcSwap<RenderedProfiles>,
+    pub(super) stops: ArcSwap<Stops>,
+    /// Has the time by which certificates are judged.
+    ledger: Arc<dyn Ledger>,
+    sizes: CacheSizes,
+}
+
+impl ProfileStore {
+    pub(super) fn new(
+        source: Box<dyn ProfileSource>,
+        ledger: Arc<dyn Ledger>,
+        sizes: CacheSizes,
+    ) -> Self {
+        let rendered = ArcSwap::from_pointee(RenderedProfiles::new(source, sizes));
+        Self { rendered, stops: ArcSwap::default(), ledger, sizes }
+    }
+
+    /// Replaces the source of profiles.
+    pub fn replace(&self, source: Box<dyn ProfileSource>) {
+        self.rendered.store(Arc::new(RenderedProfiles::new(source, self.sizes)));
+    }
+
+    /// Refuses these profiles from now on.
+    pub(crate) fn replace_stops(&self, stops: Stops) {
+        self.stops.store(Arc::new(stops));
+    }
+
+    /// Calls `read` with the source of profiles, past the cache.
+    pub(crate) fn with_source<T>(&self, read: impl FnOnce(&dyn ProfileSource) -> T) -> T {
+        read(self.rendered.load_full().source.as_ref())
+    }
+
+    /// Returns the users that have profiles, sorted.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if the source cannot be read.
+    pub fn users(&self) -> Result<Vec<UserName>, ProfileError> {
+        self.rendered.load().source.users()
+    }
+
+    /// Returns `true` if every user can have a profile.
+    #[must_use]
+    pub fn serves_any_user(&self) -> bool {
+        self.rendered.load().source.serves_any_user()
+    }
+
+    /// Returns `true` if one download can be ended without the others.
+    #[must_use]
+    pub fn has_download_keys(&self) -> bool {
+        self.rendered.load().source.has_download_keys()
+    }
+
+    /// Returns whether the VPN server asks for passwords.
+    #[must_use]
+    pub fn passwords(&self) -> Passwords {
+        self.rendered.load().source.passwords()
+    }
+
+    /// Loads the profile of `kind` for `user`, as a download now would.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if there is none to deliver.
+    pub fn load(&self, user: &UserName, kind: ProfileKind) -> Result<Profile, ProfileError> {
+        let rendered = self.rendered.load().load(user, kind, self.ledger.now(), Duration::ZERO)?;
+        Ok(rendered.profile.clone())
+    }
+
+    /// Returns what the profile of a download would depend on now, if there is such a profile.
+    #[must_use]
+    pub fn basis(&self, user: &UserName, kind: ProfileKind) -> Option<Arc<ProfileBasis>> {
+        let profiles = self.rendered.load();
+        let rendered = profiles.load(user, kind, self.ledger.now(), Duration::ZERO).ok()?;
+        Some(profiles.facts(&rendered).basis)
+    }
+}

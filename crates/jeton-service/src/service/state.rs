@@ -1,0 +1,151 @@
+//! The parts of the running service.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use jeton_core::token::{KeyId, UnixSeconds};
+use jeton_ledger::{Ledger, Membership};
+use jeton_openvpn::findings::VpnFinding;
+
+use super::ways_in::sources::AccessSources;
+use crate::base::activity::Activity;
+use crate::base::metrics::Metrics;
+use crate::certificates::acme::AcmeStatus;
+use crate::certificates::issuing::Issuing;
+use crate::enforce::coordinator::Coordinator;
+use crate::mail::Mailer;
+use crate::mint::Minter;
+use crate::people::sources::PeopleSources;
+use crate::redeem::{KeyStore, ProfileStore, Redeemer};
+use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
+
+/// All that the listeners and the background work of a node share.
+#[derive(Debug)]
+pub struct Service {
+    pub redeemer: Arc<Redeemer>,
+    pub keys: Arc<KeyStore>,
+    pub profiles: Arc<ProfileStore>,
+    pub issuing: Arc<Issuing>,
+    pub ledger: Arc<dyn Ledger>,
+    pub cluster: Arc<dyn Membership>,
+    pub activity: Arc<Activity>,
+    pub metrics: Arc<Metrics>,
+    /// The certificate of the public listener, if it has TLS.
+    pub certificate: Option<Arc<dyn ServedCertificate>>,
+    /// `None` if this node has no signing key.
+    pub minter: ArcSwapOption<Minter>,
+    /// `None` if this node mails no links.
+    pub mailer: ArcSwapOption<Mailer>,
+    pub(crate) access_sources: Arc<AccessSources>,
+    /// How the profiles and the VPN servers of this machine disagree.
+    pub findings: ArcSwap<Vec<VpnFinding>>,
+    pub(crate) coordinator: Arc<Coordinator>,
+    pub(crate) people_sources: Arc<PeopleSources>,
+    pub sign_in: Arc<SignIn>,
+}
+
+/// The certificate that the public listener currently presents.
+pub trait ServedCertificate: Debug + Send + Sync {
+    /// Returns the first moment at which it is no longer valid.
+    fn not_after(&self) -> UnixSeconds;
+
+    /// Returns what is wrong with it, such as `expired at ...`.
+    fn fault(&self) -> Option<String>;
+
+    /// Returns `true` if clients refuse it because of that.
+    fn is_refused(&self) -> bool;
+
+    /// Returns how getting it goes, if the node does that itself.
+    fn renewal(&self) -> Option<AcmeStatus> {
+        None
+    }
+}
+
+impl Service {
+    /// Creates the service around `redeemer`, which spends in `ledger`. It does not mint before
+    /// [`mint_with`](Self::mint_with).
+    #[must_use]
+    pub fn new(
+        redeemer: Arc<Redeemer>,
+        ledger: Arc<dyn Ledger>,
+        cluster: Arc<dyn Membership>,
+        activity: Arc<Activity>,
+        metrics: Arc<Metrics>,
+        certificate: Option<Arc<dyn ServedCertificate>>,
+    ) -> Self {
+        let keys = Arc::clone(&redeemer.keys);
+        let profiles = Arc::clone(&redeemer.profiles);
+        let issuing = Arc::clone(&redeemer.issuing);
+        let coordinator = Arc::new(Coordinator::new(
+            Arc::clone(&profiles),
+            Arc::clone(&issuing),
+            Arc::clone(&ledger),
+            Arc::clone(&cluster),
+        ));
+        let people_sources = Arc::new(PeopleSources::new(
+            Arc::clone(&profiles),
+            Arc::clone(&ledger),
+            Arc::clone(&activity),
+        ));
+        let sign_in = Arc::new(SignIn::new(AccountSources {
+            keys: Arc::clone(&keys),
+            ledger: Arc::clone(&ledger),
+            people: Arc::clone(&people_sources),
+            activity: Arc::clone(&activity),
+        }));
+        Self {
+            redeemer,
+            keys,
+            profiles,
+            issuing,
+            ledger,
+            cluster,
+            activity,
+            metrics,
+            certificate,
+            minter: ArcSwapOption::empty(),
+            mailer: ArcSwapOption::empty(),
+            access_sources: Arc::default(),
+            findings: ArcSwap::default(),
+            coordinator,
+            people_sources,
+            sign_in,
+        }
+    }
+
+    /// Mints with `minter` from now on, or no longer.
+    pub fn mint_with(&self, minter: Option<Minter>) {
+        self.minter.store(minter.map(Arc::new));
+    }
+
+    /// Signs people in by `settings` and with the present minter from now on, or no longer.
+    pub(crate) fn sign_in_with(&self, settings: Option<&SignInSettings>) {
+        self.sign_in.configure(settings, self.minter.load_full());
+    }
+
+    /// Mails with `mailer` from now on, or no longer.
+    pub(crate) fn mail_with(&self, mailer: Option<Mailer>) {
+        self.mailer.store(mailer.map(Arc::new));
+    }
+
+    /// Returns the key that this node mints with, if it has one.
+    #[must_use]
+    pub fn mints_with(&self) -> Option<KeyId> {
+        self.minter.load().as_ref().map(|minter| minter.key_id())
+    }
+
+    /// Returns the address of the page where users sign in; `None` if no user can, or if this
+    /// node does not mint.
+    pub(crate) fn account_page(&self) -> Option<String> {
+        if !self.sign_in.admits_users() {
+            return None;
+        }
+        Some(format!("{}{ACCOUNT_PATH}", self.minter.load_full()?.public_url()))
+    }
+
+    /// Returns the time by which tokens are judged, which is never before the ledger's.
+    pub fn now(&self) -> UnixSeconds {
+        self.ledger.now()
+    }
+}
