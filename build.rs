@@ -23,6 +23,7 @@ fn main() {
 }
 
 /// `cargo package` writes the commit into the crate.
+#[expect(clippy::disallowed_methods, reason = "cargo writes this file")]
 fn of_packed_crate() -> Option<String> {
     let facts = fs::read_to_string(".cargo_vcs_info.json").ok()?;
     facts.split('"').skip_while(|word| *word != "sha1").nth(2).map(str::to_owned)

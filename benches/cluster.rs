@@ -7,7 +7,7 @@
 //!
 //! The lone node and the cluster take turns. Each line prints the medians of both and of their
 //! ratio, and then the cost of a spend for each node.
-
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -29,14 +29,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use jeton::cluster::{self, Authority, ClusterListener, Invites, NodeCertificate, PeerNetwork};
-use jeton::issuing::NoPeers;
-use jeton::ledger::raft::{
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::raft::{
     Identity, Options, PeerAddress, RaftLedger, Reply, Transport, create, create_joined,
 };
-use jeton::ledger::{Membership as _, NodeId};
-use jeton::os::clock::{Clock as _, SystemClock};
-use jeton::token::UnixSeconds;
+use jeton_ledger::{Membership as _, NodeId};
+use jeton_service::certificates::issuing::NoPeers;
+use jeton_service::listeners::cluster::{
+    self, Authority, ClusterListener, Invites, NodeCertificate, PeerNetwork,
+};
 
 use self::support::figures::{is_filtered, print_rates, size};
 use self::support::spend_for;

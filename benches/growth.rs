@@ -5,7 +5,7 @@
 //! the last half minute. In the end it syncs without a ledger for as long as the spends took, and prints
 //! the slowest sync. Another number of links is an argument:
 //! `cargo bench --bench growth -- 1000000`.
-
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -16,7 +16,7 @@
 mod support;
 
 use std::env;
-use std::fs::{self, File};
+use std::fs::File;
 use std::iter;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
@@ -26,9 +26,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use jeton::ledger::raft::{Identity, LedgerCopy, Options, RaftLedger, create_from};
-use jeton::ledger::{self, Entry, Ledger as _, State, StateVersion, snapshot};
-use jeton::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_ledger::raft::{Identity, LedgerCopy, Options, RaftLedger, create_from};
+use jeton_ledger::{Entry, Ledger as _, State, StateVersion, snapshot};
 
 use self::support::figures::{is_filtered, report, size};
 use self::support::{LEDGER, lone_ledger, peak_bytes, resident_bytes, spend};
@@ -94,8 +94,8 @@ fn restart_thrice(dir: &Path) {
 fn print_lengths() {
     let now = SystemClock.now();
     let mut state = State::new(now);
-    let spends = (0..CLIENTS).map(|_| ledger::Command::Spend(spend()));
-    let commands = iter::once(ledger::Command::Upgrade(StateVersion::NEWEST)).chain(spends);
+    let spends = (0..CLIENTS).map(|_| jeton_ledger::Command::Spend(spend()));
+    let commands = iter::once(jeton_ledger::Command::Upgrade(StateVersion::NEWEST)).chain(spends);
     let entry = Entry { timestamp: now, commands: commands.collect() };
     state.apply(&entry);
     state.apply(&Entry { timestamp: now.plus(60), commands: Vec::new() });

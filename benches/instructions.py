@@ -12,8 +12,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 KNOWN = Path(__file__).with_name("instructions.toml")
-PROGRAM = ROOT / "target/release/examples/instructions"
-BUILD = "cargo build --release --locked --no-default-features --example instructions"
+PROGRAM = ROOT / "target/dist/examples/instructions"
+BUILD = "cargo build --profile dist --locked -p jeton --no-default-features --example instructions"
 
 # How often each operation runs. The difference between once and twice as often leaves out the start.
 TIMES = {"mint": 200, "verify": 200, "spend": 2_000, "snapshot": 20, "restore": 20}
@@ -31,12 +31,12 @@ def build():
     """An example is built with all dependencies of the tests. Those need no optimizing here."""
 
     def packages(edges):
-        tree = f"cargo tree --locked --no-default-features --prefix none --edges {edges}"
+        tree = f"cargo tree --locked -p jeton --no-default-features --prefix none --edges {edges}"
         lines = subprocess.run(tree.split(), cwd=ROOT, check=True, capture_output=True, text=True).stdout
         return {"@".join(found) for found in re.findall(r"(?m)^(\S+) v(\S+)", lines)}
 
     unused = sorted(packages("normal,dev") - packages("normal"))
-    options = [f'--config=profile.release.package."{name}".opt-level=0' for name in unused]
+    options = [f'--config=profile.dist.package."{name}".opt-level=0' for name in unused]
     subprocess.run([*BUILD.split(), *options], cwd=ROOT, check=True)
 
 

@@ -7,9 +7,9 @@ mod operations;
 
 use std::hint::black_box;
 
-use jeton::keyring::Keyring;
-use jeton::ledger::snapshot;
-use jeton::token::{KeyPurpose, TrustedKey, verify};
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{KeyPurpose, TrustedKey, verify};
+use jeton_ledger::snapshot;
 
 use operations::{key, mint, spent};
 

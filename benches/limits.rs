@@ -2,7 +2,7 @@
 //!
 //! Each line alternates between two measurements and prints the medians of both and of their ratio.
 //! On a shared machine only the ratio means much.
-
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -23,17 +23,17 @@ use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use ed25519_dalek::{Signature, Signer as _, VerifyingKey};
-use jeton::cache::CacheSizes;
-use jeton::keyring::Keyring;
-use jeton::ledger::{Ledger, Platform, RequestId};
-use jeton::mint::Minter;
-use jeton::os::clock::{Clock as _, SystemClock};
-use jeton::profile::{Profile, ProfileError, ProfileSource};
-use jeton::redeem::{Attempt, Intent, Redeemer};
-use jeton::token::{
+use jeton_core::keyring::Keyring;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::profile::{Profile, ProfileError, ProfileSource};
+use jeton_core::token::{
     Batch, Claims, KeyPurpose, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, Token,
     TrustedKey, UnixSeconds, UseLimit, UserName, sign, verify,
 };
+use jeton_ledger::{Ledger, Platform, RequestId};
+use jeton_service::mint::Minter;
+use jeton_service::redeem::cache::CacheSizes;
+use jeton_service::redeem::{Attempt, Intent, Redeemer};
 use sha2::{Digest as _, Sha256};
 
 use self::support::figures::{is_filtered, print_rates, report, size};
@@ -69,7 +69,7 @@ fn main() {
     report_shared("verify", &|| drop(black_box(public.verify_strict(&message, &signature))));
     pair(
         "verify it again, cached | SHA-256 of its text",
-        || per_second(20_000, || drop(black_box(redeemer.verify(black_box(token.as_str()))))),
+        || per_second(20_000, || drop(black_box(redeemer.keys.verify(black_box(token.as_str()))))),
         || {
             per_second(20_000, || {
                 black_box(Sha256::digest(black_box(token.as_str().as_bytes())));

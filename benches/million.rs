@@ -1,7 +1,7 @@
 //! `make bench`: what a ledger with a million links costs in memory, and what lists of it cost, and
 //! the same for a million certificates. The times are those of the processor, which a busy machine
 //! hardly changes.
-
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -18,12 +18,14 @@ use std::process::Command as Program;
 use std::time::Duration;
 use std::{env, io};
 
-use jeton::ca::{CertificateAuthority, NewAuthority};
-use jeton::ledger::{
+use jeton_core::token::{
+    Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName,
+};
+use jeton_ledger::{
     Command, DownloadRule, Entry, Issuance, NodeId, Note, PublicKeyHash, RequestId, State,
     StateFilter, StateVersion, TokenQuery, TokenRecord, TokenState, snapshot,
 };
-use jeton::token::{Batch, KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_service::certificates::ca::{CertificateAuthority, NewAuthority};
 use sha2::{Digest as _, Sha256};
 
 use self::support::figures::{is_filtered, size};
@@ -112,7 +114,7 @@ fn certificates() {
     let (certificate, key) = (dir.path().join("ca.crt"), dir.path().join("ca.key"));
     let new = NewAuthority::root("a root", NOW, NOW.plus(1_000 * DAY)).unwrap();
     fs::write(&certificate, &new.certificates).unwrap();
-    let pem = jeton::keyring::encode_any_private(&new.key, None).unwrap();
+    let pem = jeton_core::keyring::encode_any_private(&new.key, None).unwrap();
     fs::write(&key, &*pem).unwrap();
     fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).unwrap();
     let authority = CertificateAuthority::read(&certificate, &key, None, now).unwrap();

@@ -9,10 +9,10 @@ use std::env;
 use std::hint::black_box;
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group};
-use jeton::keyring::Keyring;
-use jeton::ledger::log::{FileDisk, LedgerId, Log, Record, SegmentLen};
-use jeton::ledger::snapshot;
-use jeton::token::{KeyPurpose, TrustedKey, verify};
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{KeyPurpose, TrustedKey, verify};
+use jeton_ledger::log::{FileDisk, LedgerId, Log, Record, SegmentLen};
+use jeton_ledger::snapshot;
 
 use operations::{key, mint, spent, use_once};
 

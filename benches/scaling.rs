@@ -63,10 +63,10 @@ const MEASURED: Costs = Costs {
     spend_len: 55,
 };
 
-/// How many batches may be in flight (`ledger/raft/spend/batcher.rs`).
+/// How many batches may be in flight (`raft/spend/batcher.rs`).
 const IN_FLIGHT_MAX: u32 = 4;
 
-/// The most spends in an entry (`ledger/raft/spend/group_commit.rs`).
+/// The most spends in an entry (`raft/spend/group_commit.rs`).
 const ENTRY_MAX: usize = 1_024;
 
 /// For how many spends a batch waits at most (same file).
@@ -75,7 +75,7 @@ const EXPECTED_MAX: usize = 256;
 /// How long after the last batch it stops waiting (same file), with the timer's mean delay.
 const INTERVAL_MAX: Nanos = 4_500 * MICRO;
 
-/// The most entries in a message to a follower (`ledger/raft/life/open.rs`).
+/// The most entries in a message to a follower (`raft/life/open.rs`).
 const APPEND_MAX: usize = 64;
 
 /// A group of nodes.

@@ -1,10 +1,11 @@
 //! Verifies a link with public keys alone, as a download node does first.
 //!
 //! ```text
-//! cargo run --no-default-features --example inspect -- keys/trusted < link.txt
+//! cargo run -p jeton --no-default-features --example inspect -- keys/trusted < link.txt
 //! ```
 //!
 //! Only a node knows whether the link is revoked or used up.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 
 use std::error::Error;
 use std::path::Path;

@@ -3,7 +3,7 @@
 # branches they take. The dependencies stay as they are, and so build and run faster.
 case ${CARGO_PKG_NAME:-}/${CARGO_CRATE_NAME:-} in
 */build_script_*) ;;
-jeton/* | jeton-fuzz/*)
+jeton-*/*)
     set -- "$@" --cfg fuzzing -C passes=sancov-module \
         -C llvm-args=-sanitizer-coverage-level=4 \
         -C llvm-args=-sanitizer-coverage-inline-8bit-counters \

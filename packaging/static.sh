@@ -17,6 +17,6 @@ cargo_home=$(realpath "${CARGO_HOME:-$HOME/.cargo}")
 export RUSTFLAGS="--remap-path-prefix=$PWD=/jeton --remap-path-prefix=$cargo_home=/cargo"
 export CFLAGS="-ffile-prefix-map=$PWD=/jeton -ffile-prefix-map=$cargo_home=/cargo"
 RUSTFLAGS+=" -C target-feature=+crt-static"
-"${CARGO:-cargo}" build --release --locked --target "$target" --target-dir target
-install -D -m 755 "target/$target/release/jeton" target/dist/jeton
+"${CARGO:-cargo}" build --profile dist --locked --target "$target" --target-dir target
+install -D -m 755 "target/$target/dist/jeton" target/dist/jeton
 [[ $target != "$(uname -m)"-* ]] || target/dist/jeton --version

@@ -1,8 +1,7 @@
 //! jeton hands out OpenVPN profiles by counted, signed links, without a token database.
 //!
 //! A token is minted offline ([`token`]), verified anywhere with public keys ([`keyring`]), and its
-//! uses are counted by a small replicated log ([`ledger`]). `ARCHITECTURE.md` has the map of
-//! the modules, follows one redemption step by step, and has a glossary.
+//! uses are counted by a small replicated log.
 //!
 //! # For other programs
 //!
@@ -49,125 +48,34 @@
 //! assert!(findings.0.iter().any(|finding| finding.line == Some(2)));
 //! ```
 //!
-//! # Where to start
+//! These modules are those of the crate `jeton-core`, and compile for Windows and macOS, too. On
+//! Windows they read and write no key files, because they cannot tell who has access to them.
 //!
-//! Read `redeem.rs`, which decides about each redemption. Then read [`token::verify()`] and
-//! [`ledger::State`], which it relies on, and [`ledger::log`], which explains why an acknowledged
-//! use is never lost.
+//! # The program
 //!
-//! Without default features, only the core is built: [`token`], [`keyring`], [`profile`], and the
-//! ledger without its engine. It compiles for Windows and macOS, too. On Windows it reads and writes
-//! no key files, because it cannot tell who has access to them.
+//! This package is the top of jeton's five crates, which `ARCHITECTURE.md` maps. It has what an
+//! administrator runs: `cli` has the arguments and the output, `setup` creates and checks the files of
+//! a machine, and `client` calls the admin API. Start reading at `cli/command/mod.rs`.
 
-// Code that is shared with the integration tests imports the library by its name.
-#[cfg(test)]
-extern crate self as jeton;
+#![cfg_attr(
+    test,
+    allow(clippy::disallowed_methods, clippy::too_many_lines, reason = "these bind no test")
+)]
 
-// The interface for other programs.
-pub mod keyring;
-pub mod profile;
-pub mod token;
+#[doc(inline)]
+pub use jeton_core::{keyring, profile, token};
 
-// Public only for jeton's own program, tests and benchmarks. `make doc` shows them.
 #[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod acme;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod activity;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod admin;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod ca;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod cache;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
+#[doc(hidden)]
 pub mod cli;
 #[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod cluster;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod config;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod failure;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod issuing;
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod ledger;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod mail;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod metrics;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod mint;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod net;
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod os;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod public;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod redeem;
-#[cfg(feature = "server")]
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod sign_in;
-#[cfg_attr(not(internals), doc(hidden))]
-pub mod text;
-
-#[cfg(feature = "server")]
-mod api;
-#[cfg(feature = "server")]
 mod client;
-#[cfg(feature = "server")]
-mod humanize;
-#[cfg(feature = "server")]
-mod node;
-#[cfg(feature = "server")]
-mod people;
-#[cfg(feature = "server")]
-mod problem;
+#[cfg(all(test, feature = "server"))]
+#[path = "../crates/jeton-service/tests/support/samples.rs"]
+mod samples;
 #[cfg(feature = "server")]
 mod setup;
-#[cfg(feature = "server")]
-mod share;
-#[cfg(feature = "server")]
-mod vpn;
-mod x509;
 
-// The paths that these modules have in 0.1.0.
-#[cfg(feature = "server")]
+mod old_paths;
 #[doc(hidden)]
-pub use net::tls;
-#[doc(hidden)]
-pub use os::{clock, disk_fault};
-#[cfg(feature = "raft")]
-#[doc(hidden)]
-pub use os::{file_access, random};
-#[doc(hidden)]
-pub use text::plain_text;
-#[cfg(feature = "server")]
-#[doc(hidden)]
-pub use text::qr;
-
-#[cfg(feature = "server")]
-#[doc(hidden)]
-#[deprecated(since = "0.2.0", note = "use `jeton::public`, which is internal")]
-pub mod http {
-    pub use crate::public::{
-        PublicDoor, PublicLimits as Limits, RandomRequestIds, Rate, RedemptionLog, RequestIds,
-        TrustedProxies, configure, run,
-    };
-}
+pub use old_paths::*;

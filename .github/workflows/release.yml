@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v4
       - name: Check the tag and the contacts
         run: |
-          test "$GITHUB_REF_NAME" = "v$(cargo pkgid | sed 's/.*[#@]//')"
+          test "$GITHUB_REF_NAME" = "v$(cargo pkgid -p jeton | sed 's/.*[#@]//')"
           packaging/contact.sh maintainer --required
           packaging/contact.sh security --required
       - name: Install the tools
@@ -24,11 +24,12 @@ jobs:
           rustup target add x86_64-unknown-linux-musl
           cargo install --locked cargo-cyclonedx
       - name: Build
-        run: make test deb rpm dist
+        run: make test deb rpm dist PROFILE=dist
       - name: Draft the release
         env:
           GH_TOKEN: ${{ github.token }}
         working-directory: target/dist
         run: |
-          sha256sum jeton* > SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." jeton* SHA256SUMS
+          files=(jeton jeton.cdx.json jeton_*.deb jeton-*.rpm)
+          sha256sum "${files[@]}" > SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." "${files[@]}" SHA256SUMS

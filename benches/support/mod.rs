@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
-use jeton::ledger::raft::{Identity, Options, RaftLedger, create};
-use jeton::ledger::{Ledger, NodeId, RequestId, Spend};
-use jeton::os::clock::{Clock as _, SystemClock};
-use jeton::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
+use jeton_ledger::raft::{Identity, Options, RaftLedger, create};
+use jeton_ledger::{Ledger, NodeId, RequestId, Spend};
 use tokio::runtime::{Builder, Runtime};
 
 /// Runs `clients` tasks for `time`. Each spends one use of a new token at a time and waits for its

@@ -3,11 +3,11 @@
 use std::num::NonZeroU32;
 use std::ops::Range;
 
-use jeton::ledger::{Command, Entry, RequestId, Spend, State, StateVersion};
-use jeton::token::{
+use jeton_core::token::{
     Batch, Claims, KeyId, Lifetime, Nonce, ProfileKind, Purpose, SigningKey, TokenId, UnixSeconds,
     UseLimit, UserName, sign,
 };
+use jeton_ledger::{Command, Entry, RequestId, Spend, State, StateVersion};
 
 pub(crate) const NOW: UnixSeconds = UnixSeconds::new(1_800_000_000);
 

@@ -1,4 +1,4 @@
 //! The rules for ended downloads have one encoding.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton::ledger::fuzzing::download_rules(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_ledger::fuzzing::download_rules(data));

@@ -1,4 +1,4 @@
 //! An accepted message between nodes is encoded and decoded unchanged.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton::ledger::raft::fuzzing::message(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_ledger::raft::fuzzing::message(data));

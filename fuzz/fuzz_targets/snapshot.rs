@@ -1,4 +1,4 @@
 //! An accepted snapshot is written back unchanged.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton::ledger::fuzzing::snapshot(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_ledger::fuzzing::snapshot(data));

@@ -1,4 +1,4 @@
 //! A token and its claims have one encoding.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton::token::fuzzing::token_text(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| jeton_core::token::fuzzing::token_text(data));

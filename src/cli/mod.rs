@@ -4,6 +4,7 @@
 //! `terminal/` for output. A command writes its result to stdout and remarks for people to stderr.
 //! It fails with a [`Failure`](jeton_core::failure::Failure).
 
+mod choice;
 mod command;
 mod confirmation;
 mod error;
@@ -29,8 +30,6 @@ use command::{CliCommand, sacli};
 use global::{Global, VERSION};
 
 pub use error::CliError;
-#[doc(hidden)]
-pub use jeton_service::mint::bulk::fuzzing;
 
 /// Give people their OpenVPN profiles by link, and revoke them again
 #[derive(Parser)]

@@ -10,7 +10,7 @@ use jeton_core::profile::DownloadName;
 use jeton_core::text::encoding;
 use jeton_core::token::pasted::{self, PASTED_LEN_MAX, PastedLink};
 use jeton_core::token::url::UrlError;
-use jeton_core::token::{ClaimsError, Nonce, UntrustedToken, VerifyError};
+use jeton_core::token::{Nonce, UntrustedToken};
 
 /// The most bytes of a list of links on stdin: some 100,000 of them.
 const LIST_LEN_MAX: usize = 32 << 20;
@@ -137,34 +137,6 @@ pub(crate) fn link(text: &str) -> Result<PastedLink, Failure> {
     })
 }
 
-impl From<VerifyError> for Failure {
-    fn from(error: VerifyError) -> Self {
-        let hint = match error {
-            VerifyError::TooLong | VerifyError::Base64 | VerifyError::TooShort => {
-                "it may be cut off: copy the whole link again from where it was sent"
-            }
-            VerifyError::Version(_) => {
-                "another version of jeton minted it, or it is not a link of jeton"
-            }
-            VerifyError::UnknownKey(_) => {
-                "it was minted with a key that is not trusted here; a service with these keys \
-                 answers `token not found`"
-            }
-            VerifyError::Signature => "it was cut off, altered or forged: do not trust its content",
-            VerifyError::Claims(ClaimsError::Time) => {
-                "the clock of the machine that minted it is wrong"
-            }
-            VerifyError::Claims(_) => {
-                "it may be cut off: copy the whole link again. Otherwise it was not minted by jeton"
-            }
-            VerifyError::KeyPurpose { .. } => {
-                "a key signs either links to profiles or admin links, never both"
-            }
-        };
-        Self::new(&error, hint)
-    }
-}
-
 /// Returns the first line, unless it is blank.
 fn first_line(input: &mut impl BufRead) -> Result<Option<String>, Failure> {
     let mut line = Vec::new();
@@ -176,7 +148,7 @@ fn first_line(input: &mut impl BufRead) -> Result<Option<String>, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::mint::samples::{mint, order};
+    use crate::samples::{mint, order};
 
     use super::*;
 

@@ -99,7 +99,7 @@ fn review_pki_ways(
         |access: &&mut UserAccess| access.open_ways.iter().any(|way| way.serial.is_some());
     let concerned: Vec<_> = users.iter_mut().filter(has_serial).collect();
     let names: Vec<_> = concerned.iter().map(|access| access.user.clone()).collect();
-    let current = client::access::ways_in(node, &names, deadline).map_err(|error| {
+    let current = client::blocks::ways_in(node, &names, deadline).map_err(|error| {
         let cause = format!("recorded, but it is not known whether a way in is left: {error}");
         Failure::say(cause, "it is safe to repeat this command")
     })?;

@@ -13,25 +13,23 @@ pub(crate) fn request(node: &AdminClient) -> Result<Members, Failure> {
     Ok(node.get("cluster")?)
 }
 
-impl Members {
-    /// Returns the id of the member whose id begins with `text`, or whose address is `text`.
-    pub(crate) fn named(&self, text: &str) -> Result<NodeId, Failure> {
-        let is_prefix = text.len() >= PREFIX_LEN_MIN;
-        let is_match = |member: &&MemberInfo| {
-            member.address == text || (is_prefix && member.node_id.to_string().starts_with(text))
-        };
-        let mut matches = self.members.iter().filter(is_match);
-        match (matches.next(), matches.next()) {
-            (Some(member), None) => Ok(member.node_id),
-            (None, _) => Err(Failure::say(
-                format!("no node has the id or address {text}"),
-                "give an id from `jeton cluster status`, at least its first 4 digits, or an address",
-            )),
-            (Some(_), Some(_)) => Err(Failure::say(
-                format!("several nodes have the id or address {text}"),
-                "give a whole id from `jeton cluster status`",
-            )),
-        }
+/// Returns the id of the member whose id begins with `text`, or whose address is `text`.
+pub(crate) fn named(members: &Members, text: &str) -> Result<NodeId, Failure> {
+    let is_prefix = text.len() >= PREFIX_LEN_MIN;
+    let is_match = |member: &&MemberInfo| {
+        member.address == text || (is_prefix && member.node_id.to_string().starts_with(text))
+    };
+    let mut matches = members.members.iter().filter(is_match);
+    match (matches.next(), matches.next()) {
+        (Some(member), None) => Ok(member.node_id),
+        (None, _) => Err(Failure::say(
+            format!("no node has the id or address {text}"),
+            "give an id from `jeton cluster status`, at least its first 4 digits, or an address",
+        )),
+        (Some(_), Some(_)) => Err(Failure::say(
+            format!("several nodes have the id or address {text}"),
+            "give a whole id from `jeton cluster status`",
+        )),
     }
 }
 
@@ -54,10 +52,10 @@ mod tests {
         });
         let members: Members = serde_json::from_value(members).unwrap();
         for name in ["3f2a0", "3f2a000000000001", "a:1"] {
-            assert_eq!(members.named(name).unwrap().to_string(), "3f2a000000000001");
+            assert_eq!(named(&members, name).unwrap().to_string(), "3f2a000000000001");
         }
         for (name, why) in [("3f2a", "several nodes"), ("3f2", "no node"), ("c:1", "no node")] {
-            let failure = members.named(name).unwrap_err().to_string();
+            let failure = named(&members, name).unwrap_err().to_string();
             assert!(failure.contains(why), "{failure}");
         }
     }

@@ -9,7 +9,7 @@
 //! [`health`] ask the public listener. [`confirmation`] waits for the VPN servers, and
 //! [`enforcement`] speaks for one. Tests use a `fake_node`.
 
-pub(crate) mod access;
+pub(crate) mod blocks;
 pub(crate) mod confirmation;
 pub(crate) mod endpoint;
 pub(crate) mod enforcement;
@@ -348,9 +348,9 @@ fn own_node(config: &Config) -> Result<Endpoint, Failure> {
 mod tests {
     use std::slice;
 
+    use crate::samples::{mint, order};
     use jeton_core::token::{Batch, Nonce, Purpose, UnixSeconds, UntrustedToken};
     use jeton_ledger::TokenState;
-    use jeton_service::mint::samples::{mint, order};
     use serde_json::json;
 
     use super::fake_node::{FakeNode, client_of};

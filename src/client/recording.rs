@@ -155,7 +155,7 @@ fn send_all<T: Sync>(
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::mint::samples::{mint, order};
+    use crate::samples::{mint, order};
     use serde_json::json;
 
     use super::*;

@@ -11,8 +11,8 @@ mod operations;
 use std::hint::black_box;
 use std::time::Instant;
 
-use jeton::keyring::Keyring;
-use jeton::token::{KeyPurpose, TrustedKey, verify};
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{KeyPurpose, TrustedKey, verify};
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use pasetors::Public;
 use pasetors::keys::{AsymmetricPublicKey, AsymmetricSecretKey};

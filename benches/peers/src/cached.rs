@@ -6,8 +6,8 @@ use std::sync::Arc;
 use actix_web::HttpResponse;
 use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::web::Bytes;
-use jeton::keyring::Keyring;
-use jeton::token::{UnixSeconds, UserName, VerifiedToken, verify};
+use jeton_core::keyring::Keyring;
+use jeton_core::token::{UnixSeconds, UserName, VerifiedToken, verify};
 use moka::sync::Cache;
 use sha2::{Digest as _, Sha256};
 

@@ -5,8 +5,8 @@
 
 use std::net::SocketAddr;
 
+use clap::ValueHint;
 use clap::builder::PossibleValue;
-use clap::{ValueEnum, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
@@ -18,6 +18,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use serde_json::{Value, json};
 
+use crate::cli::choice::one_of;
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
 use crate::cli::terminal::format::LinkFormat;
@@ -57,7 +58,7 @@ pub(crate) struct AdminLinkArgs {
     expires: Expiry,
 
     /// What the link allows
-    #[arg(long, value_enum, default_value_t = AdminRole::Admin)]
+    #[arg(long, default_value = "admin", value_parser = one_of(&ROLES, describe_role))]
     role: AdminRole,
 
     /// Name of the operator, for the logs [default: your login name]
@@ -77,18 +78,16 @@ pub(crate) struct AdminLinkArgs {
     passphrase: PassphraseArgs,
 }
 
-impl ValueEnum for AdminRole {
-    fn value_variants<'a>() -> &'a [Self] {
-        &[Self::Viewer, Self::Operator, Self::Admin]
-    }
+const ROLES: [AdminRole; 3] = [AdminRole::Viewer, AdminRole::Operator, AdminRole::Admin];
 
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(match self {
-            Self::Viewer => PossibleValue::new("viewer").help("Can read"),
-            Self::Operator => PossibleValue::new("operator").help("Can also mint and revoke links"),
-            Self::Admin => PossibleValue::new("admin")
-                .help("Can also allow autologin, revoke keys and change the cluster"),
-        })
+fn describe_role(role: AdminRole) -> PossibleValue {
+    match role {
+        AdminRole::Viewer => PossibleValue::new("viewer").help("Can read"),
+        AdminRole::Operator => {
+            PossibleValue::new("operator").help("Can also mint and revoke links")
+        }
+        AdminRole::Admin => PossibleValue::new("admin")
+            .help("Can also allow autologin, revoke keys and change the cluster"),
     }
 }
 

@@ -250,12 +250,12 @@ fn for_programs(downloads: &[DownloadInfo]) -> Table {
 mod tests {
     use std::fs;
 
+    use crate::samples::order;
     use jeton_core::token::UnixSeconds;
     use jeton_service::mint::Order;
     use jeton_service::mint::bulk::orders_csv;
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
-    use jeton_service::mint::samples::order;
 
     use super::*;
     use crate::client::fake_node::FakeNode;

@@ -233,7 +233,7 @@ fn describe(forecast: &Forecast) -> String {
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::mint::samples::{mint, order};
+    use crate::samples::{mint, order};
 
     use super::*;
 

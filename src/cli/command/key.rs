@@ -1,7 +1,7 @@
 //! `jeton key`: lists, creates and retires keys, on the machine that mints.
 
+use clap::Subcommand;
 use clap::builder::PossibleValue;
-use clap::{Subcommand, ValueEnum};
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, KeyringError};
 use jeton_core::os::random;
@@ -11,6 +11,7 @@ use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::node::config::Keys;
 use serde_json::Value;
 
+use crate::cli::choice::one_of;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
@@ -76,7 +77,7 @@ enum KeyCommand {
     #[command(after_help = NEW_EXAMPLES)]
     New {
         /// What the key signs: links to profiles, or sign-in links for operators
-        #[arg(long, value_enum, default_value_t = KeyPurpose::Profile)]
+        #[arg(long, default_value = "profile", value_parser = one_of(&KeyPurpose::ALL, describe_purpose))]
         purpose: KeyPurpose,
 
         /// Encrypt the private key with a passphrase; --passphrase-file implies it
@@ -96,14 +97,8 @@ enum KeyCommand {
     },
 }
 
-impl ValueEnum for KeyPurpose {
-    fn value_variants<'a>() -> &'a [Self] {
-        &Self::ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.as_str()))
-    }
+fn describe_purpose(purpose: KeyPurpose) -> PossibleValue {
+    PossibleValue::new(purpose.as_str())
 }
 
 pub(crate) fn run(args: KeyArgs, global: &Global) -> Result<(), Failure> {

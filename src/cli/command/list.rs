@@ -1,6 +1,5 @@
 //! `jeton list`: lists the tokens that the ledger knows.
 
-use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
@@ -11,6 +10,7 @@ use jeton_ledger::{StateFilter, TokenState};
 use jeton_service::base::api::tokens::{TokenInfo, TokenList};
 use jeton_service::base::humanize::local_time;
 
+use crate::cli::choice::one_of;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::format::ListFormat;
@@ -49,7 +49,7 @@ pub(crate) struct ListArgs {
     profile_type: Option<ProfileKind>,
 
     /// Only links in this state
-    #[arg(long, value_enum, default_value_t = StateFilter::Live)]
+    #[arg(long, default_value = "live", value_parser = one_of(&StateFilter::ALL, describe_filter))]
     state: StateFilter,
 
     /// Only links of this batch
@@ -196,22 +196,16 @@ fn uses_left(token: &TokenInfo) -> String {
     }
 }
 
-impl ValueEnum for StateFilter {
-    fn value_variants<'a>() -> &'a [Self] {
-        &Self::ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        let help = match self {
-            Self::Live => "Unused or in use",
-            Self::Only(TokenState::Unused) => "Never used",
-            Self::Only(TokenState::InUse) => "Used, with uses left",
-            Self::Only(TokenState::UsedUp) => "No uses left",
-            Self::Only(TokenState::Revoked) => "Revoked",
-            Self::All => "Every link that has not expired",
-        };
-        Some(PossibleValue::new(self.as_str()).help(help))
-    }
+fn describe_filter(filter: StateFilter) -> PossibleValue {
+    let help = match filter {
+        StateFilter::Live => "Unused or in use",
+        StateFilter::Only(TokenState::Unused) => "Never used",
+        StateFilter::Only(TokenState::InUse) => "Used, with uses left",
+        StateFilter::Only(TokenState::UsedUp) => "No uses left",
+        StateFilter::Only(TokenState::Revoked) => "Revoked",
+        StateFilter::All => "Every link that has not expired",
+    };
+    PossibleValue::new(filter.as_str()).help(help)
 }
 
 #[cfg(test)]

@@ -356,10 +356,10 @@ fn own_key(id: KeyId) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use crate::samples::{mint, order};
     use jeton_core::keyring::write_new;
     use jeton_core::os::clock::ManualClock;
     use jeton_core::token::{KeyPurpose, SigningKey};
-    use jeton_service::mint::samples::{mint, order};
 
     use super::*;
 

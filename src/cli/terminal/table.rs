@@ -256,7 +256,13 @@ fn push_aligned(text: &mut String, row: &[Cow<'_, str>], widths: &[usize]) {
 
 #[cfg(test)]
 mod tests {
+    use jeton_core::token::{NewUserName, UnixSeconds};
+    use jeton_service::mint::bulk::{TableOptions, orders_csv};
+    use jeton_service::mint::order_check::OrderCheck;
+    use jeton_service::mint::permission::Permissions;
+
     use super::*;
+    use crate::samples::order;
 
     fn table() -> Table {
         Table {
@@ -349,5 +355,26 @@ mod tests {
             Table::from_items::<()>(&[], &[("a", |()| Value::Null), ("b", |()| Value::Null)]);
         assert_eq!(empty.to_json().unwrap(), "[]\n");
         assert_eq!(empty.to_csv().unwrap(), "a,b\n");
+    }
+
+    #[test]
+    fn mint_reads_the_tables_that_jeton_writes() {
+        let names = ["=1+1", "+49151", "-rf", "@home", "'quoted'", "'+49151", "a=b", "J\u{fc}rgen"];
+        let columns: [Column<&str>; 3] = [
+            ("id", |_| "AQEBAQICAgICAgICAgICAg".into()),
+            ("user", |name| (*name).into()),
+            ("expires_at", |_| "2026-11-23T13:00:00Z".into()),
+        ];
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, Table::from_items(&names, &columns).to_csv().unwrap()).unwrap();
+
+        let check = OrderCheck::offline(Permissions::Vouched);
+        let order_for = |user: &NewUserName| order(user.name().as_str());
+        let now = UnixSeconds::new(1_795_435_200);
+        let orders =
+            orders_csv::read(file.path(), &TableOptions::default(), order_for, &check, now);
+        let orders = orders.unwrap();
+        let users: Vec<_> = orders.rows().map(|row| row.unwrap().order.user.to_string()).collect();
+        assert_eq!(users, names);
     }
 }

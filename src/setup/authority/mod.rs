@@ -1,7 +1,6 @@
 //! Creates and renews the CA that gives each device a certificate.
 
 pub(crate) mod files;
-mod hints;
 pub(crate) mod parent;
 pub(crate) mod renewal;
 

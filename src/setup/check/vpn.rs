@@ -68,7 +68,13 @@ fn ask_node(config: &Config) -> Option<Vec<VpnFinding>> {
         .spawn(move || sender.send(node.get::<NodeFindings>("status").ok()).is_ok())
         .ok()?;
     let answer = receiver.recv_timeout(ANSWER_WITHIN).ok()??;
-    Some(answer.findings.into_iter().filter_map(VpnFinding::from_api).collect())
+    Some(
+        answer
+            .findings
+            .into_iter()
+            .filter_map(jeton_service::base::api::node::FindingInfo::into_finding)
+            .collect(),
+    )
 }
 
 /// Adds what root can read and the service cannot, and puts the faults first.

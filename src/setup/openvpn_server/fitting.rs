@@ -1,6 +1,6 @@
 //! Fits a template to a server, apart from its `remote` lines.
 //!
-//! The rules in `vpn::client` decide what a profile must have. This file applies their fixes, adds
+//! The rules in `jeton_openvpn::client` decide what a profile must have. This file applies their fixes, adds
 //! lines that are only advisable, and removes what belongs to a single client.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Chooses the PKI for new profiles among the places that `vpn::pki` searches.
+//! Chooses the PKI for new profiles among the places that `jeton_openvpn::pki` searches.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -119,19 +119,19 @@ impl ChangeCommand {
 
     fn request(&self, members: &Members) -> Result<NewMemberChange, Failure> {
         let all = |args: &NodesArgs| -> Result<_, Failure> {
-            args.nodes.iter().map(|name| members.named(name)).collect()
+            args.nodes.iter().map(|name| members::named(members, name)).collect()
         };
         Ok(match self {
             Self::Promote(args) => NewMemberChange::Promote(Promotion { promote: all(args)? }),
             Self::Demote(args) => NewMemberChange::Demote(Demotion { demote: all(args)? }),
             Self::Remove(args) => NewMemberChange::Remove(Removal { remove: all(args)? }),
             Self::Replace { old, by, .. } => {
-                let replace = members.named(old)?;
-                let by = members.named(by)?;
+                let replace = members::named(members, old)?;
+                let by = members::named(members, by)?;
                 NewMemberChange::Replace(Replacement { replace, by })
             }
             Self::Lead { node, .. } => {
-                NewMemberChange::Lead(Leading { lead: members.named(node)? })
+                NewMemberChange::Lead(Leading { lead: members::named(members, node)? })
             }
         })
     }

@@ -45,7 +45,7 @@ pub(super) fn run(
     config: &Config,
 ) -> Result<(), Failure> {
     let shutout = Shutout::begin(node, config, args.wait);
-    let recorded = client::access::revoke_device(node, &args.name)?;
+    let recorded = client::blocks::revoke_device(node, &args.name)?;
 
     // Root must not revoke several certificates on the word of the service.
     if recorded.open_ways.iter().filter_map(|way| way.serial).count() > 1 {

@@ -100,13 +100,13 @@ mod tests {
     use std::io::Write as _;
     use std::num::NonZeroU32;
 
+    use crate::samples::{mint, order};
     use clap::ValueEnum as _;
     use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
     use jeton_service::mint::Order;
     use jeton_service::mint::bulk::{TableOptions, orders_csv};
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
-    use jeton_service::mint::samples::{mint, order};
 
     use super::*;
 

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::local_socket;
 use jeton_core::os::random;
 use jeton_core::problem::Problem;
 use jeton_service::base::api::inspection::Would;
-use jeton_service::base::net::local_socket;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::{Links, Minted, Order};
@@ -157,7 +157,7 @@ fn cannot_ask(failure: &Failure) -> String {
 
 #[cfg(test)]
 mod tests {
-    use jeton_service::mint::samples::{mint, order};
+    use crate::samples::{mint, order};
 
     use super::*;
     use crate::client::fake_node::{FakeNode, USERS, client_of};

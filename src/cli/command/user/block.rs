@@ -102,7 +102,7 @@ pub(super) fn block_users(
     let mut seen = BTreeSet::new();
     let users: Vec<_> = users.iter().filter(|user| seen.insert(*user)).cloned().collect();
     let shutout = Shutout::begin(node, config, wait);
-    let blocks = client::access::block(node, &users)?;
+    let blocks = client::blocks::block(node, &users)?;
 
     // The names come from the command line, because root revokes only certificates with these names.
     let access = users.into_iter().zip(&blocks).map(|(user, info)| UserAccess {

@@ -42,7 +42,7 @@ pub(super) fn run(
     config: &Config,
 ) -> Result<(), Failure> {
     let shutout = Shutout::begin(node, config, args.wait);
-    let parts = client::access::confirm_last_days(node, &args.users)?;
+    let parts = client::blocks::confirm_last_days(node, &args.users)?;
     let positions: Vec<_> =
         parts.iter().flat_map(|part| [part.since, part.position]).flatten().collect();
 
