@@ -1,5 +1,6 @@
 //! The command line as a user sees it: stdout, stderr and exit codes. `SNAPSHOTS=overwrite` updates
 //! the expected output in `tests/cmd/`; read the diff before you commit it.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be made fails its test")]
 
 use std::fs;

@@ -1,4 +1,5 @@
 //! `jeton demo` as `make run` starts it: links are minted, downloaded and refused, and stay spent.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![cfg(feature = "server")]
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 

@@ -1,5 +1,6 @@
 //! Runs the seeds of all fuzz targets, including crashes that were found, and random bytes through
 //! the functions that the targets call. Needs no fuzzer and no nightly toolchain.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![allow(clippy::unwrap_used, reason = "clippy allows it in tests, but not in their helpers")]
 
 use std::fs;
@@ -13,35 +14,35 @@ type Body = fn(&[u8]);
 
 /// The fuzz targets and the functions that they call.
 const TARGETS: &[(&str, Body)] = &[
-    ("download_rules", jeton::ledger::fuzzing::download_rules),
-    ("key_file", jeton::keyring::fuzzing::key_file),
-    ("key_metadata", jeton::profile::fuzzing::key_metadata),
-    ("ledger_links", jeton::ledger::fuzzing::links),
-    ("ledger_replay", jeton::ledger::fuzzing::replay_with_each_restart),
-    ("log_damage", jeton::ledger::log::fuzzing::damage),
-    ("log_frames", jeton::ledger::log::fuzzing::frames),
-    ("log_record", jeton::ledger::log::fuzzing::record),
-    ("profile_index", jeton::profile::fuzzing::index),
-    ("profile_lint", jeton::profile::fuzzing::lint),
-    ("profile_template", jeton::profile::fuzzing::profile_template),
-    ("snapshot", jeton::ledger::fuzzing::snapshot),
-    ("token_forge", jeton::token::fuzzing::token_forge),
-    ("token_text", jeton::token::fuzzing::token_text),
-    ("url_query", jeton::token::fuzzing::url_query),
+    ("download_rules", jeton_ledger::fuzzing::download_rules),
+    ("key_file", jeton_core::keyring::fuzzing::key_file),
+    ("key_metadata", jeton_core::profile::fuzzing::key_metadata),
+    ("ledger_links", jeton_ledger::fuzzing::links),
+    ("ledger_replay", jeton_ledger::fuzzing::replay_with_each_restart),
+    ("log_damage", jeton_ledger::log::fuzzing::damage),
+    ("log_frames", jeton_ledger::log::fuzzing::frames),
+    ("log_record", jeton_ledger::log::fuzzing::record),
+    ("profile_index", jeton_core::profile::fuzzing::index),
+    ("profile_lint", jeton_core::profile::fuzzing::lint),
+    ("profile_template", jeton_core::profile::fuzzing::profile_template),
+    ("snapshot", jeton_ledger::fuzzing::snapshot),
+    ("token_forge", jeton_core::token::fuzzing::token_forge),
+    ("token_text", jeton_core::token::fuzzing::token_text),
+    ("url_query", jeton_core::token::fuzzing::url_query),
     #[cfg(feature = "server")]
-    ("admin_body", jeton::admin::fuzzing::body),
+    ("admin_body", jeton_service::listeners::admin::fuzzing::body),
     #[cfg(feature = "server")]
-    ("config", jeton::config::fuzzing::config),
+    ("config", jeton_service::node::config::fuzzing::config),
     #[cfg(feature = "server")]
-    ("http_framing", jeton::net::fuzzing::framing),
+    ("http_framing", jeton_service::base::net::fuzzing::framing),
     #[cfg(feature = "server")]
-    ("node_message", jeton::ledger::raft::fuzzing::message),
+    ("node_message", jeton_ledger::raft::fuzzing::message),
     #[cfg(feature = "server")]
-    ("orders_csv", jeton::cli::fuzzing::orders),
+    ("orders_csv", jeton_service::mint::bulk::fuzzing::orders),
     #[cfg(feature = "server")]
-    ("server_config", jeton::config::fuzzing::server_config),
+    ("server_config", jeton_service::node::config::fuzzing::server_config),
     #[cfg(feature = "server")]
-    ("sign_in", jeton::sign_in::fuzzing::sign_in),
+    ("sign_in", jeton_service::sign_in::fuzzing::sign_in),
 ];
 
 fn fuzz_path(name: &str) -> PathBuf {

@@ -1,5 +1,6 @@
 //! No message has a part of a damaged secret file: not as text, and not as a list of numbers, which
 //! is how some parsers quote their input.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be made fails its test")]
 
 use std::fs;
@@ -7,8 +8,8 @@ use std::path::Path;
 use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use jeton::cluster::Authority;
-use jeton::token::UnixSeconds;
+use jeton_core::token::UnixSeconds;
+use jeton_service::listeners::cluster::Authority;
 use tempfile::TempDir;
 
 const CHECK: &[&str] = &["config", "check"];

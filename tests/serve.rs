@@ -1,4 +1,5 @@
 //! `jeton serve` as a process: how it starts, reloads and stops, and how it fails.
+#![allow(clippy::disallowed_methods, reason = "it reads its own files, which need no limit")]
 #![expect(clippy::unwrap_used, reason = "a fixture that cannot be created fails its test")]
 
 use std::fs::{self, Permissions};

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes src/public/bots.txt: the names by which preview bots and crawlers are known.
+"""Writes crates/jeton-service/src/listeners/public/bots.txt: the names by which preview bots and crawlers are known.
 
     bots.py DIRECTORY
 

@@ -1,4 +1,4 @@
-"""Writes src/profile/client_options.txt: what each client does with each option, read from
+"""Writes crates/jeton-core/src/profile/client_options.txt: what each client does with each option, read from
 the sources of OpenVPN.
 
     client_options.py OPENVPN OPENVPN3     two git checkouts
@@ -10,7 +10,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-TABLE = Path(__file__).parents[1] / "src/profile/client_options.txt"
+TABLE = Path(__file__).parents[1] / "crates/jeton-core/src/profile/client_options.txt"
 BRANCHES = {"2.6": "release/2.6", "2.7": "release/2.7"}
 HEAD = """\
 # What clients do with the options of a profile. Written by xtask/client_options.py from

@@ -33,6 +33,6 @@ case ${1:-} in
         printf 'error: Rust cannot build for %s\nhint: make test-deps\n' "${targets[*]}" >&2
         exit 1
     }
-    cargo check --locked --lib --no-default-features --target-dir target/portable "${targets[@]/#/--target=}"
+    cargo check --locked -p jeton --lib --no-default-features --target-dir target/portable "${targets[@]/#/--target=}"
     ;;
 esac

@@ -13,7 +13,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 REFERENCE = ROOT / "docs" / "reference"
-EXAMPLE = "src/config/example.toml"
+EXAMPLE = "crates/jeton-service/src/node/config/example.toml"
 HELP = "tests/cmd/help"
 EXIT_CODES = "src/main.rs"
 OPENAPI = "docs/openapi.json"

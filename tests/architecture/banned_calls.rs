@@ -22,3 +22,18 @@ fn lax_verification(key: &SigningKey, signature: &Signature) {
     #[expect(clippy::disallowed_methods, reason = "banned")]
     let _ = key.verify(b"", signature);
 }
+
+fn unlimited_reads(mut file: std::fs::File) {
+    use std::io::Read as _;
+
+    #[expect(clippy::disallowed_methods, reason = "banned")]
+    let _ = std::fs::read("");
+    #[expect(clippy::disallowed_methods, reason = "banned")]
+    let _ = std::fs::read_to_string("");
+    #[expect(clippy::disallowed_methods, reason = "banned")]
+    let _ = std::io::read_to_string(&file);
+    #[expect(clippy::disallowed_methods, reason = "banned")]
+    let _ = file.read_to_end(&mut Vec::new());
+    #[expect(clippy::disallowed_methods, reason = "banned")]
+    let _ = file.read_to_string(&mut String::new());
+}

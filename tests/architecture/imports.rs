@@ -88,7 +88,7 @@ impl<'a> Modules<'a> {
             let submodule = self.get(&[at.module.as_slice(), std::slice::from_ref(name)].concat());
             let last = index + 1 == path.len();
             at = match (name.as_str(), submodule) {
-                ("crate" | "jeton", _) => self.get(&[])?,
+                ("crate", _) => self.get(&[])?,
                 ("self", _) => at,
                 ("super", _) => self.get(at.module.split_last()?.1)?,
                 (_, Some(submodule)) if !last => submodule,

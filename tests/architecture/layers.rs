@@ -1,58 +1,62 @@
-//! Imports go down, and the files of a module form no circle.
+//! Within a crate, imports go down, and the files of a module form no circle. The compiler checks
+//! that between the crates.
 
 use std::collections::BTreeSet;
 
 use crate::imports::Imports;
-use crate::source::{SOURCES, Source, planted};
+use crate::source::{CRATES, Source, planted};
 
 /// Modules by layer, the lowest first. A module may import from lower layers, and from the modules
 /// of its own layer that are named after it.
 type Layers = [&'static [(&'static str, &'static [&'static str])]];
 
-/// The modules of `src/`.
-const LAYERS: &Layers = &[
-    &[
-        ("text", &[]),
-        ("token", &["text"]),
-        ("os", &["text", "token"]),
-        ("x509", &["text", "token"]),
-    ],
-    &[
-        ("failure", &[]),
-        ("problem", &["failure"]),
-        ("keyring", &[]),
-        ("profile", &[]),
-        ("ledger", &[]),
-        ("humanize", &["profile"]),
-    ],
-    &[
-        ("activity", &["net"]),
-        ("api", &["activity", "share"]),
-        ("metrics", &["activity"]),
-        ("ca", &[]),
-        ("cache", &[]),
-        ("net", &[]),
-        ("share", &[]),
-    ],
-    &[
-        ("mint", &[]),
-        ("mail", &["mint"]),
-        ("issuing", &[]),
-        ("acme", &[]),
-        ("redeem", &["issuing"]),
-        ("people", &[]),
-        ("vpn", &["issuing", "people", "redeem"]),
-        ("sign_in", &["mint", "people", "redeem", "vpn"]),
-    ],
-    &[("public", &[]), ("admin", &[]), ("cluster", &[])],
-    &[("config", &[])],
-    &[("node", &[]), ("client", &[])],
-    &[("setup", &[])],
-    &[("cli", &[])],
-    &[("lib", &[]), ("main", &["lib"])],
+/// The directories that have layers, each with its crate.
+const LAYERED: [(&str, &str, &Layers); 7] = [
+    ("jeton-core", "", CORE),
+    ("jeton-ledger", "raft/", RAFT_LAYERS),
+    ("jeton-openvpn", "", OPENVPN),
+    ("jeton-service", "", SERVICE),
+    ("jeton-service", "listeners/", LISTENERS),
+    ("jeton-service", "certificates/", CERTIFICATES),
+    ("jeton", "", PROGRAM),
 ];
 
-/// The modules of `src/ledger/raft/`.
+const CORE: &Layers = &[
+    &[("text", &[])],
+    &[("token", &[])],
+    &[("os", &[]), ("x509", &[])],
+    &[("keyring", &[]), ("profile", &[])],
+    &[("failure", &[]), ("problem", &["failure"]), ("openapi", &[])],
+    &[("lib", &[])],
+];
+
+const OPENVPN: &Layers = &[
+    &[("server", &[])],
+    &[("client", &[]), ("pki", &[]), ("management", &[])],
+    &[("findings", &[]), ("probe", &[])],
+    &[("lib", &[])],
+];
+
+const SERVICE: &Layers = &[
+    &[("base", &[])],
+    &[("certificates", &[]), ("mint", &[])],
+    &[("redeem", &[]), ("mail", &[])],
+    &[("people", &[]), ("enforce", &[])],
+    &[("sign_in", &[])],
+    &[("service", &[])],
+    &[("listeners", &[])],
+    &[("node", &[])],
+    &[("lib", &[])],
+];
+
+const LISTENERS: &Layers = &[&[("public", &[]), ("admin", &[]), ("cluster", &[])], &[("mod", &[])]];
+
+const CERTIFICATES: &Layers =
+    &[&[("ca", &[]), ("acme", &[])], &[("issuing", &[])], &[("mod", &[])]];
+
+const PROGRAM: &Layers =
+    &[&[("client", &[]), ("old_paths", &[])], &[("setup", &[])], &[("cli", &[])], &[("lib", &[])]];
+
 const RAFT_LAYERS: &Layers = &[
     &[("runtime", &[])],
     &[("types", &[])],
@@ -63,9 +67,6 @@ const RAFT_LAYERS: &Layers = &[
     &[("life", &[])],
     &[("mod", &[])],
 ];
-
-/// The most files directly in `src/`.
-const LOOSE_FILES_MAX: usize = 6;
 
 /// Returns the module of `directory` that the file `path` is in.
 fn module<'a>(directory: &str, path: &'a str) -> Option<&'a str> {
@@ -97,39 +98,40 @@ fn upward(sources: &[Source], directory: &str, layers: &Layers) -> Vec<String> {
 
 #[test]
 fn imports_go_down_only() {
-    for (directory, layers) in [("", LAYERS), ("ledger/raft/", RAFT_LAYERS)] {
-        assert_eq!(upward(&SOURCES, directory, layers), [""; 0]);
+    for (name, directory, layers) in LAYERED {
+        let sources = &CRATES[name];
+        assert_eq!(upward(sources, directory, layers), [""; 0], "{name}");
         let found: BTreeSet<_> =
-            SOURCES.iter().filter_map(|file| module(directory, &file.path)).collect();
+            sources.iter().filter_map(|file| module(directory, &file.path)).collect();
         let listed = layers.iter().flat_map(|layer| layer.iter().map(|(name, _)| *name));
-        assert_eq!(found, listed.collect(), "each module of src/{directory} has a layer");
+        assert_eq!(found, listed.collect(), "each module of {name}/{directory} has a layer");
     }
 }
 
 #[test]
 fn finds_an_upward_import() {
     let count = |from: &str, code| {
-        let names = ["token", "os", "ledger", "profile", "issuing", "redeem", "public", "admin"];
+        let names = ["text", "token", "os", "x509", "keyring", "profile", "failure", "problem"];
         let lib = names.map(|name| format!("mod {name};")).concat() + "pub use os::A as Old;";
         let paths = names.map(|name| format!("{name}.rs"));
         let text = |path: &str| if path == from { code } else { "pub struct A;" };
         let files = paths.iter().map(|path| (path.as_str(), text(path)));
         let files: Vec<_> = files.chain([("lib.rs", lib.as_str())]).collect();
-        upward(&planted(&files), "", LAYERS).len()
+        upward(&planted(&files), "", CORE).len()
     };
     for (from, code) in [
-        ("token.rs", "use crate::ledger::A;"),
-        ("token.rs", "pub use crate::ledger::A;"),
+        ("token.rs", "use crate::keyring::A;"),
+        ("token.rs", "pub use crate::keyring::A;"),
         ("token.rs", "fn f(x: &crate::os::A) {}"),
         ("token.rs", "use crate::Old;"),
-        ("ledger.rs", "use super::profile::A;"),
-        ("redeem.rs", "use crate::{\n    issuing::A,\n    public::A as B,\n};"),
-        ("public.rs", "use crate::admin; fn f() { println!(\"{}\", admin::A); }"),
+        ("keyring.rs", "use super::profile::A;"),
+        ("os.rs", "use crate::{\n    text::A,\n    failure::A as B,\n};"),
+        ("os.rs", "use crate::x509; fn f() { println!(\"{}\", x509::A); }"),
     ] {
         assert_eq!(count(from, code), 1, "{from}: {code}");
     }
-    assert_eq!(count("redeem.rs", "use crate::{issuing::A, ledger::{B, public}};"), 0);
-    assert_eq!(count("public.rs", "// use crate::admin::A;\nuse crate::token::A;"), 0);
+    assert_eq!(count("problem.rs", "use crate::{failure::A, text::{B, os}};"), 0);
+    assert_eq!(count("os.rs", "// use crate::x509::A;\nuse crate::token::A;"), 0);
 }
 
 #[test]
@@ -152,38 +154,44 @@ fn finds_an_upward_import_in_the_engine() {
 
 #[test]
 fn the_files_of_a_module_form_no_circle() {
-    let imports = Imports::of(&SOURCES);
-    for (name, _) in LAYERS.iter().copied().flatten() {
-        assert_eq!(imports.circles(&format!("{name}/")), []);
+    let ledger = &CRATES["jeton-ledger"];
+    assert_eq!(Imports::of(ledger).circles(""), []);
+    for (name, directory, layers) in LAYERED {
+        let imports = Imports::of(&CRATES[name]);
+        for (module, _) in layers.iter().copied().flatten() {
+            assert_eq!(imports.circles(&format!("{directory}{module}/")), [], "{name}");
+        }
     }
 }
 
 #[test]
-fn src_has_few_loose_files_and_no_vague_name() {
-    let loose: Vec<_> =
-        SOURCES.iter().map(|file| &file.path).filter(|path| !path.contains('/')).collect();
-    assert!(loose.len() <= LOOSE_FILES_MAX, "{loose:?}");
+fn no_module_has_a_vague_name() {
     let vague = ["common", "util", "utils", "helper", "helpers", "misc", "shared"];
-    for file in SOURCES.iter() {
+    for file in CRATES.values().flatten() {
         assert!(!file.module.iter().any(|name| vague.contains(&name.as_str())), "{}", file.path);
     }
 }
 
 #[test]
 fn libraries_stay_in_their_modules() {
-    let users = |library: &[&str]| -> Vec<&str> {
+    let users = |name: &str, library: &[&str]| -> BTreeSet<&str> {
         let names = |file: &&Source| {
             file.named().any(|path| path.len() > 1 && path.iter().take(library.len()).eq(library))
         };
-        SOURCES.iter().filter(names).map(|file| file.path.as_str()).collect()
+        CRATES[name].iter().filter(names).map(|file| file.path.as_str()).collect()
     };
-    let stays = |library, is_inside: fn(&str) -> bool| {
+    let stays = |name, library, is_inside: fn(&str) -> bool| {
         let (inside, outside): (Vec<_>, Vec<_>) =
-            users(&[library]).into_iter().partition(|path| is_inside(path));
+            users(name, &[library]).into_iter().partition(|path| is_inside(path));
         assert!(!inside.is_empty() && outside.is_empty(), "{library}: {outside:?}");
     };
-    stays("openraft", |path| path.starts_with("ledger/raft/"));
-    stays("utoipa", |path| path.contains("api/") || path == "activity/line.rs");
+    stays("jeton-ledger", "openraft", |path| path.starts_with("raft/"));
+    stays("jeton-service", "utoipa", |path| {
+        path.contains("api/") || path.ends_with("activity/line.rs")
+    });
+    stays("jeton-service", "actix_web", |path| {
+        path.starts_with("listeners/") || path.starts_with("base/net/")
+    });
     // The simulation replaces the engine's tasks and time.
     let tasks = [
         &["tokio", "time"][..],
@@ -191,6 +199,6 @@ fn libraries_stay_in_their_modules() {
         &["tokio", "task", "spawn"],
         &["tokio", "task", "spawn_blocking"],
     ];
-    let tasks = tasks.into_iter().flat_map(users).filter(|path| path.starts_with("ledger/raft/"));
-    assert_eq!(tasks.collect::<BTreeSet<_>>(), BTreeSet::from(["ledger/raft/runtime.rs"]));
+    let tasks = tasks.into_iter().flat_map(|task| users("jeton-ledger", task));
+    assert_eq!(tasks.collect::<BTreeSet<_>>(), BTreeSet::from(["raft/runtime.rs"]));
 }

@@ -1,10 +1,10 @@
 //! Pure files read no clock, draw no randomness, start no thread and do no I/O. A file is pure if a
-//! sentence of its head comment is `Pure`, or if it is in `token/` or `ledger/state/`.
+//! sentence of its head comment is `Pure`, or if it is in the core's `token/` or the ledger's `state/`.
 
-use crate::source::{SOURCES, Source, planted};
+use crate::source::{CRATES, Source, planted};
 
 /// The beginnings of the paths that a pure file does not name.
-const IMPURE: [&str; 14] = [
+const IMPURE: [&str; 15] = [
     "std::fs",
     "std::io",
     "std::time",
@@ -15,6 +15,7 @@ const IMPURE: [&str; 14] = [
     "std::net::Tcp",
     "std::net::Udp",
     "crate::os::",
+    "jeton_core::os::",
     "getrandom::",
     "rand::",
     "rustix::",
@@ -24,7 +25,7 @@ const IMPURE: [&str; 14] = [
 fn is_pure(file: &Source) -> bool {
     let head = file.code.lines().map_while(|line| line.strip_prefix("//!")).collect::<String>();
     head.split(['.', ':']).any(|sentence| sentence.trim() == "Pure")
-        || ["token/", "ledger/state/"].iter().any(|dir| file.path.starts_with(dir))
+        || ["token/", "state/"].iter().any(|dir| file.path.starts_with(dir))
 }
 
 fn impurities(sources: &[Source]) -> Vec<String> {
@@ -36,7 +37,9 @@ fn impurities(sources: &[Source]) -> Vec<String> {
 
 #[test]
 fn the_core_has_no_clock_no_randomness_and_no_io() {
-    assert_eq!(impurities(&SOURCES), [""; 0]);
+    for (name, sources) in CRATES.iter() {
+        assert_eq!(impurities(sources), [""; 0], "{name}");
+    }
     // These do not leave the check by losing their mark.
     for name in [
         "command",
@@ -49,8 +52,11 @@ fn the_core_has_no_clock_no_randomness_and_no_io() {
         "log/record",
         "log/state",
     ] {
-        let path = format!("ledger/{name}.rs");
-        assert!(SOURCES.iter().any(|file| file.path == path && is_pure(file)), "{path}");
+        let path = format!("{name}.rs");
+        assert!(
+            CRATES["jeton-ledger"].iter().any(|file| file.path == path && is_pure(file)),
+            "{path}"
+        );
     }
 }
 
@@ -61,6 +67,7 @@ fn finds_what_is_impure_in_a_marked_file() {
         "use std::{fmt, fs};",
         "fn f() { std::thread::scope(g) }",
         "use crate::os::processors;",
+        "use jeton_core::os::clock::Clock;",
         "fn f() { assert!(getrandom::u32().is_ok()); }",
     ] {
         assert_eq!(count(&format!("//! A table. Pure.\n{code}")), 1, "{code}");

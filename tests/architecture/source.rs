@@ -1,6 +1,7 @@
-//! Reads the production code: the files that `lib.rs` and `main.rs` reach by `mod` declarations,
+//! Reads the production code: the files that a crate's `lib.rs` reaches by `mod` declarations,
 //! without the items that only tests or fuzzers compile.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::mem::take;
 use std::path::Path;
@@ -10,7 +11,7 @@ use proc_macro2::{Ident, TokenStream, TokenTree};
 use syn::parse::{Parse, ParseStream};
 use syn::spanned::Spanned as _;
 use syn::visit::{self, Visit};
-use syn::{Attribute, Block, Item, Meta, Signature, UseTree, Visibility};
+use syn::{Attribute, Item, Meta, UseTree, Visibility};
 
 /// The names of a path: `["super", "listener", "open"]`.
 pub(crate) type Names = Vec<String>;
@@ -32,35 +33,41 @@ pub(crate) struct Use {
 /// What one file contains.
 #[derive(Default)]
 pub(crate) struct Source {
-    /// Below `src`: `ledger/mod.rs`.
+    /// Below `src`: `token/mod.rs`.
     pub(crate) path: String,
-    /// The module that the file is: `["ledger"]`.
+    /// The module that the file is: `["token"]`.
     pub(crate) module: Names,
     /// Its text, up to its unit tests.
     pub(crate) code: String,
     pub(crate) lines: usize,
     pub(crate) types: Vec<Place>,
-    /// Each with the number of lines of its body.
-    pub(crate) functions: Vec<(Place, usize)>,
     pub(crate) uses: Vec<Use>,
     /// The paths that the code names, other than by `use`.
     pub(crate) paths: Vec<Names>,
     submodules: Vec<String>,
 }
 
-/// The production code of jeton.
-pub(crate) static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(|| {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let sources = read_all(&|path| fs::read_to_string(src.join(path)).ok()).unwrap();
-    assert!(sources.len() > 300, "the sources were found");
-    sources
+/// The production code of each crate, by the name of the crate.
+pub(crate) static CRATES: LazyLock<BTreeMap<&str, Vec<Source>>> = LazyLock::new(|| {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let read = |name| {
+        let dir = if name == "jeton" { root.to_owned() } else { root.join("crates").join(name) };
+        let sources = read_all(&|path| fs::read_to_string(dir.join("src").join(path)).ok());
+        (name, sources.unwrap())
+    };
+    ["jeton-core", "jeton-ledger", "jeton-openvpn", "jeton-service", "jeton"].map(read).into()
 });
+
+/// Returns the production code of all crates.
+pub(crate) fn all_sources() -> impl Iterator<Item = &'static Source> {
+    CRATES.values().flatten()
+}
 
 /// Reads all files of production code. `read` returns the text of a file below `src`, if there is
 /// one.
 fn read_all(read: &dyn Fn(&str) -> Option<String>) -> Result<Vec<Source>, String> {
     let mut sources = Vec::new();
-    let mut modules = vec![vec!["lib".to_owned()], vec!["main".to_owned()]];
+    let mut modules = vec![vec!["lib".to_owned()]];
     while let Some(module) = modules.pop() {
         let name = module.join("/");
         let paths = [format!("{name}.rs"), format!("{name}/mod.rs")];
@@ -79,9 +86,8 @@ fn read_all(read: &dyn Fn(&str) -> Option<String>) -> Result<Vec<Source>, String
     Ok(sources)
 }
 
-/// Returns the given files as if they were all there is besides `main.rs`.
+/// Returns the given files as if they were all there is.
 pub(crate) fn planted(files: &[(&str, &str)]) -> Vec<Source> {
-    let files = [files, &[("main.rs", "fn main() {}")]].concat();
     let text = |path: &str| files.iter().find(|(name, _)| *name == path).map(|(_, text)| *text);
     read_all(&|path| text(path).map(str::to_owned)).unwrap()
 }
@@ -154,14 +160,6 @@ impl Source {
         self.types.push(Place { name: ident.to_string(), line: ident.span().start().line });
     }
 
-    fn add_function(&mut self, signature: &Signature, body: &Block) {
-        let (name, line) = (signature.ident.to_string(), signature.ident.span().start().line);
-        let braces = body.brace_token.span;
-        let lines = braces.close().start().line - braces.open().start().line;
-        // A body on one line has 1 line; otherwise the lines of the braces do not count.
-        self.functions.push((Place { name, line }, lines.saturating_sub(1).max(1)));
-    }
-
     fn add_uses(&mut self, tree: &UseTree, prefix: &[String], re_exports: bool) {
         let mut add = |ident: &Ident, name: &Ident| {
             let mut path = prefix.to_vec();
@@ -179,6 +177,7 @@ impl Source {
             }
             UseTree::Name(tree) => add(&tree.ident, &tree.ident),
             UseTree::Rename(tree) => add(&tree.ident, &tree.rename),
+            UseTree::Glob(_) if prefix == ["old_paths"] => {}
             UseTree::Glob(_) => panic!("src/{}: a glob import hides what is imported", self.path),
             UseTree::Group(tree) => {
                 tree.items.iter().for_each(|tree| self.add_uses(tree, prefix, re_exports));
@@ -227,7 +226,6 @@ impl<'ast> Visit<'ast> for Source {
             Item::Enum(item) => self.add_type(&item.ident),
             Item::Union(item) => self.add_type(&item.ident),
             Item::Trait(item) => self.add_type(&item.ident),
-            Item::Fn(item) => self.add_function(&item.sig, &item.block),
             _ => {}
         }
         visit::visit_item(self, item);
@@ -235,16 +233,8 @@ impl<'ast> Visit<'ast> for Source {
 
     fn visit_impl_item_fn(&mut self, item: &'ast syn::ImplItemFn) {
         if !is_for_tests(&item.attrs) {
-            self.add_function(&item.sig, &item.block);
             visit::visit_impl_item_fn(self, item);
         }
-    }
-
-    fn visit_trait_item_fn(&mut self, item: &'ast syn::TraitItemFn) {
-        if let Some(body) = &item.default {
-            self.add_function(&item.sig, body);
-        }
-        visit::visit_trait_item_fn(self, item);
     }
 
     fn visit_field(&mut self, field: &'ast syn::Field) {

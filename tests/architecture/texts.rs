@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::source::SOURCES;
+use crate::source::all_sources;
 
 /// Returns the files below `dir` with one of the `extensions`, but for what is installed or built.
 fn files(dir: &str, extensions: &[&str]) -> Vec<PathBuf> {
@@ -55,7 +55,7 @@ fn every_test_that_a_page_names_exists() {
 /// stdin.
 #[test]
 fn no_text_puts_a_secret_into_the_arguments_of_a_command() {
-    for source in SOURCES.iter() {
+    for source in all_sources() {
         assert_eq!(secret_argument(&source.code), None, "{}", source.path);
     }
     let pages = files("", &["md"]);

@@ -14,7 +14,7 @@ from collections import Counter
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-ROOMS = ["src/token", "src/ledger", "src/redeem"]
+ROOMS = ["crates/jeton-core/src/token", "crates/jeton-ledger/src", "crates/jeton-service/src/redeem"]
 FOR_TESTS = re.compile(r"/(tests|fuzzing|volatile)\b")
 GOAL = 0.95
 
@@ -37,7 +37,7 @@ def main(report):
     below = []
     for room in ROOMS:
         names = (name for name in files if name.startswith(room) and not FOR_TESTS.search(name))
-        own = {name.removeprefix("src/"): counts(files[name]) for name in names}
+        own = {name.removeprefix("crates/"): counts(files[name]) for name in names}
         missed = +Counter({name: runs.count(0) for name, runs in own.items()})
         regions = sum(map(len, own.values()))
         reached = 1 - missed.total() / regions

@@ -84,7 +84,7 @@ def keep_dates_if_unchanged():
 
 def build():
     """Returns the test binary of the copy."""
-    for crate in "src", "openraft/src":
+    for crate in "crates/jeton-ledger/src", "openraft/src":
         with open(COPY / crate / "lib.rs", "a") as lib:
             lib.write(SWITCH.read_text())
     manifest, patches = COPY / "Cargo.toml", "[patch.crates-io]\n"
@@ -92,7 +92,7 @@ def build():
     manifest.write_text(manifest.read_text().replace(patches, patches + patch))
     keep_dates_if_unchanged()
     # The patch changes the lock file, and nothing else in it.
-    command = "cargo test --offline --profile simulation --no-default-features --features raft --lib"
+    command = "cargo test --offline --profile simulation -p jeton-ledger --lib"
     # A directory of its own, so that other builds can run meanwhile.
     environment = os.environ | {"CARGO_TARGET_DIR": f"{COPY}-build"}
     built = subprocess.run(

@@ -39,7 +39,7 @@ def check_same_state(worlds):
 def check_steps(logs):
     """Checks what each node did by the rules that the simulation has, too. The directory has a
     `NODE_ID.log` for each node. Returns how many steps of how many nodes these were."""
-    optimized = "--locked --offline --profile simulation --no-default-features --features raft"
+    optimized = "--locked --offline --profile simulation -p jeton-ledger"
     test = "the_steps_of_real_nodes_keep_the_rules"
     done = subprocess.run(
         f"cargo test {optimized} --lib {test} -- --ignored --nocapture".split(),

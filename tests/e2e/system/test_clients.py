@@ -13,7 +13,7 @@ import vpn
 from fixtures import Case, World, directory_source, vpn_directory
 from processes import E2E, HARNESS, ROOT, require, run
 
-TABLE = ROOT / "src/profile/client_options.txt"
+TABLE = ROOT / "crates/jeton-core/src/profile/client_options.txt"
 INSIDE = [HARNESS / "clients.sh", "run"]
 
 # They end the client before it has read its configuration, or print something else.

@@ -454,7 +454,7 @@ def export_with_a_prefixed_name(site):
     assert_matches(r"rename|profiles\.", said(site.jeton("mint", "--user", "mira"), 1))
 
 
-# Rust tests cover these cases: src/vpn/server/tests, src/vpn/findings/tests and
+# Rust tests cover these cases: crates/jeton-openvpn/src/server/tests, crates/jeton-openvpn/src/findings/tests and
 # src/setup/openvpn_server/tests.rs.
 LONG = [
     "layout later_port",

@@ -1,5 +1,5 @@
 //! Writes the vectors of token version 1:
-//! `cargo run --example generate-vectors --no-default-features`.
+//! `cargo run -p jeton --example generate-vectors --no-default-features`.
 //!
 //! It shares no code with jeton. Claims are encoded by hand, and signatures are made by dalek or by
 //! hand. Each refused token is therefore wrong only in the way that its reason says, and the

@@ -1,0 +1,200 @@
+# The targets that `make help` leaves out. The Makefile has the variables.
+
+## Releases
+
+dist: ## build the static program, its bill of materials and checksums (needs cargo-cyclonedx)
+	packaging/dist.sh $(TARGET)
+
+reproduce: ## build a release in two directories, and check that the files are the same
+	packaging/reproduce.sh $(TARGET)
+
+clean: ## remove build output
+	$(CARGO) clean
+
+## Parts of the tiers, and longer runs
+
+test-core: ## run the tests of jeton-core, and of the ledger without its engine
+	$(TEST) -p jeton-core -p jeton-ledger --no-default-features
+
+e2e: ## test-e2e and test-system in one run
+	$(NEEDS) e2e
+	$(MAKE) old
+	$(TEST_WITH_TOOLS)
+	$(TEST) --lib -- --ignored with_root::
+	$(E2E)
+
+old: ## build the program for the tests, and the last release as target/old/jeton unless JETON_OLD names one
+	$(BUILD_TESTED)
+	$(if $(JETON_OLD),,xtask/old.sh $(RELEASE))
+
+test-dist: dist ## run the end-to-end tests with the static program
+	$(NEEDS) e2e
+	$(MAKE) old
+	JETON=target/dist/jeton $(E2E)
+
+test-ledger: ## all tests of the ledger's engine, optimized, and the faults that its models must find
+	@# With fewer seeds, the simulation does not check that each kind of fault has happened.
+	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib raft::tests
+	$(MAKE) model PART=finds_each_fault
+	@# Unoptimized, openraft checks itself at each step.
+	JETON_SEEDS=10 $(TEST) --lib -- simulated_faults_never with_the_shipped_sizes
+
+simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks: make simulate FIRST=10000 SEEDS=50000
+	JETON_FIRST_SEED=$(or $(FIRST),0) JETON_SEEDS=$(or $(SEEDS),3000) \
+	    $(TEST_OPTIMIZED) --lib simulated_faults_never
+
+model: ## explore all states of small clusters, and plant faults into their rules (some minutes)
+	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 $(or $(PART),model:: protocol::)
+
+planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
+	python3 -B xtask/planted/run.py $(or $(SEEDS),1000)
+
+planted-sample: ## plant a third of the known faults, as CI does
+	python3 -B xtask/planted/run.py --sample
+
+crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
+	JETON_SEEDS=$(or $(SEEDS),6000) $(TEST_OPTIMIZED) --test ledger_crash \
+	    -- --nocapture a_power_failure_at_any_operation
+
+mutants: ## change the code in one place at a time, and list what no test notices: make mutants F=src/ledger/log
+	python3 -B xtask/planted/mutants.py $(F)
+
+coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
+	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --workspace --lib --test 'ledger_*' --test 'token_*' --test fuzz_seeds \
+	    --json --skip-functions --output-path target/coverage.json
+	python3 -B xtask/planted/regions.py target/coverage.json
+
+fuzz: ## run the fuzz targets, or one, optimized: make fuzz T=token_text S=60 (needs cargo-fuzz)
+	fuzz/smoke.sh $(or $(S),60) $(T)
+
+fuzz-smoke: ## run each fuzz target for 3 seconds, unoptimized; takes T and S, too
+	fuzz/smoke.sh --quick $(or $(S),3) $(T)
+
+chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make chaos OLD=older/jeton (root)
+	$(NEEDS) system
+	$(BUILD_TESTED)
+	JETON_FIRST=$(OLD) CHAOS_FAULTS=$(or $(FAULTS),200) CHAOS_TOKENS=$(or $(TOKENS),10000) tests/e2e/run.sh test_chaos
+
+test-faults: build ## run five machines with real file systems under 2,000 faults (root, half an hour)
+	$(NEEDS) system
+	JETON_FIRST=$(OLD) ORDEAL_FAULTS=$(or $(FAULTS),2000) ORDEAL_TOKENS=$(or $(TOKENS),200000) \
+	    JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_ordeal
+
+races: build ## have 64 requests for one link end at the same moment, 100,000 times
+	$(NEEDS) e2e
+	RACES=$(or $(ROUNDS),100000) JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_uses.Races
+
+floods: build ## measure good clients while 1,000 and 4,000 connections flood each listener
+	$(NEEDS) e2e
+	FLOODS="$(or $(COUNTS),1000 4000)" JETON=$$PWD/target/release/jeton tests/e2e/run.sh test_silence
+
+proof: ## run the long checks, and write their figures into target/proof (root, hours): make proof PARTS=model
+	python3 -B xtask/proof.py $(PARTS)
+ifndef PARTS
+	$(MAKE) model PART="finds_each_fault each_rule"
+	$(MAKE) crashes SEEDS=50000
+endif
+
+## Checks of the sources
+
+fmt-check: ## check the format of the sources
+	$(CARGO) fmt --all --check
+
+lint-layout: ## check the source tree: layers, import circles, sizes, and the places of planted faults
+	$(TEST) --test architecture
+	python3 -B xtask/planted/run.py --check
+
+lint-docs: ## check that docs/reference is current and that no link is dead
+	python3 -B xtask/reference.py --check
+	python3 -B xtask/links.py
+
+lint-scripts: ## run ruff, mypy, shellcheck and actionlint on all files but those of xtask/exempt.txt
+	$(NEEDS) lint
+	xtask/lint-scripts.sh
+
+deny: ## check licenses, bans and sources of the dependencies
+	@PATH=$$PATH:$$PWD/tests/e2e/.tools/deny/bin; \
+	    command -v cargo-deny >/dev/null || tests/e2e/install.sh --check lint && \
+	    $(CARGO) deny --locked check bans licenses sources
+
+check-core: ## check that the library without features needs no tokio, actix, rustls, moka or clap, and that no build has test support
+	@! $(CARGO) tree --locked -p jeton --no-default-features -e normal --prefix none | \
+	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
+	    { echo 'the library depends on the above'; exit 1; }
+	@! $(CARGO) tree --locked -p jeton -e normal --prefix none --format '{p} {f}' | grep test-support || \
+	    { echo 'the program has the above, which only tests may have'; exit 1; }
+
+check-portable: ## check that the library without features compiles for Windows and macOS
+	xtask/portable.sh
+
+doc: ## build the documentation; warnings are errors
+	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps --document-private-items
+
+package: ## pack the crates, and document the part for other programs as docs.rs does
+	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps -p jeton --lib --no-default-features
+	$(CARGO) package --locked --workspace --exclude jeton-benches --no-verify
+
+## Generated files
+
+snapshots: ## accept the current output of the commands and the current OpenAPI document
+	SNAPSHOTS=overwrite $(CARGO) test --locked --test cli
+	SNAPSHOTS=overwrite $(CARGO) test --locked --lib -- the_copy_in_docs the_seeds_of_the_fuzzer
+	$(MAKE) reference
+
+reference: ## write the generated pages of docs/reference
+	python3 -B xtask/reference.py
+
+screenshots: ## take the pictures in docs/images from the running program
+	$(NEEDS) e2e
+	$(BUILD_TESTED)
+	$(PYTHON) xtask/screenshots.py target/debug/jeton
+
+vectors: ## regenerate the token vectors and check that they did not change
+	$(CARGO) run --locked --quiet -p jeton --no-default-features --example generate-vectors
+	git diff --exit-code tests/vectors
+
+client-options: ## read what clients do with each option: make client-options OPENVPN=DIR OPENVPN3=DIR
+	python3 -B xtask/client_options.py $(OPENVPN) $(OPENVPN3)
+
+bots: ## update the names of preview bots from the npm package crawler-user-agents
+	dir=$$(mktemp -d) && (cd $$dir && npm pack --silent crawler-user-agents && tar xf *.tgz) && \
+		python3 -B xtask/bots.py $$dir/package && rm -r $$dir
+
+## Measurements
+
+bench: bench-deps fastest ## write docs/performance.md (root). Some parts: PARTS="downloads one_node". Other builds: BESIDE="old=PATH"
+	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/bench.py $(PARTS) $(BESIDE:%=--beside %)
+
+bench-revocation: fastest ## the time until a revocation is confirmed, beside easy-rsa (root)
+	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/revocation.py
+
+bench-failover: fastest ## the time without counted links after the leader's death, beside a lone node's restart
+	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/failover.py
+
+bench-users: fastest ## compare the time of commands for 1,000 and 10,000 users; fails above twelve times
+	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/users.py
+
+fastest:
+	$(MAKE) build PROFILE=dist
+
+bench-deps: ## install nginx, Redis, PostgreSQL and etcd, which the benchmarks compare jeton with
+	tests/e2e/install.sh bench
+
+bench-smoke: ## run each benchmark for a moment, to see that it works (root)
+	$(NEEDS) bench
+	$(BUILD_TESTED)
+	$(TEST) --bench million --bench operations --bench growth --bench cluster --bench limits
+	$(PYTHON) benches/bench.py --smoke $(PARTS) $(BESIDE:%=--beside %)
+
+instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
+	python3 -B benches/instructions.py $(if $(ACCEPT),--accept)
+
+scaling: ## simulate the capacity of a group of nodes from measured costs
+	$(CARGO) run --release --locked --quiet -p jeton --no-default-features --example scaling
+
+# Other names.
+fast: build
+	install -D target/release/jeton target/fast/jeton
+ordeal: test-faults
+house: lint-layout
+floor: check-core
