@@ -16,7 +16,7 @@
 mod support;
 
 use std::env;
-use std::fs::File;
+use std::fs::{self, File};
 use std::iter;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;

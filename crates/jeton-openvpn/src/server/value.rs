@@ -32,7 +32,7 @@ pub struct VpnServer {
     pub process: Option<ProcessId>,
     /// See [`VpnServer::name_for`].
     #[serde(skip)]
-    pub(crate) directory_name: DirectoryName,
+    pub directory_name: DirectoryName,
     /// Whether the CRL file is mounted by itself, so that the server would not see a new file.
     #[serde(skip)]
     pub is_crl_mounted: bool,
@@ -62,10 +62,10 @@ pub struct VpnServer {
     pub crl: Option<Located<CrlVerify>>,
     /// The `crl-verify` lines above the last. OpenVPN ignores them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) overridden_crls: Vec<Located<CrlVerify>>,
+    pub overridden_crls: Vec<Located<CrlVerify>>,
     /// Whether the CRL's path is relative, so that the server needs no access above its working
     /// directory.
-    pub(crate) crl_is_relative: bool,
+    pub crl_is_relative: bool,
     /// The files with a private key, a passphrase or a password of the server, inline ones too. The
     /// key of the control channel does not count: clients have it.
     pub secret_files: Vec<PathBuf>,
@@ -91,9 +91,9 @@ pub struct VpnServer {
     /// `duplicate-cn`.
     pub duplicate_cn: Option<ConfigLine>,
     /// `client-config-dir`.
-    pub(crate) client_config_dir: Option<Located<PathBuf>>,
+    pub client_config_dir: Option<Located<PathBuf>>,
     /// `ccd-exclusive`.
-    pub(crate) ccd_exclusive: Option<ConfigLine>,
+    pub ccd_exclusive: Option<ConfigLine>,
     /// `ifconfig-pool-persist`, which has an address for each common name.
     pub pool_file: Option<Located<PathBuf>>,
     /// `status`, or else the file that the systemd unit of this configuration names.
@@ -103,13 +103,13 @@ pub struct VpnServer {
     /// The third argument of `port-share`: where the server writes each client's address.
     pub port_share_dir: Option<PathBuf>,
     /// `writepid`, or else the file that the systemd unit of this configuration names.
-    pub(crate) pid_file: Option<PathBuf>,
+    pub pid_file: Option<PathBuf>,
     /// The upper bound of `reneg-sec`, in seconds; 0 if the server never renegotiates.
     pub reneg_seconds: u32,
     /// `tran-window`, in seconds.
     pub transition_seconds: u32,
     /// `hand-window`, in seconds.
-    pub(crate) handshake_seconds: u32,
+    pub handshake_seconds: u32,
     /// `max-clients`.
     pub max_clients: Option<Located<u32>>,
     /// Whether the server accepts many clients (`mode server`), and not one peer (only `tls-server`).
@@ -118,7 +118,7 @@ pub struct VpnServer {
 
 /// How a line of the configuration can name [`VpnServer::directory`].
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) enum DirectoryName {
+pub enum DirectoryName {
     /// It is the server's working directory.
     #[default]
     Relative,

@@ -1,4 +1,5 @@
 //! Orders and tokens for the tests of this crate and of the package `jeton`.
+#![allow(clippy::unwrap_used, reason = "clippy allows it in tests, but not in their helpers")]
 
 use jeton_core::os::random::NoRandomness;
 use jeton_core::token::{

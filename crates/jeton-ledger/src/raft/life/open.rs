@@ -181,8 +181,7 @@ impl RaftLedger {
         let Opening { dir, identity, log, snapshots, home, boot_id, clock, options, .. } = opening;
         let Options { transport, address, max_staleness, election_timeout: timeout } = options;
         // Nothing is written until every file is known to have a format that this jeton reads.
-        Incarnations::check_format(&*home[0])?;
-        ClockWatch::check_format(&*home[1])?;
+        check_formats(&home)?;
         let (disks, first) = ((log, snapshots), (opening.first, opening.newest_version));
         let Recovered { log, log_state, snapshots, applied } =
             Recovered::read(&dir, identity, first, disks, opening.segment_len)?;
@@ -272,6 +271,12 @@ impl RaftLedger {
         self.peers.clock.believe();
         self.peers.clock.persist().map_err(OpenError::io("write", Path::new("clock")))
     }
+}
+
+fn check_formats([runs, clock]: &[Box<dyn Disk>; 2]) -> Result<(), OpenError> {
+    Incarnations::check_format(&**runs)?;
+    ClockWatch::check_format(&**clock)?;
+    Ok(())
 }
 
 /// Reads what the node in `dir` remembers of earlier starts, its peers and its clock.

@@ -45,7 +45,7 @@ pub(super) const CASES: &[Case] = &[
         .saying("static-challenge"),
     warning(CodeNotAsked, "separate arguments", |site| pam(site, "vpn login USERNAME pin OTP")),
     warning(CodeNotAsked, "openvpn-otp", |site| {
-        site.both("plugin openvpn-otp.so password_is_cr=1", "auth-user-pass")
+        site.both("plugin openvpn-otp.so password_is_cr=1", "auth-user-pass");
     }),
     absent(CodeNotAsked, "the password is the code", |site| pam(site, "\"OTP OTP PASSWORD\"")),
     absent(CodeNotAsked, "the profile asks", |site| {
@@ -81,12 +81,12 @@ pub(super) const CASES: &[Case] = &[
         .saying("such as bob"),
     fault(NameRulesBypassed, "a user's file", |site| ccd_with_devices(site, "bob", "")),
     warning(NameRulesBypassed, "a script", |site| {
-        ccd_with_devices(site, "DEFAULT", "learn-address x")
+        ccd_with_devices(site, "DEFAULT", "learn-address x");
     }),
     absent(NameRulesBypassed, "a file for all", |site| ccd_with_devices(site, "DEFAULT", "")),
     absent(NameRulesBypassed, "a device's file", |site| ccd_with_devices(site, "bob.4f3c2a10", "")),
     absent(NameRulesBypassed, "the login names the user", |site| {
-        ccd_with_devices(site, "bob", "username-as-common-name")
+        ccd_with_devices(site, "bob", "username-as-common-name");
     }),
     absent(NameRulesBypassed, "devices have the user's name", |site| {
         ccd_with_devices(site, "bob", "");

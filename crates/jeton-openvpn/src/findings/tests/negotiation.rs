@@ -34,10 +34,10 @@ pub(super) const CASES: &[Case] = &[
     stops(CipherDiffers, "not a default", |site| site.server(CBC)).saying(CBC),
     stops(CipherDiffers, "`cipher` is not offered", |site| site.both(CBC, "cipher AES-256-CBC")),
     stops(CipherDiffers, "2.10 is not old", |site| {
-        site.both(CBC, "cipher AES-256-CBC\ncompat-mode 2.10.0")
+        site.both(CBC, "cipher AES-256-CBC\ncompat-mode 2.10.0");
     }),
     absent(CipherDiffers, "2.4 offers `cipher`", |site| {
-        site.both(CBC, "cipher AES-256-CBC\ncompat-mode 2.4.0")
+        site.both(CBC, "cipher AES-256-CBC\ncompat-mode 2.4.0");
     }),
     absent(CipherDiffers, "other spellings", |site| site.both(CBC, "ncp-ciphers ?aes-256-cbc")),
     absent(CipherDiffers, "DEFAULT", |site| site.profile("data-ciphers AES-256-CBC:DEFAULT")),
@@ -56,13 +56,13 @@ pub(super) const CASES: &[Case] = &[
         .saying("`tls-version-min 1.1`"),
     absent(TlsDiffers, "one common version", |site| site.server(TLS_1_2)),
     absent(TlsDiffers, "a low maximum lowers the minimum", |site| {
-        site.both("tls-version-max 1.1", "tls-version-max 1.1")
+        site.both("tls-version-max 1.1", "tls-version-max 1.1");
     }),
     stops(TlsDiffers, "a rare suite", |site| {
-        site.server("tls-ciphersuites TLS_AES_128_CCM_SHA256")
+        site.server("tls-ciphersuites TLS_AES_128_CCM_SHA256");
     }),
     absent(TlsDiffers, "a usual suite", |site| {
-        site.server("tls-ciphersuites TLS-AES-128-GCM-SHA256")
+        site.server("tls-ciphersuites TLS-AES-128-GCM-SHA256");
     }),
     stops(TlsDiffers, "no common suite for TLS 1.2", |site| {
         site.both("tls-cipher TLS-ECDHE-ECDSA-WITH-AES-128-GCM-SHA256", TLS_1_2);
@@ -73,15 +73,15 @@ pub(super) const CASES: &[Case] = &[
         site.profile("tls-cipher HIGH");
     }),
     stops(TlsDiffers, "the server has suites for RSA", |site| {
-        site.both("tls-cipher ECDHE-RSA-AES256-SHA", TLS_1_2)
+        site.both("tls-cipher ECDHE-RSA-AES256-SHA", TLS_1_2);
     })
     .saying("restart the server"),
     stops(TlsDiffers, "the client has suites for RSA", |site| {
-        site.both(TLS_1_2, "tls-cipher ECDHE-RSA-AES256-SHA")
+        site.both(TLS_1_2, "tls-cipher ECDHE-RSA-AES256-SHA");
     })
     .saying("remove `tls-cipher` from"),
     absent(TlsDiffers, "TLS 1.3 ignores them", |site| {
-        site.server("tls-cipher ECDHE-RSA-AES256-SHA")
+        site.server("tls-cipher ECDHE-RSA-AES256-SHA");
     }),
     stops(GroupsDiffer, "disjoint", |site| site.both("tls-groups X25519", "tls-groups X448")),
     absent(GroupsDiffer, "aliases", |site| site.both("tls-groups P-256", "tls-groups prime256v1")),
@@ -110,7 +110,7 @@ pub(super) const CASES: &[Case] = &[
     stops(KeyDirectionDiffers, "only the client", |site| tls_auth(site, "", "key-direction 1"))
         .saying("as a block `<tls-auth>`"),
     stops(KeyDirectionDiffers, "in a block without a key", |site| {
-        tls_auth(site, "0", "<connection>\nremote h\nkey-direction 1\n</connection>")
+        tls_auth(site, "0", "<connection>\nremote h\nkey-direction 1\n</connection>");
     }),
     absent(KeyDirectionDiffers, "opposite", |site| tls_auth(site, "0", "key-direction 1")),
     absent(KeyDirectionDiffers, "neither side", |site| tls_auth(site, "", "")),

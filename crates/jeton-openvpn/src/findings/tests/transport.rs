@@ -57,13 +57,13 @@ pub(super) const CASES: &[Case] = &[
     }),
     stops(AddressDiffers, "UDP on loopback", |site| route(site, "local 127.0.0.2", "127.0.0.1")),
     warning(AddressDiffers, "stunnel may forward TCP", |site| {
-        route(site, "local 127.0.0.2\nproto tcp", "127.0.0.1 1194 tcp")
+        route(site, "local 127.0.0.2\nproto tcp", "127.0.0.1 1194 tcp");
     }),
     warning(AddressDiffers, "another address", |site| route(site, "local 192.0.2.1", "192.0.2.2")),
     warning(AddressDiffers, "only loopback", |site| site.server("local 127.0.0.1")),
     warning(AddressDiffers, "only IPv4", |site| site.both("proto udp4", "proto udp6")),
     warning(AddressDiffers, "only IPv6", |site| {
-        route(site, "proto udp6\nbind ipv6only", "192.0.2.1")
+        route(site, "proto udp6\nbind ipv6only", "192.0.2.1");
     }),
     absent(AddressDiffers, "both families", |site| route(site, "local ::", "192.0.2.1")),
     absent(AddressDiffers, "behind NAT", |site| route(site, "local 10.0.0.1", "192.0.2.1")),
@@ -107,6 +107,6 @@ pub(super) const CASES: &[Case] = &[
     stops(FramingDiffers, "a pushed algorithm", |site| site.server("push 'compress lz4-v2'")),
     absent(FramingDiffers, "pushed framing", |site| site.server("compress\npush compress")),
     absent(FramingDiffers, "the pushed algorithm is allowed", |site| {
-        site.both("push 'compress lz4-v2'", "allow-compression asym")
+        site.both("push 'compress lz4-v2'", "allow-compression asym");
     }),
 ];

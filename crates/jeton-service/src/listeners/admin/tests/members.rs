@@ -10,7 +10,8 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{
-    MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId, OutcomeUnknown,
+    MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
+    OutcomeUnknown,
 };
 use serde_json::{Value, json};
 use tokio::sync::Notify;
@@ -31,7 +32,7 @@ pub(in crate::listeners::admin) struct TwoNodes {
 }
 
 impl TwoNodes {
-    fn does(&what: String) -> MembershipFuture<'_, ()> {
+    fn does(&self, what: String) -> MembershipFuture<'_, ()> {
         self.done.lock().unwrap().push(what);
         Box::pin(ready(Ok(())))
     }
@@ -57,8 +58,7 @@ impl Membership for TwoNodes {
             true => jeton_ledger::MemberRole::Voter,
             false => jeton_ledger::MemberRole::Learner,
         };
-        let members =
-            vec![member(1, jeton_ledger::MemberRole::Voter, true), member(2, second, false)];
+        let members = vec![member(1, jeton_ledger::MemberRole::Voter, true), member(2, second, false)];
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
@@ -75,34 +75,34 @@ impl Membership for TwoNodes {
         Box::pin(ready(Ok(())))
     }
 
-    fn add_learner(&node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
+    fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
         self.does(format!("add {node_id} {address}"))
     }
 
-    fn set_address(&node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
+    fn set_address(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {
         self.does(format!("address {node_id} {address}"))
     }
 
-    fn promote(&nodes: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
+    fn promote(&self, nodes: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
         self.does(format!("promote {nodes:?}"))
     }
 
-    fn demote(&_: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
+    fn demote(&self, _: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
         Box::pin(ready(Err(MembershipError::EvenVoters(2))))
     }
 
-    fn replace(&old: NodeId, new: NodeId) -> MembershipFuture<'_, ()> {
+    fn replace(&self, old: NodeId, new: NodeId) -> MembershipFuture<'_, ()> {
         Box::pin(async move {
             self.proceed.notified().await;
             self.does(format!("replace {} {}", old.0, new.0)).await
         })
     }
 
-    fn remove(&_: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
+    fn remove(&self, _: BTreeSet<NodeId>) -> MembershipFuture<'_, ()> {
         Box::pin(ready(Err(MembershipError::OutcomeUnknown(OutcomeUnknown::TimedOut))))
     }
 
-    fn transfer_leader(&to: Option<NodeId>) -> MembershipFuture<'_, ()> {
+    fn transfer_leader(&self, to: Option<NodeId>) -> MembershipFuture<'_, ()> {
         self.does(format!("lead {to:?}"))
     }
 }
@@ -111,7 +111,7 @@ impl Membership for TwoNodes {
 pub(super) struct Invites;
 
 impl Inviter for Invites {
-    fn invite(&_by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
+    fn invite(&self, _by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         Ok((Zeroizing::new("jeton-join:1:x".to_owned()), 900))
     }
 }
@@ -190,7 +190,7 @@ async fn an_outdated_list_does_not_show_that_nothing_is_to_change() {
 }
 
 impl World {
-    async fn change(&request: Value) -> (StatusCode, Value) {
+    async fn change(&self, request: Value) -> (StatusCode, Value) {
         self.post("/api/v1/cluster/changes", &admin(AdminRole::Admin), request).await
     }
 

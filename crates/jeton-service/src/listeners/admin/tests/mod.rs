@@ -34,7 +34,7 @@ use crate::mint::Minter;
 use crate::redeem::Redeemer;
 use crate::redeem::cache::CacheSizes;
 use crate::redeem::fake_profiles::FakeProfiles;
-use crate::service::Service;
+use crate::service::{ServedCertificate, Service};
 
 pub(super) const NOW: u64 = 1_790_000_000;
 
