@@ -140,6 +140,11 @@ impl Device {
         }
     }
 
+    /// Returns `true` if jeton has delivered a profile with this certificate.
+    pub(crate) const fn is_from_jeton(&self) -> bool {
+        matches!(self.id, DeviceId::Jeton(_)) || self.details.origin.is_some()
+    }
+
     /// Returns `true` if the certificate is neither expired nor revoked.
     pub(crate) const fn is_working(&self) -> bool {
         !matches!(self.state, DeviceState::Expired | DeviceState::Revoked)

@@ -84,12 +84,13 @@ impl Person {
         self.devices.iter().filter(|device| device.is_working())
     }
 
-    /// Returns `true` if the user was given a link and has not fetched a profile with it.
+    /// Returns `true` if the user was given a link, and has no working profile from jeton.
     pub(crate) fn is_invited(&self) -> bool {
         // The uses of an unlimited link may not be counted.
         let is_waiting =
             |link: &UserLink| link.state == TokenState::Unused && link.token.uses_left().is_some();
         !self.is_blocked
+            && !self.working_devices().any(Device::is_from_jeton)
             && (self.settings.invited_at.is_some() || self.links.iter().any(is_waiting))
     }
 

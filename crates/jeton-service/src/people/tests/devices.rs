@@ -13,6 +13,7 @@ use crate::people::{Device, PeopleError};
 fn lists_everyone_with_a_device_a_link_or_a_setting() {
     let mut office = Office::new();
     office.issue("alice", 100);
+    office.link("alice", None);
     office.link("bob", None);
     office.register(RegistryChange::SetLastDay { user: user("carl"), until: Some(day(9)) });
     office.pki("mira", 100, None);
