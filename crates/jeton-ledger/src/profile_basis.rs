@@ -1,5 +1,6 @@
 //! What a profile depends on at the VPN server. Pure.
 
+use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -10,7 +11,8 @@ pub struct ProfileBasis {
     pub remotes: Vec<BasisDigest>,
     /// The key that protects the control channel.
     pub tls_key: TlsKeyBasis,
-    /// The public key of each CA in `<ca>`. Empty if they are unknown.
+    /// The public key and the fingerprint of each CA in `<ca>`, or else each fingerprint of the
+    /// server. Empty if they are unknown.
     pub roots: Vec<BasisDigest>,
 }
 
@@ -37,8 +39,11 @@ pub enum ProfileChange {
     Address,
     /// The TLS key has changed.
     TlsKey,
-    /// The profile has none of the current root CAs.
+    /// The profile has none of the current root CAs, or none of the server's fingerprints.
     RootCa,
+    /// The root CA was renewed, and the profile has its earlier certificate. That certificate expires
+    /// at this time, if a copy of it is left.
+    RootRenewed(Option<UnixSeconds>),
     /// Profiles have moved to `tls-crypt-v2`. A server may still accept the shared key, too.
     TlsCryptV2,
 }

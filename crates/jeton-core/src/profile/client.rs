@@ -54,6 +54,19 @@ impl ClientOptions {
         self.0.iter().any(|option| option.name() == name)
     }
 
+    /// Returns the values of the `peer-fingerprint` lines, and of the block with that name.
+    pub(crate) fn peer_fingerprints(&self) -> Vec<String> {
+        let lines = self.all(&["peer-fingerprint"]);
+        let in_lines = lines.iter().filter_map(|(_, args)| args.first().copied());
+
+        let block = self.block("peer-fingerprint").unwrap_or_default();
+        let in_block = block
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
+        in_lines.chain(in_block).map(str::to_owned).collect()
+    }
+
     /// Returns the direction of the `tls-auth` key.
     pub(crate) fn key_direction(&self) -> Option<u8> {
         key_direction(&self.0)?.parse().ok()

@@ -83,6 +83,7 @@ names! {
     RevokedUserHasDownloads "revoked-user-has-downloads",
     DevicesExpire "devices-expire",
     DevicesOutdated "devices-outdated",
+    DevicesHaveOldRoot "devices-have-old-root",
 }
 
 impl FindingName {
@@ -92,7 +93,13 @@ impl FindingName {
 
     /// Returns `true` if the finding comes from the view of users, which only a node can build.
     pub(crate) const fn is_about_people(self) -> bool {
-        matches!(self, Self::RevokedUserHasDownloads | Self::DevicesExpire | Self::DevicesOutdated)
+        matches!(
+            self,
+            Self::RevokedUserHasDownloads
+                | Self::DevicesExpire
+                | Self::DevicesOutdated
+                | Self::DevicesHaveOldRoot
+        )
     }
 
     /// Returns `true` if the finding concerns one user, even when there is no other user.

@@ -4,6 +4,7 @@
 
 mod commands;
 pub(crate) mod reader;
+mod renewed_root;
 #[cfg(test)]
 mod tests;
 mod trusted;
@@ -13,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 pub(crate) use self::commands::PkiCommands;
+pub(crate) use self::renewed_root::RenewedRoot;
 use self::trusted::TrustedCas;
 pub(crate) use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
 use crate::server::{Located, PemSource, VpnServer};

@@ -13,11 +13,12 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::input;
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::{CLIENT_AUTH, Certificate};
 use jeton_ledger::{PkiDevice, PkiSerial};
 
 use super::find;
+use super::renewed_root::RenewedRoot;
 use super::trusted::{certificates_at, read_certificates};
 use crate::pki::{PkiClient, PkiIndex};
 use crate::server::VpnServer;
@@ -50,6 +51,8 @@ pub(crate) struct PkiReader {
     indexes: Arc<[PkiIndex]>,
     /// For each PKI, whether each certificate that was opened is a client's.
     purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
+    /// For each PKI, the start date of each certificate that was opened.
+    start_dates: HashMap<PathBuf, HashMap<PkiSerial, UnixSeconds>>,
 }
 
 impl PkiReader {
@@ -94,6 +97,7 @@ impl PkiReader {
 
         let now = SystemClock.now();
         let purposes = self.purposes.entry(dir.to_owned()).or_default();
+        let start_dates = self.start_dates.entry(dir.to_owned()).or_default();
         for IndexedCertificate { serial, name, not_after, revoked_at } in entries {
             let Some(serial) = PkiSerial::from_bytes(&serial) else {
                 index.doubt = Some(format!("{}: a serial number is too long", file.display()));
@@ -104,6 +108,7 @@ impl PkiReader {
             {
                 let is_client = certificate.has_purpose(CLIENT_AUTH) != Some(false);
                 purposes.insert(serial, is_client && !certificate.is_ca());
+                start_dates.insert(serial, certificate.not_before());
             }
             let is_server = server_certificates.iter().any(|certificate| {
                 has_serial(certificate, serial) && certificate.common_name().as_ref() == Some(&name)
@@ -119,6 +124,10 @@ impl PkiReader {
                 index.odd_names.push(name);
             }
         }
+
+        let serials = index.clients.iter().map(|client| client.certificate.serial);
+        let dated = serials.filter_map(|serial| Some((serial, *start_dates.get(&serial)?)));
+        index.renewed_root = RenewedRoot::read(dir, dated);
         index
     }
 }

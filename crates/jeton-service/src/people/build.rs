@@ -11,8 +11,8 @@ use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, State, TokenUse};
 use super::device::Device;
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
-use super::sightings;
 use super::view::People;
+use super::{old_root, sightings};
 
 impl People {
     pub(crate) fn new(evidence: &Evidence<'_>) -> Self {
@@ -126,6 +126,7 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
                 });
             }
         }
+        old_root::mark(&mut devices, pki, evidence.now);
     }
 
     for record in evidence.state.registry().pki_devices() {
@@ -159,7 +160,8 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
             && device.revoked_at.is_none()
             && now < device.expires_at
         {
-            device.outdated_by = (evidence.profile_change)(&device.user, origin);
+            device.outdated_by =
+                (evidence.profile_change)(&device.user, origin).or(device.outdated_by);
         }
         device.state = device.state_at(now);
         device.is_due = device.is_near_expiry(now)

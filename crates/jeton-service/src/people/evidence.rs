@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, DownloadRecord, PkiDevice, PkiSerial, ProfileChange, State};
+use jeton_openvpn::pki::RenewedRoot;
 use serde::{Deserialize, Serialize};
 
 /// Everything that jeton knows about users at one moment.
@@ -55,6 +56,9 @@ pub(crate) struct PkiIndex {
     pub(crate) other_names: Vec<String>,
     /// The common names of valid client certificates that are not possible as user names.
     pub(crate) odd_names: Vec<String>,
+    /// The root CA, if it was renewed after it had issued some of `clients`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) renewed_root: Option<RenewedRoot>,
     /// Why `clients` may be incomplete or out of date.
     pub(crate) doubt: Option<String>,
 }

@@ -2,6 +2,7 @@
 
 use jeton_core::text::counted;
 use jeton_core::text::shell;
+use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
 use jeton_openvpn::findings::finding::{FindingName, VpnFinding};
 use jeton_openvpn::findings::pair::some_of;
@@ -16,7 +17,10 @@ const MOVED: &str = "moved";
 pub(crate) fn check_people(people: &People, ignore: &[String]) -> Vec<VpnFinding> {
     let mut found: Vec<_> = people.users().filter_map(revoked_in_pki_only).collect();
     found.extend(expiring(people));
-    found.extend(outdated(people));
+    let (with_old_root, changed): (Vec<_>, Vec<_>) = outdated_devices(people)
+        .partition(|device| matches!(device.outdated_by, Some(ProfileChange::RootRenewed(_))));
+    found.extend(outdated(&changed));
+    found.extend(old_root(&with_old_root, people.now));
     found.retain(|finding| !finding.is_among(ignore));
     found
 }
@@ -42,13 +46,15 @@ fn expiring(people: &People) -> Option<VpnFinding> {
     Some(VpnFinding::warning(FindingName::DevicesExpire, cause, remedy))
 }
 
-fn outdated(people: &People) -> Option<VpnFinding> {
-    let devices: Vec<_> = people
+fn outdated_devices(people: &People) -> impl Iterator<Item = &Device> {
+    people
         .users()
         .filter(|person| person.has_access(people.now))
         .flat_map(|person| &person.devices)
         .filter(|device| device.state == DeviceState::Outdated)
-        .collect();
+}
+
+fn outdated(devices: &[&Device]) -> Option<VpnFinding> {
     if devices.is_empty() {
         return None;
     }
@@ -58,7 +64,7 @@ fn outdated(people: &People) -> Option<VpnFinding> {
         .map(|change| match change {
             ProfileChange::Address => "address, port or protocol",
             ProfileChange::TlsKey | ProfileChange::TlsCryptV2 => "TLS key",
-            ProfileChange::RootCa => "root CA",
+            ProfileChange::RootCa | ProfileChange::RootRenewed(_) => "root CA or fingerprint",
         })
         .collect();
     changed.sort_unstable();
@@ -66,10 +72,34 @@ fn outdated(people: &People) -> Option<VpnFinding> {
     let cause = format!(
         "profiles are outdated, because the server's {} changed after their download: {}",
         changed.join(" and its "),
-        describe(&devices)
+        describe(devices)
     );
     let remedy = "`jeton device renew --outdated` makes new links; or undo the change";
     Some(VpnFinding::warning(FindingName::DevicesOutdated, cause, remedy))
+}
+
+fn old_root(devices: &[&Device], now: UnixSeconds) -> Option<VpnFinding> {
+    if devices.is_empty() {
+        return None;
+    }
+    let expiry = |device: &&Device| {
+        if let Some(ProfileChange::RootRenewed(expiry)) = device.outdated_by {
+            expiry
+        } else {
+            None
+        }
+    };
+    let end = match devices.iter().filter_map(expiry).min() {
+        Some(first) if first <= now => format!("stopped connecting at {first}"),
+        Some(first) => format!("stop connecting at {first}"),
+        None => "stop connecting when that expires".to_owned(),
+    };
+    let cause = format!(
+        "profiles have the root CA's certificate from before its renewal, and {end}: {}",
+        describe(devices)
+    );
+    let remedy = "`jeton device renew --outdated` makes new links";
+    Some(VpnFinding::warning(FindingName::DevicesHaveOldRoot, cause, remedy))
 }
 
 /// Returns a text such as `3 devices of alice, bob`. The devices are sorted by user.
@@ -114,8 +144,11 @@ fn revoked_in_pki_only(person: &Person) -> Option<VpnFinding> {
 #[cfg(test)]
 mod tests {
     use jeton_ledger::{DeviceRef, PkiDevice, RegistryChange, RevocationCause};
+    use jeton_openvpn::pki::RenewedRoot;
 
-    use super::FindingName::{DevicesExpire, DevicesOutdated, RevokedUserHasDownloads};
+    use super::FindingName::{
+        DevicesExpire, DevicesHaveOldRoot, DevicesOutdated, RevokedUserHasDownloads,
+    };
     use super::*;
     use crate::people::tests::{Office, day, user};
 
@@ -144,6 +177,30 @@ mod tests {
 
         office.now = day(5);
         assert_eq!(names(&office), []);
+    }
+
+    #[test]
+    fn warns_of_a_profile_with_the_earlier_root_until_it_is_replaced() {
+        for (root_expiry, today, warns) in [
+            (Some(400), 219, false),
+            (Some(400), 220, true),
+            (Some(400), 500, true),
+            (Some(900), 800, false),
+            (None, 0, true),
+        ] {
+            let mut office = Office::new();
+            let old = office.pki("mira", 900, None);
+            office.pki("noor", 900, None);
+            let older_clients = vec![(old.serial, root_expiry.map(day))];
+            office.index.renewed_root =
+                Some(RenewedRoot { fingerprint: "0A".into(), older_clients });
+            office.now = day(today);
+            assert_eq!(names(&office) == [DevicesHaveOldRoot], warns, "{root_expiry:?} {today}");
+
+            let link = office.link("mira", Some(DeviceRef::Pki(old)));
+            office.download(link, 2_000);
+            assert_eq!(names(&office), []);
+        }
     }
 
     #[test]

@@ -18,6 +18,7 @@ pub(crate) mod binding;
 mod build;
 mod device;
 mod evidence;
+mod old_root;
 mod person;
 pub(crate) mod renewal;
 mod sightings;

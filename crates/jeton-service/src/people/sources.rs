@@ -144,6 +144,7 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
                     .clients
                     .retain(|client| !from_root.others.contains(&client.certificate.serial));
                 index.other_names.append(&mut from_root.other_names);
+                index.renewed_root = from_root.renewed_root.take().or(index.renewed_root);
                 *from_root = index;
             }
         }

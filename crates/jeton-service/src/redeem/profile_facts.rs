@@ -17,18 +17,35 @@ pub(crate) fn profile_facts(profile: &Profile) -> ProfileFacts {
     let certificates =
         |name| Certificate::parse_pem(options.block(name).unwrap_or_default().as_bytes());
 
-    // A CA that is renewed with its old key still verifies the server.
-    let roots = certificates("ca").map(|ca| Some(BasisDigest::new([ca.ok()?.public_key_bytes()])));
     let basis = ProfileBasis {
         remotes: all_or_none(remotes(options.as_slice()).iter().map(remote_digest)),
         tls_key: tls_key(profile, &options),
-        roots: all_or_none(roots),
+        roots: all_or_none(trust_digests(&options).into_iter()),
     };
 
     let certificate = certificates("cert").next().and_then(Result::ok).and_then(|certificate| {
         Some((PkiSerial::from_bytes(certificate.serial())?, certificate.not_after()))
     });
     ProfileFacts { basis: basis.into(), certificate }
+}
+
+/// Returns the digests of what a profile verifies the server with: its CAs, or else the server's
+/// fingerprints.
+fn trust_digests(options: &ClientOptions) -> Vec<Option<BasisDigest>> {
+    let Some(cas) = options.block("ca") else {
+        let digest = |listed: String| Some(BasisDigest::new([listed.to_ascii_uppercase()]));
+        return options.peer_fingerprints().into_iter().map(digest).collect();
+    };
+
+    let mut digests = Vec::new();
+    for ca in Certificate::parse_pem(cas.as_bytes()) {
+        let ca = ca.ok();
+        // A CA that is renewed with its old key still verifies the server, so the key alone keeps a
+        // profile current. The fingerprint shows whether the profile has the renewed certificate.
+        digests.push(ca.as_ref().map(|ca| BasisDigest::new([ca.public_key_bytes()])));
+        digests.push(ca.as_ref().map(|ca| BasisDigest::new([ca.fingerprint()])));
+    }
+    digests
 }
 
 /// Returns no digests if one is unknown, or if there are too many: a part of a list is no evidence.
@@ -63,7 +80,7 @@ fn tls_key(profile: &Profile, options: &ClientOptions) -> TlsKeyBasis {
 
 #[cfg(test)]
 mod tests {
-    use jeton_ledger::ProfileChange::{self, Address, TlsCryptV2, TlsKey};
+    use jeton_ledger::ProfileChange::{self, Address, RootCa, TlsCryptV2, TlsKey};
 
     use super::*;
 
@@ -108,6 +125,21 @@ mod tests {
             assert_eq!(change(&old, &new), expected, "{new}");
         }
         assert_eq!(change(&key("tls-crypt-v2", "00"), &key("tls-crypt-v2", "11")), None);
+    }
+
+    #[test]
+    fn a_profile_without_a_ca_is_outdated_by_another_fingerprint_of_the_server() {
+        for (old, new, expected) in [
+            ("peer-fingerprint 0A:0B", "peer-fingerprint 0A:0C", Some(RootCa)),
+            (
+                "peer-fingerprint 0A:0B",
+                "<peer-fingerprint>\n0A:0C\n0a:0b\n</peer-fingerprint>",
+                None,
+            ),
+            ("verb 3", "peer-fingerprint 0A:0C", None),
+        ] {
+            assert_eq!(change(old, new), expected, "{old} to {new}");
+        }
     }
 
     #[test]

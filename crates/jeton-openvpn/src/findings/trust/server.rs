@@ -24,7 +24,7 @@ fn not_trusted(cause: impl Into<String>, remedy: impl Into<String>) -> VpnFindin
 }
 
 fn check_fingerprint(client: &ClientSide<'_>, leaf: &Certificate) -> Option<VpnFinding> {
-    let listed = peer_fingerprints(client);
+    let listed = client.options.peer_fingerprints();
     if listed.is_empty() || leaf.is_among(&listed) {
         return None;
     }
@@ -32,19 +32,6 @@ fn check_fingerprint(client: &ClientSide<'_>, leaf: &Certificate) -> Option<VpnF
         "`peer-fingerprint` of the profiles does not match the server's certificate",
         format!("correct it in {}", client.origin),
     ))
-}
-
-/// Returns the values of the `peer-fingerprint` lines, and of the block with that name.
-fn peer_fingerprints(client: &ClientSide<'_>) -> Vec<String> {
-    let lines = client.options.all(&["peer-fingerprint"]);
-    let in_lines = lines.iter().filter_map(|(_, args)| args.first().copied());
-
-    let block = client.options.block("peer-fingerprint").unwrap_or_default();
-    let in_block = block
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
-    in_lines.chain(in_block).map(str::to_owned).collect()
 }
 
 fn check_usage(pair: &Pairing<'_>, leaf: &Certificate) -> Option<VpnFinding> {

@@ -78,8 +78,8 @@ impl DeviceSource {
     }
 }
 
-/// `expiring`: within 30 days. `outdated`: the server's address, TLS key or root CA has changed
-/// since the download. `replaced`: its renewal link was used, but the certificate is still valid.
+/// `expiring`: within 30 days. `outdated`: the server's address, TLS key, root CA or fingerprint has
+/// changed since the download. `replaced`: its renewal link was used, but the certificate is still valid.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum DeviceState {

@@ -216,7 +216,8 @@ fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
     device.outdated_by.map(|change| match change {
         ProfileChange::Address => "The server has another address, port or protocol",
         ProfileChange::TlsKey | ProfileChange::TlsCryptV2 => "The server has another TLS key",
-        ProfileChange::RootCa => "The server has another root CA",
+        ProfileChange::RootCa => "The server has another root CA or fingerprint",
+        ProfileChange::RootRenewed(_) => "Has the root CA's certificate from before its renewal",
     })
 }
 
