@@ -1,24 +1,16 @@
 //! Raises `LimitNPROC` of a VPN server that has a gate.
-//!
-//! The limit counts every thread of the server's user, also those of other services that run as
-//! `nobody`. At the limit, OpenVPN cannot start the gate for the next client, and exits.
 
 use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
-use jeton_openvpn::findings::ServerInspection;
+use jeton_openvpn::findings::{ServerInspection, TASK_LIMIT_MIN, TASK_LIMIT_SETTING};
 use jeton_openvpn::server::VpnServer;
 use rustix::process::geteuid;
 
 use super::confinement::Confinement;
 use super::server_file::WRITABLE;
 use super::{systemd, wording};
-
-/// The lowest limit that is left as it is.
-const ENOUGH: usize = 256;
-
-const SETTING: &str = "LimitNPROC=4096";
 
 /// jeton's drop-in file for the unit of a VPN server.
 pub(super) struct TaskLimitDropIn {
@@ -35,12 +27,12 @@ impl TaskLimitDropIn {
     pub(super) fn missing(server: &VpnServer, confinement: &Confinement) -> Option<Self> {
         let file = Self::new(confinement.unit.as_ref()?);
         let is_limited = ServerInspection::account(server)?.user != 0
-            && confinement.sandbox.task_limit? < ENOUGH;
+            && confinement.sandbox.task_limit? < TASK_LIMIT_MIN;
         (is_limited && geteuid().is_root() && !file.path.exists()).then_some(file)
     }
 
     pub(super) fn step(&self) -> String {
-        let line = format!("{SETTING}  # OpenVPN exits if it cannot start the gate");
+        let line = format!("{TASK_LIMIT_SETTING}  # OpenVPN exits if it cannot start the gate");
         format!("create {}:{}", self.path.display(), wording::indented([line]))
     }
 
@@ -48,7 +40,7 @@ impl TaskLimitDropIn {
     pub(super) fn install(&self) -> Result<(), Failure> {
         let text = format!(
             "# From `jeton setup`. OpenVPN exits if its user has too many threads to start the gate.\n\
-             [Service]\n{SETTING}\n"
+             [Service]\n{TASK_LIMIT_SETTING}\n"
         );
         durable::create_dirs(durable::parent(&self.path), 0o755)
             .and_then(|()| durable::replace(&self.path, 0o644, text.as_bytes()))

@@ -78,6 +78,7 @@ names! {
     GateCannotRun "gate-cannot-run",
     GateRulesUnread "gate-rules-unread",
     GateTmpDirFull "gate-tmp-dir-full",
+    GateTaskLimitLow "gate-task-limit-low",
     ManagementSocketExposed "management-socket-exposed",
     OtherAuthority "other-authority",
     RevokedUserHasDownloads "revoked-user-has-downloads",

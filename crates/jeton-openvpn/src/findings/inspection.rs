@@ -13,8 +13,8 @@ use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::tmp_dir;
 use super::x509::{certificates_in, crls_in, decimal_serial};
+use super::{task_limit, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
@@ -92,6 +92,9 @@ pub(crate) struct ServerInspection {
     /// The temporary directory, if `tls-crypt-v2-verify` needs it and it is full.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) full_tmp_dir: Option<PathBuf>,
+    /// The limit on the tasks of the server's user, if it is too low for the gate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) low_task_limit: Option<usize>,
     /// The PKI that the server trusts, if it is in a usual place.
     pub(crate) pki: Option<PathBuf>,
     /// The users all of whose certificates are revoked in the PKI.
@@ -146,6 +149,9 @@ impl ServerInspection {
         inspection.read_pki(&server);
         if server.gate.command.is_some() {
             inspection.full_tmp_dir = tmp_dir::find_full(&server, process.as_ref());
+        }
+        if server.asks_gate() {
+            inspection.low_task_limit = process.as_ref().and_then(task_limit::find_low);
         }
         Self { server, ..inspection }
     }

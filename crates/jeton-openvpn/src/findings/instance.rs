@@ -7,6 +7,7 @@ use jeton_core::os::acl::{self, ENTER};
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
+use super::task_limit;
 use crate::server::process::path_in_container;
 use crate::server::{ManagementAddress, VpnServer};
 
@@ -19,6 +20,7 @@ pub(super) fn findings(
     [unknown_option(inspection), not_restarted(inspection), full_tmp_dir(inspection), socket]
         .into_iter()
         .flatten()
+        .chain(task_limit::check(inspection))
         .collect()
 }
 

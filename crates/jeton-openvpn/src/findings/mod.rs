@@ -50,6 +50,7 @@ mod published;
 mod revocation;
 mod server_names;
 mod stopping;
+mod task_limit;
 #[cfg(test)]
 mod tests;
 mod tmp_dir;
@@ -69,4 +70,5 @@ pub(crate) use people::check_people;
 pub(crate) use published::{PublishedPkis, Publisher, published_path};
 pub(crate) use revocation::{RevocationMethod, check_revocation};
 pub(crate) use server_names::ServerNames;
+pub(crate) use task_limit::{TASK_LIMIT_MIN, TASK_LIMIT_SETTING};
 pub(crate) use x509::decimal_serial;

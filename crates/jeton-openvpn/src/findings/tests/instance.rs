@@ -4,7 +4,8 @@ use jeton_core::os::file_version::FileStamp;
 
 use super::{Case, Site, absent, fault, warning};
 use crate::findings::FindingName::{
-    ManagementSocketExposed, ProfilesUnreadable, ServerNotRestarted, ServerUnreadable,
+    GateTaskLimitLow, ManagementSocketExposed, ProfilesUnreadable, ServerNotRestarted,
+    ServerUnreadable,
 };
 
 pub(super) const CASES: &[Case] = &[
@@ -24,6 +25,11 @@ pub(super) const CASES: &[Case] = &[
         site.running();
         site.observe(|inspection| inspection.is_crl_newer = true);
     }),
+    warning(GateTaskLimitLow, "the limit of Debian's unit", |site| {
+        site.observe(|inspection| inspection.low_task_limit = Some(10));
+    })
+    .saying("only 10 threads"),
+    absent(GateTaskLimitLow, "the server runs without a limit", |site| site.running()),
     fault(ProfilesUnreadable, "the file of jeton's CA is empty", |site| {
         site.issue();
         site.write("jeton/ca.crt", "");

@@ -114,6 +114,13 @@ impl ServerProcess {
         ids.split_whitespace().next()?.parse().ok()
     }
 
+    /// Returns the soft `RLIMIT_NPROC`; `None` if there is no limit.
+    pub(crate) fn task_limit(&self) -> Option<usize> {
+        let limits = read(&self.entry, "limits");
+        let values = limits.lines().find_map(|line| line.strip_prefix("Max processes"))?;
+        values.split_whitespace().next()?.parse().ok()
+    }
+
     /// Returns `true` if the process is known to be in another namespace of this `kind` than the
     /// calling thread.
     pub(crate) fn has_own_namespace(&self, kind: &str) -> bool {

@@ -1,0 +1,31 @@
+//! Checks that the limit on tasks leaves a server room to start the gate.
+//!
+//! `RLIMIT_NPROC` counts every thread of the server's user, also those of other services that run as
+//! `nobody`. At the limit, OpenVPN cannot start the gate for the next client, and exits.
+
+use super::finding::{FindingName, VpnFinding};
+use super::inspection::ServerInspection;
+use crate::server::process::ServerProcess;
+
+/// The lowest limit that is high enough.
+pub(crate) const TASK_LIMIT_MIN: usize = 256;
+
+/// The line of a systemd unit that raises the limit.
+pub(crate) const TASK_LIMIT_SETTING: &str = "LimitNPROC=4096";
+
+/// Returns the limit of `process` if it is too low. The kernel does not apply it to root.
+pub(super) fn find_low(process: &ServerProcess) -> Option<usize> {
+    process.task_limit().filter(|limit| *limit < TASK_LIMIT_MIN && process.user() != Some(0))
+}
+
+pub(super) fn check(inspection: &ServerInspection) -> Option<VpnFinding> {
+    let limit = inspection.low_task_limit?;
+    let cause = format!(
+        "the server's user may run only {limit} threads in all (`LimitNPROC`); at that limit, \
+         OpenVPN cannot start the gate, and exits"
+    );
+    let remedy = format!(
+        "run `jeton setup`, or set `{TASK_LIMIT_SETTING}` in the server's unit and restart the server"
+    );
+    Some(VpnFinding::warning(FindingName::GateTaskLimitLow, cause, remedy))
+}
