@@ -100,7 +100,8 @@ impl From<OidcError> for SignInRefusal {
             | OidcError::OtherIssuer(_)
             | OidcError::PlainHttp
             | OidcError::NoKeys
-            | OidcError::ClientRefused => Self::unavailable(error),
+            | OidcError::ClientRefused
+            | OidcError::Unauthorized => Self::unavailable(error),
             OidcError::Malformed(_)
             | OidcError::CodeRefused(_)
             | OidcError::CallbackIssuer

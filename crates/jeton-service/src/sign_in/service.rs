@@ -103,9 +103,12 @@ impl SignIn {
     pub(super) fn sign_in_with(
         &self,
         settings: Arc<SignInSettings>,
-        provider: OidcProvider,
+        mut provider: OidcProvider,
         minter: Arc<Minter>,
     ) {
+        if let Some(earlier) = self.configured_accounts() {
+            provider.continue_from(&earlier.provider);
+        }
         let accounts = Accounts::new(Arc::clone(&settings), provider, minter, self.sources.clone());
         self.store(settings, Ok(Arc::new(accounts)));
     }
@@ -116,6 +119,15 @@ impl SignIn {
 
     pub(crate) fn settings(&self) -> Option<Arc<SignInSettings>> {
         Some(Arc::clone(&self.configured.load().as_ref()?.settings))
+    }
+
+    fn configured_accounts(&self) -> Option<Arc<Accounts>> {
+        self.configured.load().as_ref()?.accounts.clone().ok()
+    }
+
+    /// Returns `true` if the provider keeps refusing this node's requests without saying why.
+    pub(crate) fn is_secret_suspect(&self) -> bool {
+        self.configured_accounts().is_some_and(|accounts| accounts.provider.is_secret_suspect())
     }
 
     /// Returns what signs accounts in, if this node can do that now.

@@ -31,6 +31,11 @@ pub(crate) enum OidcError {
          expired"
     )]
     ClientRefused,
+    #[error(
+        "the sign-in provider answers the request for a token with the status 401, so it probably \
+         refuses `sign_in.client_id` or the client secret"
+    )]
+    Unauthorized,
     #[error("the sign-in provider refuses the code from the browser with the error `{0}`")]
     CodeRefused(&'static str),
     #[error("the sign-in provider's ID token {0}")]

@@ -165,11 +165,19 @@ struct TokenRefusal {
 
 impl ProviderTokens {
     pub(in crate::sign_in) fn parse(response: &ProviderResponse) -> Result<Self, OidcError> {
-        if let Ok(TokenRefusal { error }) = serde_json::from_slice(&response.body) {
-            return Err(match known_error(&error) {
-                "invalid_client" | "unauthorized_client" => OidcError::ClientRefused,
-                code => OidcError::CodeRefused(code),
-            });
+        let refusal = serde_json::from_slice::<TokenRefusal>(&response.body).ok();
+        match (refusal.map(|refusal| known_error(&refusal.error)), response.status) {
+            (Some("invalid_client" | "unauthorized_client"), _) => {
+                return Err(OidcError::ClientRefused);
+            }
+            (Some(code @ ("invalid_grant" | "invalid_request")), _) => {
+                return Err(OidcError::CodeRefused(code));
+            }
+            // RFC 6749, section 5.2, has this status only for a client that fails to authenticate.
+            // Auth0 sends it with `access_denied`, and Kanidm without a body.
+            (_, 401) => return Err(OidcError::Unauthorized),
+            (Some(code), _) => return Err(OidcError::CodeRefused(code)),
+            (None, _) => {}
         }
         let tokens: Self = response.read("token")?;
         if !tokens.token_type.eq_ignore_ascii_case("bearer") {

@@ -8,6 +8,7 @@ pub(super) mod http;
 pub(super) mod id_token;
 pub(super) mod messages;
 mod provider;
+mod secret_refusals;
 
 #[cfg(test)]
 pub(super) use error::IdTokenFault;

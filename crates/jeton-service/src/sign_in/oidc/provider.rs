@@ -3,7 +3,6 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -24,6 +23,7 @@ use super::id_token::{ProviderKeys, TokenContext};
 use super::messages::{
     AccountClaims, Callback, Discovery, ProviderResponse, ProviderTokens, add_user_info,
 };
+use super::secret_refusals::SecretRefusals;
 use crate::base::net::https_client::on_own_thread;
 use crate::base::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use crate::redeem::cache::digest::{DigestCache, KeyDigest};
@@ -67,8 +67,7 @@ pub(crate) struct OidcProvider {
     all_failures: SubnetRates,
     /// The attempts that have succeeded, in case the provider accepts a code twice.
     finished: DigestCache<()>,
-    /// Whether the provider has refused the client secret since it last accepted it.
-    is_client_refused: AtomicBool,
+    secret_refusals: Arc<SecretRefusals>,
     opened: Instant,
 }
 
@@ -120,16 +119,31 @@ impl OidcProvider {
             client_failures: SubnetRates::new(CLIENT_FAILURES, REMEMBERED),
             all_failures: SubnetRates::new(ALL_FAILURES, NonZeroUsize::MIN),
             finished: DigestCache::recently_used(REMEMBERED.get() as u64, None),
-            is_client_refused: AtomicBool::new(false),
+            secret_refusals: Arc::default(),
             opened: Instant::now(),
         }
+    }
+
+    /// Keeps what `earlier` has learned about the client secret, if that is still the same.
+    pub(in crate::sign_in) fn continue_from(&mut self, earlier: &Self) {
+        if self.secret == earlier.secret
+            && self.settings.client_id == earlier.settings.client_id
+            && self.settings.issuer == earlier.settings.issuer
+        {
+            self.secret_refusals = Arc::clone(&earlier.secret_refusals);
+        }
+    }
+
+    /// Returns `true` if the provider keeps refusing jeton's requests without saying why.
+    pub(in crate::sign_in) fn is_secret_suspect(&self) -> bool {
+        self.secret_refusals.is_suspect()
     }
 
     /// Checks that the provider sends its configuration and keys, and has not refused the secret.
     pub(crate) async fn check(&self) -> Result<(), OidcError> {
         let discovery = self.discovery(KEPT_BRIEFLY).await?;
         self.keys(&discovery, KEPT_BRIEFLY).await?;
-        if self.is_client_refused.load(Ordering::Relaxed) {
+        if self.secret_refusals.is_refused() {
             return Err(OidcError::ClientRefused);
         }
         Ok(())
@@ -231,15 +245,13 @@ impl OidcProvider {
         let tokens = self.send(call).await.and_then(|response| ProviderTokens::parse(&response));
         match &tokens {
             Ok(_) => {
-                self.is_client_refused.store(false, Ordering::Relaxed);
+                self.secret_refusals.clear();
                 for (limit, subnet) in limits {
                     limit.refund(subnet);
                 }
             }
-            Err(error @ OidcError::ClientRefused) => {
-                if !self.is_client_refused.swap(true, Ordering::Relaxed) {
-                    tracing::error!(target: LOG_TARGET, %error, "signing in fails");
-                }
+            Err(error) if self.secret_refusals.note(error) => {
+                tracing::error!(target: LOG_TARGET, %error, "signing in fails");
             }
             // Below the default level, because anyone can cause it.
             Err(error) => tracing::debug!(target: LOG_TARGET, %error, "sign-in refused"),
