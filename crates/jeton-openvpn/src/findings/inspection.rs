@@ -54,9 +54,9 @@ pub(crate) struct ServerInspection {
     /// Whether the process is older than its configuration.
     #[serde(skip)]
     pub(crate) is_config_newer: bool,
-    /// The directory of the process in `/proc`, if `is_older`. A restart removes it.
+    /// The directory of the process in `/proc`, if a finding lasts until a restart removes it.
     #[serde(skip)]
-    pub(super) older_process: Option<PathBuf>,
+    pub(super) awaiting_restart: Option<PathBuf>,
     /// Whether the command line has options that may affect clients, and that `server` lacks.
     pub(super) has_other_options: bool,
     /// The CAs that the server trusts.
@@ -122,7 +122,7 @@ impl ServerInspection {
         let server = VpnServer::read_noting(file, |path| watched.push(FileStamp::new(path)))?;
         let inspection = Self::read(server);
         watched.extend(inspection.stamps.iter().cloned());
-        watched.extend(inspection.older_process.as_deref().map(FileStamp::new));
+        watched.extend(inspection.awaiting_restart.as_deref().map(FileStamp::new));
         Ok(inspection)
     }
 
@@ -152,6 +152,9 @@ impl ServerInspection {
         }
         if server.asks_gate() {
             inspection.low_task_limit = process.as_ref().and_then(task_limit::find_low);
+        }
+        if inspection.is_older || inspection.low_task_limit.is_some() {
+            inspection.awaiting_restart = process.map(|process| process.entry);
         }
         Self { server, ..inspection }
     }
@@ -263,9 +266,6 @@ impl ServerInspection {
         // `ca` and `crl-verify` may name the same file, and jeton writes the CRL.
         let mut read_once = self.stamps.iter().filter(|file| Some(&file.path) != server.crl_file());
         self.is_older = read_once.any(|file| process.is_older_than(&file.path));
-        if self.is_older {
-            self.older_process = Some(process.entry.clone());
-        }
     }
 
     /// Reads `capath`, in which OpenSSL finds `HASH.0` and the CRL `HASH.r0`.
