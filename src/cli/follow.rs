@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use jeton_service::base::api::enforcement::EnforcementReport;
 use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
 use tokio_util::sync::CancellationToken;
@@ -41,7 +42,7 @@ pub(super) fn follow(
     enforcement.run(interval, &CancellationToken::new(), |result| {
         line.update(match result.and_then(alarm_or_fault) {
             Ok(None) => current.clone(),
-            Ok(Some(alarm)) => alarm,
+            Ok(Some(alarm)) => alarm.to_string(),
             Err(failure) => failure.to_string(),
         });
     });
@@ -49,9 +50,9 @@ pub(super) fn follow(
 }
 
 /// Returns the alarm in a report, or fails with its fault.
-fn alarm_or_fault(report: EnforcementReport) -> Result<Option<String>, Failure> {
+fn alarm_or_fault(report: EnforcementReport) -> Result<Option<Problem>, Failure> {
     match report.facts.fault {
         Some(fault) => Err(Failure::say(fault.cause, fault.remedy)),
-        None => Ok(report.facts.alarm),
+        None => Ok(report.facts.alarm()),
     }
 }

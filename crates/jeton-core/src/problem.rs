@@ -85,6 +85,10 @@ impl Problem {
         Self::new(level, failure.reason()).with_remedy(failure.hint())
     }
 
+    pub(crate) fn named(self, name: &'static str) -> Self {
+        Self { name: Some(name), ..self }
+    }
+
     pub(crate) fn with_remedy(self, remedy: impl Into<String>) -> Self {
         Self { remedy: Some(remedy.into()), ..self }
     }
@@ -116,6 +120,11 @@ impl Problem {
             Level::Fault => format!("{file}: {self}"),
             Level::Warning => format!("{file}: warning: {self}"),
         })
+    }
+
+    /// Returns `SUBJECT: CAUSE: REMEDY`, for a text whose start is older than the problem's name.
+    pub(crate) fn to_unnamed_line(&self) -> String {
+        Self { name: None, ..self.clone() }.to_string()
     }
 
     /// Returns `NAME: SUBJECT: CAUSE`, without the parts that are missing.

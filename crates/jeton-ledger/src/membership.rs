@@ -6,6 +6,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
 
+use jeton_core::problem::Problem;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -29,7 +30,7 @@ pub trait Membership: fmt::Debug + Send + Sync {
     fn members_known_here(&self) -> MemberList;
 
     /// Describes what currently prevents this node and others from exchanging messages.
-    fn peer_errors(&self) -> Vec<String>;
+    fn peer_errors(&self) -> Vec<Problem>;
 
     /// Returns how many spends this node has forwarded to the leader since its start. Each attempt
     /// counts.

@@ -241,11 +241,7 @@ impl<'a> Connecting<'a> {
             return None;
         }
         let is_meant = |server: &&VpnServer| route.server.is_none_or(|own| own == *server);
-        self.servers.iter().filter(is_meant).find_map(|server| {
-            let name = server.peer.x509_name.as_ref().map(|name| &name.place);
-            let plugin = server.login.unknown_plugin.as_ref().map(|plugin| &plugin.place);
-            server.peer.script.as_ref().or(name).or(plugin)
-        })
+        self.servers.iter().filter(is_meant).find_map(VpnServer::name_check)
     }
 
     fn whose(&self) -> String {

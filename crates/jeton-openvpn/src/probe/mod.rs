@@ -5,11 +5,13 @@
 //! A [`trial`] compares the handshakes of a revoked and of a valid profile.
 
 mod configuration;
+mod control_failure;
 mod handshake;
 mod relay;
 pub(crate) mod routes;
 pub(crate) mod trial;
 
 pub(crate) use configuration::Probe;
+pub(crate) use control_failure::{ControlFailure, FailureStage};
 pub(crate) use handshake::Handshake;
 pub(crate) use handshake::program as openvpn_program;

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use jeton_core::failure::Failure;
 
 use super::configuration::Probe;
+use super::control_failure::{ControlFailure, FailureStage};
 use super::handshake::Handshake;
 use super::routes::{
     self, ControlledAttempt, Locality, REFUSING_SILENCE, RevocationProof, SILENCE, VpnRoute,
@@ -86,7 +87,8 @@ impl<'a> Trial<'a> {
             let attempt = route.attempt_with_control(revoked, &self.control, Duration::ZERO);
             let is_absent = matches!(attempt.control, Handshake::Unreachable(_))
                 && !attempt.revoked.handshake.has_passed();
-            (!is_absent).then(|| judge(&attempt, revoked, &route.address(), true))
+            let outcome = judge(&attempt, revoked, &route.address(), true);
+            (!is_absent).then(|| self.with_control_failure(outcome, &attempt.control, route))
         });
         strongest(outcomes.into_iter().flatten())
     }
@@ -111,23 +113,61 @@ impl<'a> Trial<'a> {
         self.on_each_remote(|TrialRoute { route, is_elsewhere, is_attributed }| {
             let margin = if *is_elsewhere { LOSS_MARGIN } else { Duration::ZERO };
             let attempt = route.attempt_with_control(revoked, &self.control, margin);
-            judge(&attempt, revoked, &route.address(), *is_attributed)
+            let outcome = judge(&attempt, revoked, &route.address(), *is_attributed);
+            if !is_attributed {
+                return outcome;
+            }
+            self.with_control_failure(outcome, &attempt.control, route)
         })
     }
 
     /// Finds out whether any server accepts the control.
     fn try_control(&self) -> ProbeOutcome {
         let has_passed = AtomicBool::new(false);
-        self.on_each_remote(|TrialRoute { route, .. }| {
+        self.on_each_remote(|TrialRoute { route, is_attributed, .. }| {
             let began = Instant::now();
             let may_give_up = || has_passed.load(Ordering::Relaxed) || began.elapsed() > SILENCE;
             let attempt = route.attempt(&self.control, |_| REFUSING_SILENCE, may_give_up);
             if !attempt.handshake.has_passed() {
-                return explain(&attempt.handshake, &route.address());
+                let outcome = explain(&attempt.handshake, &route.address());
+                if !is_attributed {
+                    return outcome;
+                }
+                return self.with_control_failure(outcome, &attempt.handshake, route);
             }
             has_passed.store(true, Ordering::Relaxed);
             ProbeOutcome::Reached
         })
+    }
+
+    /// Adds to an inconclusive `outcome` how the server has failed the `control` on `route`, which
+    /// leads to no other server. A server that is named only for its revocations need not take the
+    /// profiles.
+    fn with_control_failure(
+        &self,
+        outcome: ProbeOutcome,
+        control: &Handshake,
+        route: &VpnRoute<'_>,
+    ) -> ProbeOutcome {
+        let ProbeOutcome::Inconclusive(reason) = &outcome else { return outcome };
+        let is_in_profiles = self.control.remotes.iter().any(|remote| {
+            remote.protocol == route.remote.protocol && self.location.ports.contains(&remote.port)
+        });
+        if !is_in_profiles && !self.location.is_only_server {
+            return outcome;
+        }
+
+        let server = self.servers.first();
+        let checks_names = server.is_none_or(|server| server.name_check().is_some());
+        let is_own_port = route.server.is_some();
+        let Some(stage) =
+            failure_stage(control, is_own_port, self.location.is_running, checks_names)
+        else {
+            return outcome;
+        };
+        let max_clients = server.and_then(|server| Some(server.max_clients.as_ref()?.value));
+        let failure = ControlFailure { address: route.address(), stage, max_clients, since: None };
+        ProbeOutcome::ControlFailed(reason.clone(), failure)
     }
 
     fn on_each_remote(
@@ -200,6 +240,30 @@ fn judge(
     }
 }
 
+/// Returns what the handshake of the control says against a server. Silence counts only at the
+/// server's own port on this machine, because a firewall or a router may be in any other way.
+const fn failure_stage(
+    control: &Handshake,
+    is_own_port: bool,
+    is_running: bool,
+    checks_names: bool,
+) -> Option<FailureStage> {
+    match control {
+        Handshake::Refused(_) if checks_names => Some(FailureStage::MaybeRefusedName),
+        Handshake::Refused(_) => Some(FailureStage::Refused),
+        Handshake::Distrusted(_) => Some(FailureStage::Distrusted),
+        Handshake::Dropped => Some(FailureStage::Dropped),
+        Handshake::Silent if is_own_port && is_running => Some(FailureStage::Silent),
+        Handshake::Unreachable(_) if is_own_port && !is_running => Some(FailureStage::Absent),
+        Handshake::Silent
+        | Handshake::Unreachable(_)
+        | Handshake::Passed(_)
+        | Handshake::Unresolved
+        | Handshake::Invalid(_)
+        | Handshake::NotRun(_) => None,
+    }
+}
+
 /// Says why a handshake at `address` has shown nothing.
 fn explain(handshake: &Handshake, address: &str) -> ProbeOutcome {
     inconclusive(&match handshake {
@@ -225,7 +289,9 @@ fn strongest(outcomes: impl IntoIterator<Item = ProbeOutcome>) -> Option<ProbeOu
     outcomes.into_iter().min_by_key(|outcome| match outcome {
         ProbeOutcome::Accepted(_) => 0,
         ProbeOutcome::Refused | ProbeOutcome::Reached => 1,
-        ProbeOutcome::Inconclusive(_) | ProbeOutcome::Impossible(_) => 2,
+        ProbeOutcome::ControlFailed(_, failure) if !failure.stage.is_silence() => 2,
+        ProbeOutcome::ControlFailed(..) => 3,
+        ProbeOutcome::Inconclusive(_) | ProbeOutcome::Impossible(_) => 4,
     })
 }
 
@@ -264,6 +330,27 @@ mod tests {
             let attempt = ControlledAttempt { revoked, control: Handshake::Passed(Duration::ZERO) };
             assert_eq!(judge(&attempt, &probe, "here", true) == ProbeOutcome::Refused, is_refusal);
             assert_ne!(judge(&attempt, &probe, "here", false), ProbeOutcome::Refused);
+        }
+    }
+
+    #[test]
+    fn silence_counts_against_a_server_only_at_its_own_port() {
+        use FailureStage::{Absent, Dropped, MaybeRefusedName, Refused, Silent};
+
+        let closed = || Handshake::Unreachable(String::new());
+        // Whether the port is the server's own, the server runs, and it checks names.
+        for (handshake, [is_own, runs, checks], expected) in [
+            (Handshake::Refused(None), [false, true, false], Some(Refused)),
+            (Handshake::Refused(None), [true, true, true], Some(MaybeRefusedName)),
+            (Handshake::Dropped, [true, true, true], Some(Dropped)),
+            (Handshake::Silent, [true, true, false], Some(Silent)),
+            (Handshake::Silent, [false, true, false], None),
+            (closed(), [true, false, false], Some(Absent)),
+            (closed(), [true, true, false], None),
+            (closed(), [false, false, false], None),
+            (Handshake::NotRun(String::new()), [true, true, false], None),
+        ] {
+            assert_eq!(failure_stage(&handshake, is_own, runs, checks), expected, "{handshake:?}");
         }
     }
 

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use jeton_core::profile::Passwords;
 
 use super::value::{
-    ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol, VpnServer,
+    ConfigLine, ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol,
+    VpnServer,
 };
 
 impl VpnServer {
@@ -29,6 +30,13 @@ impl VpnServer {
     /// Returns `true` if the server has no CA, and lists the fingerprints of its clients instead.
     pub(crate) const fn trusts_only_fingerprints(&self) -> bool {
         self.ca.is_none() && self.ca_directory.is_none() && self.peer.fingerprints.is_some()
+    }
+
+    /// Returns the line by which the server may refuse a certificate for its name alone.
+    pub(crate) fn name_check(&self) -> Option<&ConfigLine> {
+        let name = self.peer.x509_name.as_ref().map(|name| &name.place);
+        let plugin = self.login.unknown_plugin.as_ref().map(|plugin| &plugin.place);
+        self.peer.script.as_ref().or(name).or(plugin)
     }
 
     /// Returns where this machine has a path that the running server opens.

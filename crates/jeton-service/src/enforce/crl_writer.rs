@@ -10,6 +10,7 @@ use std::{io, thread};
 use jeton_core::failure::{Failure, NEWER};
 use jeton_core::os::durable;
 use jeton_core::os::file_version::FileWatch;
+use jeton_core::problem::Problem;
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
@@ -114,7 +115,7 @@ impl EnforcementTarget for CrlWriter {
 
     fn apply(&mut self, desired: &DesiredState, now: UnixSeconds) -> ServerFacts {
         let fault = self.write_desired(desired, now).err();
-        ServerFacts { fault, alarm: self.alarm(now), ..ServerFacts::default() }
+        ServerFacts { fault, ..ServerFacts::default() }.with_alarm(self.alarm(now))
     }
 
     fn lost_revocations(&self, now: UnixSeconds) -> Option<AdoptionRequest> {
@@ -161,7 +162,7 @@ impl CrlWriter {
         self.restorations
     }
 
-    pub(super) fn alarm(&self, now: UnixSeconds) -> Option<String> {
+    pub(super) fn alarm(&self, now: UnixSeconds) -> Option<Problem> {
         let (alarm, raised_at) = self.alarm?;
         if now >= raised_at.plus(ALARM_S) {
             return None;
@@ -169,16 +170,20 @@ impl CrlWriter {
 
         let path = self.path().display();
         Some(match alarm {
-            CrlAlarm::FutureCrl(date) => format!(
-                "{path} had a CRL dated {date}, which locked clients out, and jeton replaced it: \
-                 check the clocks of this machine and of the machine that serves the links"
+            CrlAlarm::FutureCrl(date) => Problem::fault(format!(
+                "{path} had a CRL dated {date}, which locked clients out, and jeton replaced it"
+            ))
+            .with_remedy(
+                "check the clocks of this machine and of the machine that serves the links",
             ),
             CrlAlarm::Repaired if !damaged_path(self.path()).exists() => return None,
-            CrlAlarm::Repaired => format!(
-                "another program left a damaged CRL in {path}, and jeton restored the previous \
-                 CRL: copy the PKI's current CRL there again, and then delete {}",
+            CrlAlarm::Repaired => Problem::fault(format!(
+                "another program left a damaged CRL in {path}, and jeton restored the previous CRL"
+            ))
+            .with_remedy(format!(
+                "copy the PKI's current CRL there again, and then delete {}",
                 damaged_path(self.path()).display()
-            ),
+            )),
         })
     }
 

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::RevocationPosition;
 use jeton_openvpn::findings::ROOT_RULES;
@@ -106,15 +107,15 @@ impl EnforcementTarget for Enforcer {
 
         ServerFacts {
             fault,
-            alarm: self.alarm(now).as_deref().map(ServerFault::shortened),
             tunnels_left: self.tunnels_left.as_deref().map(ServerFault::shortened),
             disconnections: self.tunnels.disconnections.clone(),
             identity: Some(ServerIdentity {
                 crl_restorations: self.crl.as_ref().map_or(0, CrlWriter::restorations),
                 ..self.watch.identity.clone()
             }),
-            probe: None,
+            ..ServerFacts::default()
         }
+        .with_alarm(self.alarm(now))
     }
 
     fn lost_revocations(&self, now: UnixSeconds) -> Option<AdoptionRequest> {
@@ -237,7 +238,7 @@ impl Enforcer {
         Ok(())
     }
 
-    fn alarm(&self, now: UnixSeconds) -> Option<String> {
+    fn alarm(&self, now: UnixSeconds) -> Option<Problem> {
         if let Some(alarm) = self.crl.as_ref().and_then(|crl| crl.alarm(now)) {
             return Some(alarm);
         }
@@ -246,11 +247,11 @@ impl Enforcer {
             return None;
         }
         let rules = self.rules.iter().find(|rules| rules.rules_to_adopt().is_some())?;
-        Some(format!(
-            "{} has revocations that the ledger has lost; they stay in that file: repeat those \
-             revocations",
+        let cause = format!(
+            "{} has revocations that the ledger has lost; they stay in that file",
             rules.path().display()
-        ))
+        );
+        Some(Problem::fault(cause).with_remedy("repeat those revocations"))
     }
 
     /// Points the writers at the files that the server's configuration names now.

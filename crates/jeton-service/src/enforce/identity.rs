@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::text::hex;
+use jeton_core::token::UnixSeconds;
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
 use sha2::{Digest as _, Sha256};
@@ -39,6 +40,14 @@ pub(super) fn read(server: &VpnServer, process: Option<String>) -> ServerIdentit
         ports: server.listeners.iter().map(VpnListener::public_port).collect(),
         max_clients: if has_udp { max_clients } else { None },
     }
+}
+
+/// Returns when the process of `server` started, or when a file that it obeys changed since.
+pub(super) fn changed_at(server: &VpnServer) -> Option<UnixSeconds> {
+    let started_at = (ServerProcess::find(server)?.started_ms / 1_000).try_into().ok()?;
+    let files = deciding_files(server);
+    let changes = files.iter().filter_map(|file| FileStamp::new(file).changed_at());
+    changes.chain([UnixSeconds::new(started_at)]).max()
 }
 
 /// Returns the files that decide whether `server` accepts a client. The CRL file is left out, even

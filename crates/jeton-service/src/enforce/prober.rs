@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::control_loop::CHECK_EVERY;
 use super::enforcer::instance_names;
+use super::identity;
 use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
@@ -70,7 +71,10 @@ impl<S: ProbeSource> Prober<'_, S> {
 
     fn carry_out(&self, job: &ProbeJob) -> ProbeOutcome {
         let server = job.location.file.as_deref().and_then(|name| self.read_server(name));
-        let outcome = trial::run(&job.profiles, &job.location, server.as_ref());
+        let mut outcome = trial::run(&job.profiles, &job.location, server.as_ref());
+        if let ProbeOutcome::ControlFailed(_, failure) = &mut outcome {
+            failure.since = server.as_ref().and_then(identity::changed_at);
+        }
         if matches!(outcome, ProbeOutcome::Accepted(_)) {
             thread::sleep(ACCEPTANCE_DELAY);
         }

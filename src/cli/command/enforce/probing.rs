@@ -42,7 +42,9 @@ fn print(job: &ProbeJob, outcome: &ProbeOutcome) {
         ProbeOutcome::Accepted(address) => format!(
             "NOT in effect at {name}: the server at {address} accepted a revoked test device"
         ),
-        ProbeOutcome::Inconclusive(reason) => format!("written, not confirmed: {name}: {reason}"),
+        ProbeOutcome::Inconclusive(reason) | ProbeOutcome::ControlFailed(reason, _) => {
+            format!("written, not confirmed: {name}: {reason}")
+        }
         ProbeOutcome::Reached | ProbeOutcome::Impossible(_) => return,
     });
 }

@@ -199,7 +199,7 @@ fn describe(name: &str, result: Result<EnforcementReport, Failure>) -> String {
             counted(last.tunnels, "client")
         ));
     }
-    parts.extend(facts.tunnels_left);
-    parts.extend(facts.alarm);
+    parts.extend(facts.tunnels_left.clone());
+    parts.extend(facts.alarm().map(|alarm| alarm.to_string()));
     parts.join("; ")
 }

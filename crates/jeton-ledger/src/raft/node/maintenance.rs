@@ -288,7 +288,7 @@ impl MaintenanceLoop {
         }
         if let Some(alarm) = self.node.reachability.alarm() {
             self.is_unreached_logged = true;
-            tracing::warn!(target: LOG_TARGET, "{alarm}");
+            tracing::warn!(target: LOG_TARGET, "{}", alarm.to_unnamed_line());
         }
     }
 

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::time::Duration;
 
+use jeton_core::problem::Problem;
+
 use super::RaftLedger;
 use crate::membership::{Membership, MembershipFuture};
 use crate::raft::peers::{CallError, MemberChange, Request, Response, RoleChange};
@@ -141,7 +143,7 @@ impl Membership for RaftLedger {
         self.forwarder.spends_forwarded()
     }
 
-    fn peer_errors(&self) -> Vec<String> {
+    fn peer_errors(&self) -> Vec<Problem> {
         // If the cluster refuses this node, its readiness says so.
         if self.peers.refusal().is_some() {
             return Vec::new();
@@ -151,7 +153,11 @@ impl Membership for RaftLedger {
         let errors = self.peers.errors.list().into_iter().chain(differing);
         // Skip members that were just removed.
         let present = errors.filter(|(node_id, _)| members.contains_key(node_id));
-        let present = present.map(|(node_id, why)| format!("node {node_id}: {why}"));
+        let present = present.map(|(node_id, why)| {
+            Problem::fault(format!("node {node_id}: {why}"))
+                .named("node-error")
+                .with_remedy("`jeton status` on that node, or its log, says more")
+        });
         self.reachability.alarm().into_iter().chain(present).collect()
     }
 

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::problem::Problem;
+
 use crate::raft::peers::{Peers, View};
 
 /// How long the others may take to reach a node after its start.
@@ -24,7 +26,7 @@ impl Reachability {
 
     /// Describes the problem if no other node has reached this one although one should have: its
     /// configured address may be wrong.
-    pub(crate) fn alarm(&self) -> Option<String> {
+    pub(crate) fn alarm(&self) -> Option<Problem> {
         let address = self.address.as_ref()?;
         let since_start = self.peers.unreached_for().filter(|since| *since >= REACHED_WITHIN)?;
         let members = self.view.members().len();
@@ -42,10 +44,11 @@ impl Reachability {
         } else {
             "correct `cluster.address` in jeton.toml, and restart this node".to_owned()
         };
-        Some(format!(
+        let cause = format!(
             "no other node has reached this node at {address} since it started {} s ago; if the \
-             others run and no firewall is in the way, the address is wrong: {correction}",
+             others run and no firewall is in the way, the address is wrong",
             since_start.as_secs()
-        ))
+        );
+        Some(Problem::fault(cause).named("node-unreached").with_remedy(correction))
     }
 }

@@ -42,7 +42,7 @@ fn a_node_that_differs_from_the_majority_grants_nothing_until_a_restart_corrects
             drop(ledger);
             let alarms = world.node(right).peer_errors();
             let remedy = format!("`jeton cluster replace {} --by NEW`", NodeId(wrong));
-            assert!(alarms.iter().any(|alarm| alarm.contains(&remedy)), "{alarms:?}");
+            assert!(alarms.iter().any(|alarm| alarm.cause.contains(&remedy)), "{alarms:?}");
             assert!(world.node(right).spend(spend(1, 1, 1)).await.unwrap().is_ok());
 
             world.crash(wrong).await;

@@ -41,7 +41,7 @@ async fn assert_refused_on(world: &World, node: u64, disks: [SimDisk; 3]) {
     assert!(ledger.spend(spend(2, 9, 20_000)).await.is_err());
     let remedy = format!("`jeton cluster replace {} --by NEW`", NodeId(node));
     let alarms = others(node).map(|other| world.node(other).peer_errors());
-    assert!(alarms.concat().iter().any(|alarm| alarm.contains(&remedy)), "{alarms:?}");
+    assert!(alarms.concat().iter().any(|alarm| alarm.cause.contains(&remedy)), "{alarms:?}");
 }
 
 #[test]

@@ -531,7 +531,7 @@ fn a_node_with_a_wrong_address_reports_it() {
         let alarms = joined.peer_errors();
         assert_eq!(alarms.len(), 1, "{alarms:?}");
         let words = ["reached this node at node-2 since", "cluster remove 0000000000000002`"];
-        assert!(words.iter().all(|words| alarms[0].contains(words)), "{alarms:?}");
+        assert!(words.iter().all(|words| alarms[0].to_string().contains(words)), "{alarms:?}");
         assert!(!world.node(1).peer_errors().iter().any(|error| error.contains("no other node")));
 
         world.heal();
@@ -544,7 +544,7 @@ fn a_node_with_a_wrong_address_reports_it() {
         let moved = world.start(2).await;
         wait_secs(11).await;
         let alarms = moved.peer_errors();
-        assert!(alarms[0].contains("correct `cluster.address`"), "{alarms:?}");
+        assert!(alarms[0].to_string().contains("correct `cluster.address`"), "{alarms:?}");
     });
 }
 

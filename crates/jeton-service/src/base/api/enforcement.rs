@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use jeton_core::failure::Failure;
+use jeton_core::problem::Problem;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::RevocationPosition;
@@ -121,6 +122,9 @@ pub(crate) struct ServerFacts {
     /// What needs attention although the server refuses revoked devices.
     #[serde(deserialize_with = "plain")]
     pub(crate) alarm: Option<String>,
+    /// What to do about `alarm`. Up to jeton 0.3.0, that text includes its remedy.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub(crate) alarm_remedy: Option<String>,
     /// Why no client can be disconnected at this server, and what to do about it.
     #[serde(rename = "uncut", deserialize_with = "plain")]
     pub(crate) tunnels_left: Option<String>,
@@ -136,6 +140,16 @@ pub(crate) struct ServerFacts {
 }
 
 impl ServerFacts {
+    pub(crate) fn with_alarm(self, alarm: Option<Problem>) -> Self {
+        let Some(Problem { cause, remedy, .. }) = alarm else { return self };
+        let alarm_remedy = remedy.as_deref().map(ServerFault::shortened);
+        Self { alarm: Some(ServerFault::shortened(&cause)), alarm_remedy, ..self }
+    }
+
+    pub(crate) fn alarm(&self) -> Option<Problem> {
+        Some(Problem { remedy: self.alarm_remedy.clone(), ..Problem::fault(self.alarm.as_ref()?) })
+    }
+
     /// Returns `true` if the files are written and the clients are disconnected, so that a handshake
     /// can decide. jeton 0.2.0 disconnects no client of a server that seems to need a restart.
     pub(crate) fn are_files_written(&self) -> bool {

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 
 use jeton_core::text::plain_fields::plain;
 use jeton_ledger::{RevocationPosition, ServerName};
+use jeton_openvpn::probe::ControlFailure;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -121,6 +122,8 @@ pub(crate) enum ProbeOutcome {
     Reached,
     /// The probe showed nothing, for this reason.
     Inconclusive(#[serde(deserialize_with = "plain")] String),
+    /// The server did not accept the control, for this reason. A node stores it as `Inconclusive`.
+    ControlFailed(#[serde(deserialize_with = "plain")] String, ControlFailure),
     /// No probe was tried.
     Impossible(ProbeObstacle),
 }
@@ -132,4 +135,7 @@ pub(crate) struct ProbeStatus {
     pub(crate) outcome: Option<ProbeOutcome>,
     /// Revocations from this position on have to wait for another probe.
     pub(crate) pending_from: Option<RevocationPosition>,
+    /// How the server, as it runs now, fails the valid test device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) control_failure: Option<ControlFailure>,
 }

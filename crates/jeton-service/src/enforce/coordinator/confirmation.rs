@@ -1,11 +1,10 @@
-//! What is in effect at the VPN servers, for `revoke`, the pages, the alarms and the metrics.
+//! What is in effect at the VPN servers, for `revoke`, the pages, the problems and the metrics.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{RevocationPosition, ServerName, ServerReport, State, StateVersion};
-use jeton_openvpn::server::ServerFaultKind;
+use jeton_ledger::{RevocationPosition, ServerName, ServerReport, State, StateVersion, Unready};
 use tokio::time::{Instant, sleep};
 
 use super::machines::{machine_and_file, servers_on_machine};
@@ -68,53 +67,8 @@ impl Coordinator {
         }
     }
 
-    /// Returns what needs attention at the VPN servers.
-    pub(crate) fn alarms(&self) -> Vec<String> {
-        let state = self.ledger.copy().state;
-        let position = state.access().position();
-        let mut alarms = Vec::new();
-
-        for (name, report) in self.expected_servers(&state) {
-            let server = self.server_info(&state, &name, report, (position, position));
-            let facts = report.and_then(parse_facts).unwrap_or_default();
-            let label = &server.label;
-            if self.needs_alarm(&server, &facts)
-                && let Some(cause) = &server.cause
-                && let Some(remedy) = &server.remedy
-            {
-                alarms.push(format!(
-                    "the VPN server {label} may admit revoked devices: {cause}: {remedy}"
-                ));
-            }
-            if let Some(alarm) = facts.alarm {
-                alarms.push(format!("the VPN server {label}: {alarm}"));
-            }
-        }
-
-        for file in self.files.lock().values() {
-            if let Some(fault) = &file.facts.fault {
-                alarms.push(format!("{}: {}", fault.cause, fault.remedy));
-            }
-            alarms.extend(file.facts.alarm.clone());
-        }
-        alarms
-    }
-
-    fn needs_alarm(&self, server: &ServerInfo, facts: &ServerFacts) -> bool {
-        match server.state {
-            ServerState::Confirmed | ServerState::Pending => false,
-            ServerState::Silent => !self.has_just_started(),
-            ServerState::Failed => {
-                // The node reports the findings of its own servers, unless `openvpn.ignore` has them.
-                let kind = facts.fault.as_ref().map(|fault| fault.kind);
-                kind != Some(ServerFaultKind::Finding)
-                    || !self.servers.lock().contains_key(&server.label)
-            }
-        }
-    }
-
     /// Returns the servers that have to confirm, each with its last report.
-    fn expected_servers<'a>(
+    pub(super) fn expected_servers<'a>(
         &self,
         state: &'a State,
     ) -> BTreeMap<ServerName, Option<&'a ServerReport>> {
@@ -146,7 +100,7 @@ impl Coordinator {
         servers
     }
 
-    fn server_info(
+    pub(super) fn server_info(
         &self,
         state: &State,
         name: &ServerName,
@@ -159,6 +113,11 @@ impl Coordinator {
             info.cause =
                 Some("a node with an older jeton keeps servers from confirming".to_owned());
             info.remedy = Some("finish the upgrade".to_owned());
+        } else if matches!(info.state, ServerState::Pending | ServerState::Silent)
+            && let Err(Unready::Disk(fault)) = self.ledger.status().ready
+        {
+            info.cause = Some(format!("jeton cannot store the server's report, because {fault}"));
+            info.remedy = Some(fault.remedy().to_owned());
         }
         info
     }
@@ -258,7 +217,7 @@ fn judge_file(path: String, file: &GateFile, last: RevocationPosition) -> Option
 
 #[cfg(test)]
 mod tests {
-    use jeton_openvpn::server::ServerFault;
+    use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 
     use super::*;
     use crate::base::api::enforcement::Disconnection;

@@ -13,11 +13,14 @@
 //! probe_profiles making and revoking the test devices
 //! probe_schedule when a server is probed
 //! probe_records  what is kept in memory of the probes
+//! control_history how a server has answered the valid test device
 //! verdict        what a report and a handshake say together
 //! confirmation   what is in effect at each server
+//! problems       what the reports add to the list of problems
 //! ```
 
 mod confirmation;
+mod control_history;
 mod desired;
 mod error;
 mod machines;
@@ -25,6 +28,7 @@ mod probe_profiles;
 mod probe_records;
 mod probe_schedule;
 mod probing;
+mod problems;
 mod reports;
 mod state;
 mod verdict;
@@ -32,4 +36,5 @@ mod verdict;
 pub(crate) use desired::StateScope;
 pub(crate) use error::EnforcementError;
 pub(crate) use probing::ProberKind;
+pub(crate) use problems::FailingServer;
 pub(crate) use state::Coordinator;

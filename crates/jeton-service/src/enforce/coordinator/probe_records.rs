@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use jeton_ledger::{RevocationPosition, ServerName, State};
 use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ProbeProfiles};
 
+use super::control_history::ControlHistory;
 use super::probe_schedule::{ProbeSchedule, ProbeSubject};
 use crate::base::api::enforcement::ServerFacts;
 use crate::base::api::probe::ProbeStatus;
@@ -38,6 +39,7 @@ pub(super) struct ProbedServer {
     pub(super) address: Option<IpAddr>,
     pub(super) facts: ServerFacts,
     pub(super) schedule: ProbeSchedule,
+    pub(super) controls: ControlHistory,
     pub(super) prepared: Option<PreparedProbe>,
 }
 
@@ -62,9 +64,12 @@ impl ProbedServer {
         match obstacle {
             Some(obstacle) => ProbeStatus {
                 outcome: Some(ProbeOutcome::Impossible(obstacle)),
-                pending_from: None,
+                ..ProbeStatus::default()
             },
-            None => self.schedule.status(&self.subject(state.access().last_real_position())),
+            None => ProbeStatus {
+                control_failure: self.controls.failure(self.facts.identity.as_ref()).cloned(),
+                ..self.schedule.status(&self.subject(state.access().last_real_position()))
+            },
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use jeton_ledger::RevocationPosition;
+use jeton_openvpn::probe::FailureStage;
 use jeton_openvpn::probe::ProbeOutcome;
 
 use crate::base::api::probe::{ProbeStatus, ServerIdentity};
@@ -15,6 +16,10 @@ const RETRY_FIRST: Duration = Duration::from_secs(5);
 
 /// The longest of these pauses.
 const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
+
+/// The longest pause while the server fails the control, which `jeton status` reports. A check of
+/// names refuses the control for good, so it gets the usual pauses.
+const RETRY_FAILED_CONTROL_MAX: Duration = Duration::from_secs(2 * 60);
 
 /// After how long a probe without a result counts as lost.
 const LOST_AFTER: Duration = Duration::from_secs(20);
@@ -116,11 +121,25 @@ impl ProbeSchedule {
         self.recent_starts.push(now);
     }
 
-    /// Takes the outcome of the probe `id`, unless a later probe has finished first.
-    pub(super) fn finish(&mut self, id: u64, outcome: ProbeOutcome, now: Instant) {
-        let Some(at) = self.running.iter().position(|probe| probe.id == id) else { return };
-        let Some(probe) = self.running.drain(..=at).next_back() else { return };
-        self.record(probe.subject, outcome, now);
+    /// Takes the outcome of the probe `id`, and returns what the probe was about. Returns `None` if a
+    /// later probe has finished first.
+    pub(super) fn finish(
+        &mut self,
+        id: u64,
+        outcome: ProbeOutcome,
+        now: Instant,
+    ) -> Option<ProbeSubject> {
+        let at = self.running.iter().position(|probe| probe.id == id)?;
+        let probe = self.running.drain(..=at).next_back()?;
+        self.record(probe.subject.clone(), outcome, now);
+        Some(probe.subject)
+    }
+
+    /// Makes the next probe due at `now`.
+    pub(super) const fn repeat(&mut self, now: Instant) {
+        if let Some(last) = &mut self.last {
+            last.repeat_at = now;
+        }
     }
 
     /// Takes an outcome, also that of a probe which could not be started.
@@ -130,6 +149,14 @@ impl ProbeSchedule {
         mut outcome: ProbeOutcome,
         now: Instant,
     ) {
+        let mut retry_max = RETRY_MAX;
+        if let ProbeOutcome::ControlFailed(reason, failure) = outcome {
+            if failure.stage != FailureStage::MaybeRefusedName {
+                retry_max = RETRY_FAILED_CONTROL_MAX;
+            }
+            // Nodes of 0.3.0 read the stored outcome, too.
+            outcome = ProbeOutcome::Inconclusive(reason);
+        }
         self.is_reachable = !matches!(outcome, ProbeOutcome::Inconclusive(_));
         if outcome == ProbeOutcome::Reached {
             return;
@@ -155,7 +182,7 @@ impl ProbeSchedule {
             self.confirmed_until = subject.position;
             REPEAT_EVERY
         } else {
-            self.retry_pause = (2 * self.retry_pause).clamp(RETRY_FIRST, RETRY_MAX);
+            self.retry_pause = (2 * self.retry_pause).clamp(RETRY_FIRST, retry_max);
             self.retry_pause
         };
         self.last = Some(FinishedProbe { subject, outcome, repeat_at: now + pause });
@@ -165,6 +192,7 @@ impl ProbeSchedule {
         ProbeStatus {
             outcome: self.last.as_ref().map(|last| last.outcome.clone()),
             pending_from: self.pending_from(subject),
+            control_failure: None,
         }
     }
 
@@ -275,7 +303,7 @@ mod tests {
 
         schedule.finish(2, accepted(), now);
         schedule.finish(1, ProbeOutcome::Refused, now);
-        let expected = ProbeStatus { outcome: Some(accepted()), pending_from: None };
+        let expected = ProbeStatus { outcome: Some(accepted()), ..ProbeStatus::default() };
         assert_eq!(schedule.status(&subject(8, Some("a"))), expected);
     }
 

@@ -90,7 +90,21 @@ impl Coordinator {
                 server, address, "a VPN server accepted a revoked test device"
             );
         }
-        server.schedule.finish(result.id, result.outcome, Instant::now());
+        let finished = server.schedule.finish(result.id, result.outcome.clone(), Instant::now());
+        if let Some(subject) = finished {
+            server.controls.note(subject.identity, &result.outcome, self.redeemer.now());
+        }
+        self.publish_probes(&mut records).await
+    }
+
+    /// Forgets that servers have failed the control, and tries them again: the cause may be mended.
+    pub(crate) async fn retry_failed_controls(&self) -> Result<(), EnforcementError> {
+        let mut records = self.probes.lock().await;
+        for server in records.servers.values_mut() {
+            if server.controls.forget_failures() {
+                server.schedule.repeat(Instant::now());
+            }
+        }
         self.publish_probes(&mut records).await
     }
 

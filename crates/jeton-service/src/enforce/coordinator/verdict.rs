@@ -46,7 +46,9 @@ pub(super) fn verdict(facts: &ServerFacts, position: RevocationPosition) -> Serv
         }
         _ if is_pending => return ServerVerdict::Probing,
         Some(ProbeOutcome::Refused) => return ServerVerdict::Confirmed,
-        Some(ProbeOutcome::Inconclusive(reason)) => (reason, None),
+        Some(ProbeOutcome::Inconclusive(reason) | ProbeOutcome::ControlFailed(reason, _)) => {
+            (reason, None)
+        }
         Some(ProbeOutcome::Impossible(obstacle)) => {
             (obstacle.cause().to_owned(), obstacle.remedy())
         }
@@ -107,7 +109,11 @@ mod tests {
             let facts = ServerFacts {
                 fault: fault.map(|kind| ServerFault::new(kind, "cause", "remedy")),
                 identity: Some(ServerIdentity::default()),
-                probe: Some(ProbeStatus { outcome: Some(outcome), pending_from }),
+                probe: Some(ProbeStatus {
+                    outcome: Some(outcome),
+                    pending_from,
+                    control_failure: None,
+                }),
                 ..ServerFacts::default()
             };
             let found = match verdict(&facts, RevocationPosition(8)) {

@@ -280,7 +280,7 @@ fn repairs_a_file_only_once_its_writer_has_abandoned_it() {
     writer.restore(NOW.plus(ABANDONED_AFTER_S));
     assert_eq!(site.text(), format!("{OTHER}{own}"));
     assert_eq!(fs::read_to_string(damaged_path(&site.file())).unwrap(), fragment);
-    assert!(writer.alarm(NOW).unwrap().contains("damaged"));
+    assert!(writer.alarm(NOW).unwrap().cause.contains("damaged"));
     fs::remove_file(damaged_path(&site.file())).unwrap();
     assert_eq!(writer.alarm(NOW), None);
 }

@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::{Identity, MESSAGE_LEN_MAX, PeerAddress, Transport, TransportError};
 use jeton_ledger::{
@@ -102,7 +103,7 @@ impl Membership for Members {
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
-    fn peer_errors(&self) -> Vec<String> {
+    fn peer_errors(&self) -> Vec<Problem> {
         Vec::new()
     }
 

@@ -6,6 +6,7 @@
 use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_core::problem::Problem;
 
 use crate::listeners::admin::AdminError;
 use crate::listeners::admin::listener::AdminListener;
@@ -43,8 +44,9 @@ pub(super) async fn ready(
     Ok(match listener.ledger.status().ready {
         Ok(()) => text(StatusCode::OK, "ok\n"),
         Err(why) => {
-            let reasons =
-                [vec![why.to_string()], listener.cluster.peer_errors()].concat().join("; ");
+            let mut reasons = vec![why.to_string()];
+            reasons.extend(listener.cluster.peer_errors().iter().map(Problem::to_unnamed_line));
+            let reasons = reasons.join("; ");
             text(StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reasons}\n"))
         }
     })

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
+use jeton_core::problem::Problem;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{
     self, MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
@@ -62,7 +63,7 @@ impl Membership for TwoNodes {
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
-    fn peer_errors(&self) -> Vec<String> {
+    fn peer_errors(&self) -> Vec<Problem> {
         Vec::new()
     }
 

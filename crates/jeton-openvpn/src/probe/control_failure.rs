@@ -1,0 +1,44 @@
+//! How a server has failed the control of a probe: the valid test device.
+
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UnixSeconds;
+use serde::{Deserialize, Serialize};
+
+/// A handshake of the valid test device that failed at a server for which the profiles are meant.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct ControlFailure {
+    /// Such as `127.0.0.1 1194/udp`.
+    #[serde(deserialize_with = "plain")]
+    pub(crate) address: String,
+    pub(crate) stage: FailureStage,
+    /// The server's `max-clients`, if it is set and known.
+    pub(crate) max_clients: Option<u32>,
+    /// Since when the server is as it is now, if that is known. A device that has connected since
+    /// then shows that the server refuses only the test device.
+    pub(crate) since: Option<UnixSeconds>,
+}
+
+/// Where a handshake ended.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FailureStage {
+    /// The server has no process, and nothing answers.
+    Absent,
+    /// The server's process does not answer.
+    Silent,
+    /// The server stopped before it showed its certificate.
+    Dropped,
+    /// The client refused the server's certificate.
+    Distrusted,
+    /// The server refused the client's certificate.
+    Refused,
+    /// The same, but the server has a check of names, or its configuration is unknown.
+    MaybeRefusedName,
+}
+
+impl FailureStage {
+    /// Returns `true` if a restart or a stall of the server looks the same.
+    pub(crate) const fn is_silence(self) -> bool {
+        matches!(self, Self::Absent | Self::Silent)
+    }
+}

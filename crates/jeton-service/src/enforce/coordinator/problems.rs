@@ -1,0 +1,93 @@
+//! What the reports of the VPN servers add to the list of problems.
+
+use jeton_core::problem::Problem;
+use jeton_openvpn::probe::ControlFailure;
+use jeton_openvpn::server::ServerFaultKind;
+
+use super::confirmation::parse_facts;
+use super::state::Coordinator;
+use crate::base::api::enforcement::ServerFacts;
+use crate::base::api::servers::{ServerInfo, ServerState};
+
+/// The name of a problem that keeps a server from refusing revoked devices.
+const NOT_IN_EFFECT: &str = "revocations-not-in-effect";
+
+/// The name of a problem with a server's file that jeton has worked around.
+const FILE_DISTURBED: &str = "server-file-disturbed";
+
+/// A server that has failed the valid test device.
+pub(crate) struct FailingServer {
+    pub(crate) label: String,
+    pub(crate) failure: ControlFailure,
+}
+
+impl Coordinator {
+    /// Returns the problems with the revocations at the VPN servers, and in the files of `[gate]`.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for (server, facts) in self.reported_servers() {
+            let label = &server.label;
+            if self.may_admit_revoked_devices(&server, &facts)
+                && let Some(cause) = &server.cause
+                && let Some(remedy) = &server.remedy
+            {
+                let cause = format!("the VPN server {label} may admit revoked devices: {cause}");
+                problems.push(Problem::fault(cause).named(NOT_IN_EFFECT).with_remedy(remedy));
+            }
+            if let Some(alarm) = facts.alarm() {
+                let cause = format!("the VPN server {label}: {}", alarm.cause);
+                problems.push(Problem { cause, ..alarm.named(FILE_DISTURBED) });
+            }
+        }
+
+        for file in self.files.lock().values() {
+            if let Some(fault) = &file.facts.fault {
+                let problem = Problem::fault(&fault.cause).with_remedy(&fault.remedy);
+                problems.push(problem.named(NOT_IN_EFFECT));
+            }
+            problems.extend(file.facts.alarm().map(|alarm| alarm.named(FILE_DISTURBED)));
+        }
+        problems
+    }
+
+    /// Returns the servers that report, and that have failed the valid test device.
+    pub(crate) fn failing_servers(&self) -> Vec<FailingServer> {
+        let mut failing = Vec::new();
+        for (server, facts) in self.reported_servers() {
+            if server.state != ServerState::Silent
+                && let Some(mut failure) = facts.probe.and_then(|probe| probe.control_failure)
+            {
+                // The prober has not read the configuration of a server on another machine.
+                let reported = facts.identity.and_then(|identity| identity.max_clients);
+                failure.max_clients = failure.max_clients.or(reported);
+                failing.push(FailingServer { label: server.label, failure });
+            }
+        }
+        failing
+    }
+
+    /// Returns each server that has to confirm, with its state and the facts of its last report.
+    fn reported_servers(&self) -> Vec<(ServerInfo, ServerFacts)> {
+        let state = self.ledger.copy().state;
+        let position = state.access().position();
+        let mut servers = Vec::new();
+        for (name, report) in self.expected_servers(&state) {
+            let server = self.server_info(&state, &name, report, (position, position));
+            servers.push((server, report.and_then(parse_facts).unwrap_or_default()));
+        }
+        servers
+    }
+
+    fn may_admit_revoked_devices(&self, server: &ServerInfo, facts: &ServerFacts) -> bool {
+        match server.state {
+            ServerState::Confirmed | ServerState::Pending => false,
+            ServerState::Silent => !self.has_just_started(),
+            ServerState::Failed => {
+                // The node reports the findings of its own servers, unless `openvpn.ignore` has them.
+                let kind = facts.fault.as_ref().map(|fault| fault.kind);
+                kind != Some(ServerFaultKind::Finding)
+                    || !self.servers.lock().contains_key(&server.label)
+            }
+        }
+    }
+}
