@@ -393,7 +393,7 @@ class RefusedCertificate(Case):
             self.assertIn(f"alarm: the certificate of the public listener {fault}", status.stderr)
             health = world.jeton("healthcheck")
             self.assertEqual(health.returncode, 0, health)
-            self.assertIn("warning: the certificate in ", health.stderr)
+            self.assertIn("warning: links-certificate-refused: ", health.stderr)
             self.assertIn(fault, health.stderr)
             metrics = Operator.anonymous(world).request("GET", "/metrics").text
             self.assertIn("\njeton_certificate_refused 1\n", metrics)
