@@ -10,8 +10,8 @@
 //! subject = /CN=alice, as X509_NAME_oneline writes it
 //! ```
 //!
-//! A line in any other form makes the whole file damaged, because it could be a revocation. Then no
-//! user gets a profile.
+//! A line that begins with `#` is a comment (`TXT_DB_read` of OpenSSL). A line in any other form
+//! makes the whole file damaged, because it could be a revocation. Then no user gets a profile.
 
 use std::collections::{HashMap, HashSet};
 
@@ -45,8 +45,11 @@ impl Index {
         let mut index = Self::default();
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             // OpenSSL ends every line with a line feed. Without it, the file is truncated.
-            let entry = line.strip_suffix('\n').and_then(IndexEntry::parse);
-            index.insert(entry.ok_or(IndexFault { line: number })?);
+            let fault = IndexFault { line: number };
+            let line = line.strip_suffix('\n').ok_or(fault)?;
+            if !line.starts_with('#') {
+                index.insert(IndexEntry::parse(line).ok_or(fault)?);
+            }
         }
         Ok(index)
     }
@@ -207,6 +210,7 @@ mod tests {
         for line in [
             "",
             "V",
+            " # not in the first column",
             "v\t290225122213Z\t\t2AA9\tunknown\t/CN=a",
             "V 290225122213Z  2AA9 unknown /CN=a",
             "V\t290225122213Z\t2AA9\tunknown\t/CN=a",
@@ -240,5 +244,15 @@ mod tests {
         let line = "R\t290225122213Z\t261123122213Z\t01\tunknown\t/CN=J\\xC3\\xBCrgen\n";
         let index = Index::parse(line).unwrap();
         assert!(index.has_revoked(&UserName::new("J\u{fc}rgen").unwrap()));
+    }
+
+    #[test]
+    fn skips_comments_as_openssl_does() {
+        let text =
+            format!("# archive\n{INDEX}#R\t290225122213Z\t261123122213Z\t2AA9\tunknown\t/CN=a\n");
+        let index = Index::parse(&text).unwrap();
+        assert_eq!(status(&index, "2AA9"), Some(CertificateStatus::Valid));
+        assert_eq!(status(&index, "4F65"), Some(CertificateStatus::Revoked));
+        assert_eq!(Index::parse("#\nV\n").unwrap_err(), IndexFault { line: 2 });
     }
 }
