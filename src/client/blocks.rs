@@ -1,6 +1,7 @@
 //! Blocks users, and asks for their ways in.
 
-use std::time::Instant;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use jeton_core::token::{AdminRole, UserName};
 use jeton_service::base::api::servers::WAIT_MAX_S;
@@ -12,23 +13,39 @@ use jeton_service::base::api::ways_in::{
 
 use super::{AdminClient, ClientError};
 
-/// Blocks `users`, and waits for nothing.
+/// How long a cluster gets to elect a leader before a block is sent once more.
+const ELECTION_PAUSE: Duration = Duration::from_secs(1);
+
+/// Blocks `users`, and waits for no VPN server.
 pub(crate) fn block(node: &AdminClient, users: &[UserName]) -> Result<Vec<BlockInfo>, ClientError> {
     let mut blocked = Vec::new();
     for part in users.chunks(USERS_MAX) {
         let selection = UserSelection { users: part.to_vec(), wait: 0 };
-        match node.post::<BlockList>(AdminRole::Admin, "blocks", &selection) {
-            Ok(list) => blocked.extend(list.users),
-            // jeton 0.2.0 has only the route for one user. Any other refusal comes again there.
-            Err(ClientError::Refused { .. }) => {
-                for user in part {
-                    blocked.push(node.block(user, true)?);
-                }
-            }
-            Err(error) => return Err(error),
-        }
+        blocked.extend(send_blocks(
+            || Ok(node.post::<BlockList>(AdminRole::Admin, "blocks", &selection)?.users),
+            || part.iter().map(|user| node.block(user, true)).collect(),
+            ELECTION_PAUSE,
+        )?);
     }
     Ok(blocked)
+}
+
+/// Sends blocks `together`, and once more after `pause` if the node is unavailable. Sends them
+/// `one_by_one` only to jeton 0.2.0, which lacks the route: there, each request waits for the servers.
+fn send_blocks<T>(
+    together: impl Fn() -> Result<T, ClientError>,
+    one_by_one: impl FnOnce() -> Result<T, ClientError>,
+    pause: Duration,
+) -> Result<T, ClientError> {
+    let mut result = together();
+    if let Err(ClientError::Refused { status: 503, .. }) = result {
+        thread::sleep(pause);
+        result = together();
+    }
+    match result {
+        Err(ClientError::Refused { status: 404, .. }) => one_by_one(),
+        result => result,
+    }
 }
 
 /// Returns the ways in of `users` once none is about to close, or at `deadline`.
@@ -66,4 +83,36 @@ pub(crate) fn confirm_last_days(
         node.post(AdminRole::Admin, "last-days/confirmations", &selection)
     };
     users.chunks(USERS_MAX).map(confirm).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    #[test]
+    fn blocks_one_by_one_only_at_a_node_that_lacks_the_route() {
+        for (statuses, expected) in [
+            (&[200][..], Some("together")),
+            (&[404], Some("one by one")),
+            (&[503, 200], Some("together")),
+            (&[503, 404], Some("one by one")),
+            (&[503, 503], None),
+            (&[403], None),
+        ] {
+            let left = RefCell::new(statuses.iter().copied());
+            let together = || match left.borrow_mut().next().unwrap() {
+                200 => Ok("together"),
+                status => Err(ClientError::Refused {
+                    status,
+                    message: String::new(),
+                    hint: String::new(),
+                }),
+            };
+            let sent = send_blocks(together, || Ok("one by one"), Duration::ZERO);
+            assert_eq!(sent.ok(), expected, "{statuses:?}");
+            assert_eq!(left.borrow_mut().next(), None, "{statuses:?}");
+        }
+    }
 }

@@ -23,9 +23,9 @@ pub(crate) enum ClientError {
     NoResponse { at: Endpoint, source: ureq::Error },
     #[error("the server at {at} is not the admin API of jeton (status {status})")]
     NotAnAdminApi { at: Endpoint, status: u16 },
-    /// The node rejected the request, with this message and hint.
+    /// The node rejected the request, with this HTTP status, message and hint.
     #[error("{message}")]
-    Refused { message: String, hint: String },
+    Refused { status: u16, message: String, hint: String },
     /// No admin token can be minted.
     #[error(transparent)]
     Mint(#[from] MintError),
@@ -81,9 +81,9 @@ impl ClientError {
     /// # Errors
     ///
     /// [`serde_json::Error`] if the response has none.
-    pub(super) fn refusal(body: &[u8]) -> Result<Self, serde_json::Error> {
+    pub(super) fn refusal(status: u16, body: &[u8]) -> Result<Self, serde_json::Error> {
         let ErrorBody { error } = serde_json::from_slice(body)?;
-        Ok(Self::Refused { message: error.message, hint: error.hint })
+        Ok(Self::Refused { status, message: error.message, hint: error.hint })
     }
 }
 

@@ -321,7 +321,7 @@ impl AdminClient {
             return Ok(body);
         }
         let unreadable = |_| ClientError::NotAnAdminApi { at: at(), status: status.as_u16() };
-        Err(ClientError::refusal(&body).map_err(unreadable)?)
+        Err(ClientError::refusal(status.as_u16(), &body).map_err(unreadable)?)
     }
 }
 
