@@ -72,7 +72,7 @@ impl CopyStore {
 
         self.create_parent(&copy)?;
         let staged = durable::write_beside(&copy, 0o600, &original.read(input::LIST_MAX)?)?;
-        let file = File::open(&staged)?;
+        let file = File::open(&*staged)?;
         file.set_modified(original.data.modified()?)?;
         Acl::read(&staged, &file.metadata()?).set(&staged, self.user, READ)?;
         file.sync_all()?;

@@ -114,14 +114,9 @@ impl ServerFile {
         let staged = durable::write_beside_like(&self.path, &old, &text).map_err(&unwritable)?;
 
         // Syncing the new file can take seconds, so the comparison comes after that.
-        let replaced = self
-            .check_unchanged()
-            .and_then(|()| durable::rename(&staged, &self.path).map_err(&unwritable));
-        if replaced.is_err() {
-            // The first error is the one to report.
-            let _ = fs::remove_file(&staged);
-        }
-        replaced.map(|()| Self { path: self.path.clone(), text })
+        self.check_unchanged()?;
+        durable::rename(&staged, &self.path).map_err(&unwritable)?;
+        Ok(Self { path: self.path.clone(), text })
     }
 
     fn damaged(&self, error: &OpenBlock) -> Failure {

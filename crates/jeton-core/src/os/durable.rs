@@ -8,6 +8,8 @@ use std::path::Path;
 #[cfg(feature = "server")]
 pub(crate) use self::replacing::{replace, rewrite, update, write_beside, write_beside_like};
 use super::platform;
+#[cfg(feature = "server")]
+pub(crate) use super::staged_file::StagedFile;
 
 /// Creates `dir` and the missing directories above it with `mode`. An existing one stays as it is.
 pub(crate) fn create_dirs(dir: &Path, mode: u32) -> io::Result<()> {
@@ -31,7 +33,7 @@ pub(crate) fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> 
     fill(create(path, mode)?, path, bytes)
 }
 
-fn create(path: &Path, mode: u32) -> io::Result<File> {
+pub(super) fn create(path: &Path, mode: u32) -> io::Result<File> {
     platform::open_options(mode)?.write(true).create_new(true).open(path)
 }
 
@@ -88,31 +90,26 @@ pub(crate) fn parent(path: &Path) -> &Path {
 /// Replaces files so that a reader gets the old file or the whole new one.
 #[cfg(feature = "server")]
 mod replacing {
-    use std::ffi::OsStr;
-    use std::fs::{self, File, Metadata, Permissions};
+    use std::fs::{File, Metadata, Permissions};
     use std::io::{self, ErrorKind};
-    use std::os::unix::ffi::OsStrExt as _;
     use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
-    use std::path::{Path, PathBuf};
+    use std::path::Path;
 
     use rustix::fs::{XattrFlags, fgetxattr, flistxattr, fsetxattr};
 
-    use super::{create, fill, rename};
+    use super::{StagedFile, fill, rename};
     use crate::os::{acl, input};
-
-    /// The most bytes of a name that its temporary name repeats. A name has at most 255.
-    const STEM_LEN_MAX: usize = 240;
 
     /// Replaces or creates a file of jeton's own, with exactly `mode`.
     pub(crate) fn replace(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
-        move_into_place(&write_beside(path, mode, bytes)?, path)
+        rename(&write_beside(path, mode, bytes)?, path)
     }
 
     /// Replaces a file and keeps its owner and permissions, or creates it with `mode`. Refuses a
     /// symbolic link.
     pub(crate) fn update(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
         match input::open_regular(path) {
-            Ok(old) => move_into_place(&write_beside_like(path, &old, bytes)?, path),
+            Ok(old) => rename(&write_beside_like(path, &old, bytes)?, path),
             Err(error) if error.kind() == ErrorKind::NotFound => replace(path, mode, bytes),
             Err(error) => Err(error),
         }
@@ -124,8 +121,8 @@ mod replacing {
         update(&path.canonicalize()?, 0o600, bytes)
     }
 
-    /// Writes the file that is to replace the one at `path` by a [`rename`]. Returns its path.
-    pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<PathBuf> {
+    /// Writes the file that is to replace the one at `path` by a [`rename`].
+    pub(crate) fn write_beside(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<StagedFile> {
         stage(path, bytes, |new| new.set_permissions(Permissions::from_mode(mode)))
     }
 
@@ -133,7 +130,11 @@ mod replacing {
     ///
     /// Only root can give a file away. Another user becomes the owner of a file that everyone can
     /// read, and gets an error for any other file, because its readers could lose their access.
-    pub(crate) fn write_beside_like(path: &Path, old: &File, bytes: &[u8]) -> io::Result<PathBuf> {
+    pub(crate) fn write_beside_like(
+        path: &Path,
+        old: &File,
+        bytes: &[u8],
+    ) -> io::Result<StagedFile> {
         let data = old.metadata()?;
         let is_public = data.mode() & 0o444 == 0o444;
         stage(path, bytes, |new| {
@@ -182,30 +183,11 @@ mod replacing {
         path: &Path,
         bytes: &[u8],
         permit: impl FnOnce(&File) -> io::Result<()>,
-    ) -> io::Result<PathBuf> {
-        let temporary = temporary_path(path)?;
-        // An interrupted attempt may have left this file.
-        if let Err(error) = fs::remove_file(&temporary)
-            && error.kind() != ErrorKind::NotFound
-        {
-            return Err(error);
-        }
-
-        let file = create(&temporary, 0o600)?;
-        permit(&file).inspect_err(|_| _ = fs::remove_file(&temporary))?;
-        fill(file, &temporary, bytes)?;
-        Ok(temporary)
-    }
-
-    /// Returns `.NAME.jeton-tmp`, which no administrator chooses and no `*.conf` matches.
-    fn temporary_path(path: &Path) -> io::Result<PathBuf> {
-        let name = path.file_name().ok_or(ErrorKind::InvalidInput)?.as_bytes();
-        let stem = name.get(..STEM_LEN_MAX).unwrap_or(name);
-        Ok(path.with_file_name(OsStr::from_bytes(&[b".", stem, b".jeton-tmp"].concat())))
-    }
-
-    fn move_into_place(temporary: &Path, path: &Path) -> io::Result<()> {
-        rename(temporary, path).inspect_err(|_| _ = fs::remove_file(temporary))
+    ) -> io::Result<StagedFile> {
+        let (staged, file) = StagedFile::create_beside(path)?;
+        permit(&file)?;
+        fill(file, &staged, bytes)?;
+        Ok(staged)
     }
 }
 
@@ -286,5 +268,24 @@ mod tests {
             replaced.unwrap();
             watcher.join().unwrap();
         });
+    }
+
+    #[test]
+    fn two_writers_of_one_file_keep_their_own_content() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("crl.pem");
+        let first = write_beside(&path, 0o644, b"first").unwrap();
+        let second = write_beside(&path, 0o644, b"second").unwrap();
+        rename(&first, &path).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"first");
+
+        // The third writer takes the name that the first has given up.
+        let third = write_beside(&path, 0o644, b"third").unwrap();
+        drop(first);
+        assert_eq!(names(dir.path()), [".crl.pem.2.jeton-tmp", ".crl.pem.jeton-tmp", "crl.pem"]);
+        rename(&second, &path).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"second");
+        drop(third);
+        assert_eq!(names(dir.path()), ["crl.pem"]);
     }
 }

@@ -19,3 +19,5 @@ pub(crate) mod platform;
 pub(crate) mod processors;
 #[cfg(feature = "raft")]
 pub mod random;
+#[cfg(feature = "server")]
+mod staged_file;

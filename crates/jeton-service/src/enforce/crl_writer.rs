@@ -18,7 +18,7 @@ use super::control_loop::{EnforcementSettings, EnforcementTarget};
 use super::crl_readers::CrlReaders;
 use super::disk;
 use super::paths::{self, damaged_path, kept_path};
-use super::shared_file::{FileReading, ReplaceError, SharedFile};
+use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, SETTLED_AFTER, SharedFile};
 use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 use crate::certificates::ca::crl_choice::Shortfall;
 use crate::certificates::ca::crl_file::{
@@ -26,16 +26,9 @@ use crate::certificates::ca::crl_file::{
 };
 use crate::certificates::ca::{CaError, CertificateChain};
 
-/// How long the file must stay unchanged before it is replaced. Installers of OpenVPN run `rm`,
-/// `cp` and `chown` on it.
-const SETTLED_AFTER: Duration = Duration::from_millis(100);
-
 /// After how many seconds without a change an incomplete file counts as abandoned. A program that
 /// appends in pieces does not hold the file open in between.
 const ABANDONED_AFTER_S: u64 = 4;
-
-/// How often the file may change during an update before the update fails.
-const ATTEMPTS: usize = 10;
 
 /// How long a file that has all revocations may lack the latest CRL before that is a fault. Another
 /// jeton process, which has more permissions, has this long to write it.

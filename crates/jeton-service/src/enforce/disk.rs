@@ -101,7 +101,8 @@ fn remedy(path: &Path, error: &io::Error, is_root: bool) -> String {
 }
 
 /// Keeps other jeton processes out of the directory of `path` until the result is dropped. Any user
-/// can hold this lock, so the function gives up after a second.
+/// can hold this lock, so the function gives up after a second. The lock only spares writers a
+/// second attempt: each has its own temporary file, and notices the changes of the others.
 pub(super) fn lock(path: &Path) -> Option<OwnedFd> {
     let dir =
         open(durable::parent(path), OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty()).ok()?;

@@ -5,12 +5,13 @@
 //! invisible process still writes to it can then be recovered.
 
 use std::collections::VecDeque;
-use std::fs::{self, File, Metadata};
+use std::fs::{File, Metadata};
 use std::io::{self, ErrorKind, Seek as _, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use jeton_core::os::durable::StagedFile;
 use jeton_core::os::file_version::FileVersion;
 use jeton_core::os::{durable, input};
 use rustix::fs::{CWD, Mode, OFlags, RenameFlags, renameat_with};
@@ -18,6 +19,13 @@ use rustix::io::Errno;
 
 use super::disk;
 use super::open_writer::OpenWriter;
+
+/// How long the file must stay unchanged before it is replaced. Installers of OpenVPN run `rm`,
+/// `cp` and `chown` on it.
+pub(super) const SETTLED_AFTER: Duration = Duration::from_millis(100);
+
+/// How often the file may change during an update before the update fails.
+pub(super) const ATTEMPTS: usize = 10;
 
 /// How many replaced files stay open. Without revocations, the file is replaced once a minute.
 const REPLACED_MAX: usize = 8;
@@ -136,20 +144,17 @@ impl SharedFile {
             None => durable::write_beside(&self.path, NEW_MODE, content)?,
         };
         pause();
-        let result = self.install(&staged, reading, content);
-        // After a rename, the staged file is gone already.
-        let _ = fs::remove_file(&staged);
-        result
+        self.install(staged, reading, content)
     }
 
     fn install(
         &mut self,
-        staged: &Path,
+        staged: StagedFile,
         reading: &FileReading,
         content: &[u8],
     ) -> Result<(), ReplaceError> {
-        let Some(old) = &reading.metadata else { return self.create_from(staged) };
-        make_change_visible(&input::open_regular(staged)?, old)?;
+        let Some(old) = &reading.metadata else { return self.create_from(&staged) };
+        make_change_visible(&input::open_regular(&staged)?, old)?;
 
         self.check_no_writer(reading)?;
         if FileVersion::read(&self.path) != reading.version {
@@ -164,7 +169,7 @@ impl SharedFile {
         if keeps_inode {
             return self.overwrite(staged, old, content);
         }
-        match durable::rename(staged, &self.path) {
+        match durable::rename(&staged, &self.path) {
             Ok(()) => Ok(self.watch_replaced(old)?),
             // The file is a mount point, as after `docker run --volume FILE:FILE`.
             Err(error) if error.kind() == ErrorKind::ResourceBusy => {
@@ -185,7 +190,12 @@ impl SharedFile {
     }
 
     /// Writes `content` into the `old` file itself. Removing `staged` frees the room for it.
-    fn overwrite(&self, staged: &Path, old: &Metadata, content: &[u8]) -> Result<(), ReplaceError> {
+    fn overwrite(
+        &self,
+        staged: StagedFile,
+        old: &Metadata,
+        content: &[u8],
+    ) -> Result<(), ReplaceError> {
         let flags = OFlags::WRONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         let opened = rustix::fs::open(&self.path, flags, Mode::empty()).map_err(io::Error::from)?;
         let mut file = File::from(opened);
@@ -193,7 +203,7 @@ impl SharedFile {
             return Err(ReplaceError::Changed);
         }
 
-        fs::remove_file(staged)?;
+        drop(staged);
         file.write_all(content)?;
         let len = file.stream_position()?;
         file.set_len(len)?;

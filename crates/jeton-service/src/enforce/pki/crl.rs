@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::thread;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
@@ -16,7 +17,7 @@ use jeton_openvpn::server::{CrlVerify, VpnServer};
 use crate::certificates::ca::CertificateAuthority;
 use crate::enforce::crl_readers::CrlReaders;
 use crate::enforce::disk;
-use crate::enforce::shared_file::{ReplaceError, SharedFile};
+use crate::enforce::shared_file::{ATTEMPTS, ReplaceError, SETTLED_AFTER, SharedFile};
 
 /// The places that must know each revocation of one PKI.
 pub(super) struct CrlPlaces<'a> {
@@ -112,8 +113,11 @@ impl<'a> CrlPlaces<'a> {
             durable::update(path, 0o644, content)
                 .map_err(|error| disk::failure("write", path, &error))
         };
-        let mut results: Vec<_> =
-            self.files.iter().map(|(path, _)| self.install_in_file(path, crl)).collect();
+        let mut results: Vec<_> = self
+            .files
+            .iter()
+            .map(|(path, _)| self.install_in_file(path, crl, &mut || ()))
+            .collect();
         for file in serials.iter().flat_map(|serial| self.serial_files(*serial)) {
             results.push(write(&file, b""));
         }
@@ -127,24 +131,35 @@ impl<'a> CrlPlaces<'a> {
         results.into_iter().collect()
     }
 
-    fn install_in_file(&self, path: &Path, crl: &str) -> Result<(), Failure> {
-        let in_use = || {
-            let cause =
-                format!("{} is incomplete, or another program is writing it", path.display());
-            Failure::say(cause, "let that program finish, and try again")
-        };
+    /// Puts `crl` into the file, and starts again if another writer has come first. The enforcement
+    /// loop writes its own CRL to the same file, and waits only a second for the lock.
+    pub(super) fn install_in_file(
+        &self,
+        path: &Path,
+        crl: &str,
+        before_rename: &mut dyn FnMut(),
+    ) -> Result<(), Failure> {
         let readers = CrlReaders::find(&self.server_files, path);
         readers.check_can_reload(path)?;
 
         let _lock = disk::lock(path);
         let mut file = SharedFile::new(path.to_owned());
         file.is_mounted_elsewhere = readers.have_file_mounted();
-        let reading = file.read().map_err(|error| disk::failure("read", path, &error))?;
-        let content = with_crl(&reading.bytes, self.ca, crl).ok_or_else(in_use)?;
-        file.replace(&reading, &content, &mut || ()).map_err(|error| match error {
-            ReplaceError::Changed | ReplaceError::OpenForWriting(_) => in_use(),
-            ReplaceError::Io(error) => disk::failure("write", path, &error),
-        })
+        for _ in 0..ATTEMPTS {
+            let reading = file.read().map_err(|error| disk::failure("read", path, &error))?;
+            if let Some(content) = with_crl(&reading.bytes, self.ca, crl) {
+                match file.replace(&reading, &content, before_rename) {
+                    Ok(()) => return Ok(()),
+                    Err(ReplaceError::Changed | ReplaceError::OpenForWriting(_)) => {}
+                    Err(ReplaceError::Io(error)) => {
+                        return Err(disk::failure("write", path, &error));
+                    }
+                }
+            }
+            thread::sleep(SETTLED_AFTER);
+        }
+        let cause = format!("{} is incomplete, or another program is writing it", path.display());
+        Err(Failure::say(cause, "let that program finish, and try again"))
     }
 }
 

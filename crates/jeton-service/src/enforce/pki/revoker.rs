@@ -274,10 +274,7 @@ impl PkiChange<'_> {
         let path = self.pki.join("index.txt");
         let old = input::open_regular(&path)?;
         let staged = durable::write_beside_like(&path, &old, self.index.to_text().as_bytes())?;
-        if let Err(failure) = self.check_unused(before) {
-            std::fs::remove_file(staged)?;
-            return Err(io::Error::other(failure.reason()));
-        }
+        self.check_unused(before).map_err(|failure| io::Error::other(failure.reason()))?;
         durable::rename(&staged, &path)
     }
 }
