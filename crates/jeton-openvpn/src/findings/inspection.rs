@@ -94,6 +94,8 @@ pub(crate) struct ServerInspection {
     pub(super) full_tmp_dir: Option<PathBuf>,
     /// The PKI that the server trusts, if it is in a usual place.
     pub(crate) pki: Option<PathBuf>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) pki_owner: Option<pki::PkiOwner>,
     /// The users all of whose certificates are revoked in the PKI.
     pub(crate) revoked_users: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -359,6 +361,7 @@ impl ServerInspection {
         self.pki = pki::find(server);
         self.access = AccessFiles::read(server, self.pki.as_deref());
         let Some(dir) = &self.pki else { return };
+        self.pki_owner = pki::PkiOwner::find(dir);
         self.stamps.push(FileStamp::new(&dir.join("issued")));
 
         let index = dir.join("index.txt");

@@ -11,6 +11,7 @@ use jeton_core::x509::{Certificate, Crl};
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
+use crate::pki::as_owner;
 use crate::server::VpnServer;
 
 /// How long before an expiry to warn of it, in seconds.
@@ -74,9 +75,10 @@ impl<'a> ServerSide<'a> {
 
     /// Returns the command that runs easy-rsa on the server's PKI.
     pub(super) fn easyrsa(&self) -> String {
+        let program = as_owner(self.inspection.pki_owner, "easyrsa");
         match &self.inspection.pki {
-            Some(pki) => format!("easyrsa --pki-dir={}", shell::path(pki)),
-            None => "easyrsa".to_owned(),
+            Some(pki) => format!("{program} --pki-dir={}", shell::path(pki)),
+            None => program,
         }
     }
 

@@ -1,21 +1,48 @@
 //! Writes the shell commands that revoke certificates with easy-rsa and install the new CRL.
 
 use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::{durable, input};
 use jeton_core::profile::revoked_certificates;
 use jeton_core::text::{hex, shell};
 use memchr::memmem;
+use serde::{Deserialize, Serialize};
 
 use crate::server::VpnServer;
 
 /// Where the packages of Debian and Fedora put the program. Neither place is in `PATH`.
 const PACKAGED: [&str; 2] = ["/usr/share/easy-rsa/easyrsa", "/usr/share/easy-rsa/3/easyrsa"];
 
+/// The user and the group of a PKI that is not root's.
+///
+/// easy-rsa replaces the files that it changes. If root ran it there, the owner could no longer read
+/// them, and root would run the owner's shell code in `vars`.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct PkiOwner {
+    user: u32,
+    group: u32,
+}
+
+impl PkiOwner {
+    /// Returns the owner of the index, which is the last user to have run easy-rsa; `None` for root.
+    pub(crate) fn find(pki: &Path) -> Option<Self> {
+        let index = pki.join("index.txt").metadata().ok()?;
+        (index.uid() != 0).then(|| Self { user: index.uid(), group: index.gid() })
+    }
+}
+
+/// Returns the words with which root runs `program` as the `owner` of a PKI.
+pub(crate) fn as_owner(owner: Option<PkiOwner>, program: &str) -> String {
+    let Some(PkiOwner { user, group }) = owner else { return program.to_owned() };
+    format!("setpriv --reuid={user} --regid={group} --clear-groups {program}")
+}
+
 pub(crate) struct PkiCommands {
     /// `None` if the PKI is not on this machine.
     pki: Option<PathBuf>,
+    owner: Option<PkiOwner>,
     /// The PKI, as a word for the shell after the first line.
     pki_word: String,
     /// How a call of easy-rsa begins.
@@ -25,6 +52,11 @@ pub(crate) struct PkiCommands {
 
 impl PkiCommands {
     pub(crate) fn new(pki: Option<PathBuf>) -> Self {
+        let owner = pki.as_deref().and_then(PkiOwner::find);
+        Self::with_owner(pki, owner)
+    }
+
+    fn with_owner(pki: Option<PathBuf>, owner: Option<PkiOwner>) -> Self {
         let mut first =
             "# in easy-rsa's directory, which jeton has not found near the server".to_owned();
         let mut pki_word = "pki".to_owned();
@@ -37,13 +69,15 @@ impl PkiCommands {
                 let packaged = PACKAGED.into_iter().find(|path| Path::new(path).is_file());
                 packaged.unwrap_or("easyrsa").clone_into(&mut easy_rsa);
             }
+            easy_rsa = as_owner(owner, &easy_rsa);
             if !pki.ends_with("pki") {
                 pki_word = shell::path(pki);
                 easy_rsa = format!("EASYRSA_PKI={pki_word} {easy_rsa}");
             }
         }
         // A question would take the next pasted line for its answer.
-        Self { pki, pki_word, easy_rsa: format!("EASYRSA_BATCH=1 {easy_rsa}"), lines: vec![first] }
+        let easy_rsa = format!("EASYRSA_BATCH=1 {easy_rsa}");
+        Self { pki, owner, pki_word, easy_rsa, lines: vec![first] }
     }
 
     /// Returns `true` if the PKI has revoked the certificate with the hexadecimal `serial`.
@@ -59,7 +93,11 @@ impl PkiCommands {
 
     /// Revokes a certificate of which the PKI has no record.
     pub(crate) fn revoke_file(&mut self, certificate: &Path) {
-        self.lines.push(format!("cp {} {}/issued/", shell::path(certificate), self.pki_word));
+        let copy = match self.owner {
+            Some(PkiOwner { user, group }) => format!("install -m 644 -o {user} -g {group}"),
+            None => "cp".to_owned(),
+        };
+        self.lines.push(format!("{copy} {} {}/issued/", shell::path(certificate), self.pki_word));
         self.revoke(&certificate.file_stem().unwrap_or_default().to_string_lossy());
     }
 
@@ -151,5 +189,46 @@ mod tests {
             let lines = PkiCommands::new(Some(dir.join("pki"))).finish(&[server], |_| 1);
             assert!(lines.last().unwrap().starts_with(expected), "{lines:?}");
         }
+    }
+
+    #[test]
+    fn changes_a_pki_only_as_its_owner() {
+        let temp = tempfile::tempdir().unwrap();
+        fs::write(temp.path().join("easyrsa"), "").unwrap();
+        let owner = PkiOwner { user: 1000, group: 50 };
+        for (owner, copy, call) in [
+            (None, "cp", "./easyrsa"),
+            (
+                Some(owner),
+                "install -m 644 -o 1000 -g 50",
+                "setpriv --reuid=1000 --regid=50 --clear-groups ./easyrsa",
+            ),
+        ] {
+            let mut commands = PkiCommands::with_owner(Some(temp.path().join("pki")), owner);
+            commands.revoke_file(Path::new("/ca.crt"));
+            let expected = [
+                format!("{copy} /ca.crt pki/issued/"),
+                format!("EASYRSA_BATCH=1 {call} revoke ca"),
+                format!("EASYRSA_BATCH=1 {call} --days=3650 gen-crl"),
+            ];
+            assert_eq!(commands.finish(&[], |_| 0)[1..4], expected);
+        }
+    }
+
+    #[test]
+    fn takes_the_owner_of_the_index_unless_that_is_root() {
+        let temp = tempfile::tempdir().unwrap();
+        let index = temp.path().join("index.txt");
+        std::os::unix::fs::symlink("/etc/passwd", &index).unwrap();
+        assert_eq!(PkiOwner::find(temp.path()), None);
+
+        fs::remove_file(&index).unwrap();
+        fs::write(&index, "").unwrap();
+        if rustix::process::geteuid().is_root() {
+            std::os::unix::fs::chown(&index, Some(4711), Some(4712)).unwrap();
+        }
+        let data = index.metadata().unwrap();
+        let expected = PkiOwner { user: data.uid(), group: data.gid() };
+        assert_eq!(PkiCommands::new(Some(temp.path().into())).owner, Some(expected));
     }
 }

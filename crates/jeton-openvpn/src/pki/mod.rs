@@ -12,7 +12,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-pub(crate) use self::commands::PkiCommands;
+pub(crate) use self::commands::{PkiCommands, PkiOwner, as_owner};
 use self::trusted::TrustedCas;
 pub(crate) use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
 use crate::server::{Located, PemSource, VpnServer};
