@@ -1,7 +1,7 @@
 //! Offers `openvpn.revoke_in_pki` in the plan of a first `jeton setup`.
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::enforce::pki::can_revoke_in;
+use jeton_service::enforce::pki::check_can_revoke;
 
 use crate::setup::openvpn_server::FoundServer;
 
@@ -10,8 +10,17 @@ const SETTING: &str =
     "# Root revokes the installer's certificates of blocked users.\nrevoke_in_pki = true\n";
 
 /// Adds the setting to the configuration of `found` if it can work there, and returns its step.
+/// Otherwise adds a remark, if the PKI lists certificates.
 pub(super) fn add_to(found: &mut FoundServer) -> Option<String> {
-    if !can_revoke_in(&found.pki, SystemClock.now()) {
+    if let Err(failure) = check_can_revoke(&found.pki, SystemClock.now()) {
+        if found.pki.join("index.txt").exists() {
+            found.remarks.push(format!(
+                "jeton will not revoke the installer's certificates: {}. `jeton user block` prints \
+                 the commands for that. If you remove the cause, set `revoke_in_pki = true` in \
+                 [openvpn].",
+                failure.reason()
+            ));
+        }
         return None;
     }
     let start = found.section.find(SECTION)? + SECTION.len();
