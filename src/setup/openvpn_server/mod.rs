@@ -176,6 +176,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
     let mut remarks = Vec::new();
     let mut instances = Instances::find(search.paths, search.vpn_port, &mut remarks)?;
     let pki = pki::choose(&instances.first, search.pki, search.ca_key, search.issues)?;
+    remarks.extend(pki::remark_on_copies(&instances.first));
     let found = template_choice::locate(&mut instances, search.template, &pki)?;
     let template = found.as_ref().map(|(_, template)| template);
     let remote_host = remote_host(&instances, template, search.host, &mut remarks)?;

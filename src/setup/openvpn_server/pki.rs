@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::text::shell;
-use jeton_openvpn::pki::{PkiSearch, ca_certificate_file, ca_key_file, usual_places};
+use jeton_openvpn::pki::{
+    PkiCopies, PkiSearch, ca_certificate_file, ca_key_file, find_copies, usual_places,
+};
 use jeton_openvpn::server::VpnServer;
 
 /// Returns the PKI of the clients of `server`, at `named` or else near the server. If jeton
@@ -31,9 +33,10 @@ pub(super) fn choose(
     let (foreign, mut usable): (Vec<_>, Vec<_>) =
         candidates.into_iter().partition(|pki| search.trusts(pki) == Some(false));
 
-    // The sort is stable, so the most likely place wins among equals.
-    usable.sort_by_key(|pki| (issues && !can_sign(pki), !search.is_easy_rsa_3(pki)));
-    if let Some(pki) = usable.into_iter().next() {
+    let rank = |pki: &PathBuf| (issues && !can_sign(pki), !search.is_easy_rsa_3(pki));
+    let best = usable.iter().map(rank).min();
+    usable.retain(|pki| Some(rank(pki)) == best);
+    if let Some(pki) = PkiCopies::compare(&usable).in_use.into_iter().next() {
         if issues || search.is_easy_rsa_3(&pki) {
             return Ok(pki);
         }
@@ -70,6 +73,27 @@ pub(super) fn choose(
     let what =
         format!("found no easy-rsa PKI (a directory with index.txt and issued/) near {place}");
     Err(Failure::say(what, hint))
+}
+
+/// Says which PKI is in use, if `server` has several with the same CA.
+pub(super) fn remark_on_copies(server: &VpnServer) -> Option<String> {
+    let PkiCopies { in_use, unused } = find_copies(server);
+    let list = |pkis: &[PathBuf]| {
+        pkis.iter().map(|pki| pki.display().to_string()).collect::<Vec<_>>().join(" and ")
+    };
+    match in_use.as_slice() {
+        [_, _, ..] => Some(format!(
+            "{} have the same CA, and different certificates. jeton reads them all; the first has \
+             issued the latest certificate.",
+            list(&in_use)
+        )),
+        [pki] if !unused.is_empty() => Some(format!(
+            "The PKI in use is {}: it has every certificate and revocation of {}.",
+            pki.display(),
+            list(&unused)
+        )),
+        _ => None,
+    }
 }
 
 fn existing_path(path: &Path) -> Result<PathBuf, Failure> {

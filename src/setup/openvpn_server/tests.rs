@@ -377,6 +377,23 @@ fn takes_only_a_pki_of_the_servers_authority() {
 }
 
 #[test]
+fn takes_the_copy_of_the_pki_that_is_in_use_and_says_which() {
+    let machine = Machine::with("");
+    let ca = root();
+    let entry = |serial: &str| format!("V\t20990101000000Z\t\t{serial}\tunknown\t/CN=mira\n");
+    machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
+    assert!(!machine.found(false).summary("").contains("in use"));
+
+    machine.write("server/new/pki/ca.crt", &ca).write("server/new/pki/issued/mira.crt", "");
+    let found = machine.write("server/new/pki/index.txt", &entry("01")).found(false);
+    assert_eq!(found.pki, machine.path("server/new/pki"));
+    assert_has(&found.summary(""), &format!("The PKI in use is {}:", found.pki.display()));
+
+    let found = machine.write("server/easy-rsa/pki/index.txt", &entry("02")).found(false);
+    assert_has(&found.summary(""), "have the same CA, and different certificates");
+}
+
+#[test]
 fn needs_no_pki_if_the_key_of_the_servers_ca_is_named() {
     let machine = Machine::with("");
     machine.write("a/b/server.conf", SERVER).write("a/b/ca.crt", &root());

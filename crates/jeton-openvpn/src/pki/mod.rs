@@ -3,6 +3,7 @@
 //! `jeton setup`, the findings and `jeton user block` all use this search, so they see the same PKI.
 
 mod commands;
+mod copies;
 pub(crate) mod reader;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 pub(crate) use self::commands::{PkiCommands, PkiOwner, as_owner};
+pub(crate) use self::copies::PkiCopies;
 use self::trusted::TrustedCas;
 pub(crate) use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
 use crate::server::{Located, PemSource, VpnServer};
@@ -38,21 +40,21 @@ const SUBDIRECTORIES_MAX: usize = 200;
 
 /// Returns the PKI whose `index.txt` lists the clients of `server`.
 pub(crate) fn find(server: &VpnServer) -> Option<PathBuf> {
+    find_copies(server).in_use.into_iter().next()
+}
+
+/// Returns the PKI of `server` and its copies.
+pub(crate) fn find_copies(server: &VpnServer) -> PkiCopies {
     let search = PkiSearch::new(server);
     // jeton does not open a `pkcs12` file, so only the place speaks for the PKI of its CA.
     let is_ca_hidden = server.ca.is_none() && server.pkcs12.is_some();
+    let lists_clients = |pki: &PathBuf| {
+        pki.join("index.txt").is_file() && search.trusts(pki).unwrap_or(is_ca_hidden)
+    };
 
-    let mut without_issued = None;
-    for pki in search.candidates() {
-        if !pki.join("index.txt").is_file() || !search.trusts(&pki).unwrap_or(is_ca_hidden) {
-            continue;
-        }
-        if search.is_easy_rsa_3(&pki) {
-            return Some(pki);
-        }
-        without_issued.get_or_insert(pki);
-    }
-    without_issued
+    let mut pkis: Vec<_> = search.candidates().filter(lists_clients).collect();
+    pkis.sort_by_key(|pki| !search.is_easy_rsa_3(pki));
+    PkiCopies::compare(&pkis)
 }
 
 /// Returns the PKI near a `file` of the server, for a configuration that names no server.

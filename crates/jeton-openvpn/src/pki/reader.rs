@@ -3,7 +3,7 @@
 //! `index.txt` does not say what a certificate is for, so each certificate is opened once. A
 //! certificate whose file is gone counts as a client's: to hide a way in would be worse.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,7 +17,8 @@ use jeton_core::token::UserName;
 use jeton_core::x509::{CLIENT_AUTH, Certificate};
 use jeton_ledger::{PkiDevice, PkiSerial};
 
-use super::find;
+use super::copies::have_same_ca;
+use super::find_copies;
 use super::trusted::{certificates_at, read_certificates};
 use crate::pki::{PkiClient, PkiIndex};
 use crate::server::VpnServer;
@@ -38,7 +39,8 @@ impl PkiPlaces {
     /// Returns the directories of the PKIs. A directory may appear twice.
     pub(crate) fn find_all(&self) -> Vec<PathBuf> {
         let servers = self.servers.iter().filter_map(|file| VpnServer::read(file).ok());
-        self.dirs.iter().cloned().chain(servers.filter_map(|server| find(&server))).collect()
+        let found = servers.flat_map(|server| find_copies(&server).in_use);
+        self.dirs.iter().cloned().chain(found).collect()
     }
 }
 
@@ -63,7 +65,10 @@ impl PkiReader {
         let mut dirs = places.dirs.clone();
         let mut server_certificates = Vec::new();
         for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
-            dirs.extend(find(&server));
+            let copies = find_copies(&server);
+            dirs.extend(copies.in_use);
+            // The administrator may go on with another copy.
+            stamps.extend(copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt"))));
             server_certificates.extend(certificates_at(server.cert.as_ref()));
         }
 
@@ -73,7 +78,8 @@ impl PkiReader {
             if indexes.iter().all(|index| index.dir != dir) {
                 // easy-rsa writes the index before it moves the certificate into place.
                 stamps.extend(["index.txt", "issued"].map(|name| FileStamp::new(&dir.join(name))));
-                indexes.push(self.read_index(&dir, &server_certificates));
+                let index = self.read_index(&dir, &server_certificates);
+                indexes.push(without_repeats(index, &indexes));
             }
         }
 
@@ -121,6 +127,15 @@ impl PkiReader {
         }
         index
     }
+}
+
+/// Leaves out the certificates that an `earlier` copy of the PKI lists in the same state.
+fn without_repeats(mut index: PkiIndex, earlier: &[PkiIndex]) -> PkiIndex {
+    let key = |client: &PkiClient| (client.certificate.serial, client.revoked_at.is_some());
+    let copies = earlier.iter().filter(|other| have_same_ca(&other.dir, &index.dir));
+    let listed: HashSet<_> = copies.flat_map(|copy| &copy.clients).map(key).collect();
+    index.clients.retain(|client| !listed.contains(&key(client)));
+    index
 }
 
 fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {

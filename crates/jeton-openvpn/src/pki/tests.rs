@@ -1,8 +1,10 @@
 use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::time::{Duration, UNIX_EPOCH};
 
 use rcgen::{CertificateParams, Issuer, KeyPair};
 use tempfile::TempDir;
 
+use super::reader::{PkiPlaces, PkiReader};
 use super::*;
 
 /// A machine whose server is in `etc/server`, and trusts `root`.
@@ -131,4 +133,90 @@ fn finds_the_cas_key_under_the_names_that_tools_give_it() {
         machine.write(key, &machine.root_key.serialize_pem());
         assert_eq!(ca_key_file(&machine.path(certificate)), Some(machine.path(key)));
     }
+}
+
+/// Returns an index with these entries, such as `V01 R02`.
+fn index(entries: &str) -> String {
+    let line = |entry: &str| {
+        let (status, serial) = entry.split_at(1);
+        let revoked_at = if status == "R" { "260101000000Z" } else { "" };
+        format!("{status}\t20990101000000Z\t{revoked_at}\t{serial}\tunknown\t/CN=mira\n")
+    };
+    entries.split_whitespace().map(line).collect()
+}
+
+impl Machine {
+    /// Adds a PKI with these entries, which issued its last certificate at the time `issued_at`.
+    fn add_copy(&self, name: &str, ca: &str, entries: &str, issued_at: u64) -> PathBuf {
+        let place = format!("etc/server/{name}/pki");
+        let pki = self.add_pki(&place, ca);
+        self.write(&format!("{place}/index.txt"), &index(entries));
+        let serial = fs::File::create(pki.join("serial")).unwrap();
+        serial.set_modified(UNIX_EPOCH + Duration::from_secs(issued_at)).unwrap();
+        pki
+    }
+
+    fn places(&self, dirs: &[PathBuf]) -> PkiPlaces {
+        self.write("etc/server/server.conf", "tls-server\nca ca.crt\n");
+        PkiPlaces { dirs: dirs.to_vec(), servers: vec![self.path("etc/server/server.conf")] }
+    }
+}
+
+#[test]
+fn takes_the_copy_of_a_pki_that_is_in_use() {
+    for (why, first, second, expected) in [
+        ("equal copies", "V01", "V01", &[0][..]),
+        ("the second has issued more", "V01", "V01 V02", &[1]),
+        ("the first has issued more", "V01 V02", "V01", &[0]),
+        ("the second has revoked more", "V01", "R01", &[1]),
+        ("the first has revoked more", "R01", "V01", &[0]),
+        ("both have issued", "V01 V02", "V01 V03", &[1, 0]),
+        ("each lacks a change of the other", "R01", "V01 V02", &[1, 0]),
+        ("the second is damaged", "V01", "V01 X02", &[1, 0]),
+    ] {
+        let machine = Machine::new();
+        let pkis = [
+            machine.add_copy("EasyRSA-3.0.8", &machine.root, first, 1),
+            machine.add_copy("EasyRSA-3.1.7", &machine.root, second, 2),
+        ];
+        let expected: Vec<_> = expected.iter().map(|at| pkis[*at].clone()).collect();
+        assert_eq!(machine.places(&[]).find_all(), expected, "{why}");
+        assert_eq!(machine.find("ca ca.crt").as_ref(), expected.first(), "{why}");
+    }
+}
+
+#[test]
+fn takes_no_pki_of_another_trusted_ca_for_a_copy() {
+    let machine = Machine::new();
+    let other = self_signed(&KeyPair::generate().unwrap());
+    machine.write("etc/server/ca.crt", &format!("{}{other}", machine.root));
+    let pki = machine.add_copy("a", &machine.root, "V01", 1);
+    machine.add_copy("b", &other, "V01 V02", 2);
+    assert_eq!(machine.find("ca ca.crt"), Some(pki));
+}
+
+#[test]
+fn reads_a_certificate_once_for_each_ca_and_state() {
+    let machine = Machine::new();
+    let other = self_signed(&KeyPair::generate().unwrap());
+    let dirs = [
+        machine.add_copy("a", &machine.root, "V01 V02", 1),
+        machine.add_copy("b", &machine.root, "V01 R02 V03", 2),
+        machine.add_copy("c", &other, "V01", 3),
+    ];
+    let indexes = PkiReader::default().read(&machine.places(&dirs));
+    assert_eq!(indexes.iter().map(|index| index.clients.len()).collect::<Vec<_>>(), [2, 2, 1]);
+}
+
+#[test]
+fn notices_that_the_administrator_goes_on_with_another_copy() {
+    let machine = Machine::new();
+    let first = machine.add_copy("a", &machine.root, "V01", 1);
+    machine.add_copy("b", &machine.root, "V01", 1);
+    let places = machine.places(&[]);
+    let mut reader = PkiReader::default();
+    assert_eq!(reader.read(&places)[0].dir, first);
+
+    let second = machine.add_copy("b", &machine.root, "V01 V02", 2);
+    assert_eq!(reader.read(&places)[0].dir, second);
 }
