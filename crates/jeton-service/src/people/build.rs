@@ -117,8 +117,10 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     let mut known = HashSet::new();
     for pki in evidence.pkis {
         let dir = Arc::<Path>::from(pki.dir.as_path());
+        // Another PKI that counts its serial numbers may give the user the same number.
+        let mut listed = HashSet::new();
         for client in &pki.clients {
-            if known.insert((client.certificate.serial, &client.certificate.user)) {
+            if listed.insert((client.certificate.serial, &client.certificate.user)) {
                 devices.push(Device {
                     revoked_at: client.revoked_at,
                     pki_dir: Some(Arc::clone(&dir)),
@@ -126,6 +128,7 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
                 });
             }
         }
+        known.extend(listed);
     }
 
     for record in evidence.state.registry().pki_devices() {

@@ -120,7 +120,12 @@ impl People {
         found.extend(owner.into_iter().flat_map(|owner| self.devices_named_after(owner)));
 
         match found.as_slice() {
-            [only] => Ok(only),
+            // Certificates of two PKIs with the same user and serial number are revoked together.
+            [first, rest @ ..]
+                if rest.iter().all(|other| other.id == first.id && other.user == first.user) =>
+            {
+                Ok(found.iter().copied().find(|device| device.is_working()).unwrap_or(first))
+            }
             [] => {
                 let devices = owner.into_iter().flat_map(Person::working_devices);
                 Err(PeopleError::NoDevice { similar: devices.map(Device::name).collect() })

@@ -123,8 +123,11 @@ impl PkiRevoker {
         for (pki, records) in &self.pkis {
             // The view of the users reports an index that cannot be read.
             let Ok(index) = read_index(pki) else { continue };
-            let listed: Vec<_> =
-                targets.iter().filter(|target| is_revoked(&index, target).is_some()).collect();
+            let mut seen = BTreeSet::new();
+            let is_listed = |target: &&PkiTarget| {
+                is_revoked(&index, target).is_some() && seen.insert(target.serial)
+            };
+            let listed: Vec<_> = targets.iter().filter(is_listed).collect();
 
             let cause = match records {
                 Ok(records) => {

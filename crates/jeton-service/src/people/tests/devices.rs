@@ -143,3 +143,16 @@ fn finds_a_device_by_each_of_its_names() {
     office.has_plain_names = true;
     assert_eq!(office.view().find_device("alice").map(Device::name), Ok(alice));
 }
+
+#[test]
+fn lists_the_same_serial_number_once_for_each_pki() {
+    let mut office = Office::new();
+    office.pki("mira", 900, Some(0));
+    let mut second = office.index.clone();
+    second.dir = "/second".into();
+    second.clients[0].revoked_at = None;
+
+    let people = office.view_with(&[office.index.clone(), second]);
+    assert_eq!(people.devices().count(), 2);
+    assert!(people.find_device("mira.pki-01").unwrap().is_working());
+}

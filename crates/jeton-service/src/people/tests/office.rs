@@ -148,11 +148,15 @@ impl Office {
     }
 
     pub(crate) fn view(&self) -> People {
+        self.view_with(std::slice::from_ref(&self.index))
+    }
+
+    pub(crate) fn view_with(&self, pkis: &[PkiIndex]) -> People {
         People::new(&Evidence {
             now: self.now,
             scope: ViewScope::Everything,
             state: &self.state,
-            pkis: std::slice::from_ref(&self.index),
+            pkis,
             clients: &self.clients,
             profile_users: &[],
             serves_any_user: true,

@@ -76,7 +76,8 @@ fn easy_rsa_command(
 
     if !certificate.is_revoked {
         let name = holdings.user.as_str();
-        let valid = holdings.certificates.iter().filter(|held| !held.is_revoked);
+        let in_same_pki = holdings.certificates.iter().filter(|held| held.pki == certificate.pki);
+        let valid = in_same_pki.filter(|held| !held.is_revoked);
         if valid.count() > 1 || !first.issued.contains(name) {
             return None;
         }
