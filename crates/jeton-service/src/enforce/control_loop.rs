@@ -254,6 +254,7 @@ mod tests {
         position: Mutex<Option<u64>>,
         disconnected_until: Mutex<RevocationPosition>,
         has_lost: bool,
+        disconnect_since: Option<RevocationPosition>,
         calls: Mutex<Vec<&'static str>>,
     }
 
@@ -286,7 +287,7 @@ mod tests {
 
         fn report(&self, _: &EnforcementReport) -> Result<ReportDelivery, Failure> {
             self.calls.lock().push("report");
-            Ok(ReportDelivery::Done)
+            Ok(self.disconnect_since.into())
         }
     }
 
@@ -297,6 +298,10 @@ mod tests {
 
         fn disconnected_until(&self) -> RevocationPosition {
             *self.disconnected_until.lock()
+        }
+
+        fn disconnect_again(&mut self, position: RevocationPosition) {
+            *self.disconnected_until.lock() = position;
         }
 
         fn restore(&mut self, _: UnixSeconds) {
@@ -340,5 +345,38 @@ mod tests {
         let recorder = Recorder { position: Some(1).into(), has_lost: true, ..Recorder::default() };
         EnforcementLoop::new(&recorder, &recorder).round().unwrap_err();
         assert_eq!(*recorder.calls.lock(), ["send", "apply", "adopt", "report"]);
+    }
+
+    #[test]
+    fn asks_for_an_adoption_again_only_after_a_pause() {
+        let recorder = Recorder { position: Some(1).into(), has_lost: true, ..Recorder::default() };
+        let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+        let now = Instant::now();
+        for (last, is_asked) in [(now + REPORT_EVERY, false), (now - RETRY_AFTER, true)] {
+            enforcement.last_adoption = Some(last);
+            assert_eq!(enforcement.round().is_err(), is_asked);
+        }
+    }
+
+    #[test]
+    fn repeats_an_unchanged_report_when_it_is_due() {
+        let recorder = Recorder { position: Some(1).into(), ..Recorder::default() };
+        let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+        enforcement.round().unwrap();
+        enforcement.last_report.as_mut().unwrap().1 = Instant::now();
+        enforcement.round().unwrap();
+        assert_eq!(*recorder.calls.lock(), ["send", "apply", "report", "apply", "report"]);
+    }
+
+    #[test]
+    fn fetches_the_users_again_if_the_node_asks_for_another_disconnection() {
+        let disconnect_since = Some(RevocationPosition(1));
+        let recorder =
+            Recorder { position: Some(3).into(), disconnect_since, ..Recorder::default() };
+        let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+        enforcement.round().unwrap();
+        assert_eq!(*recorder.disconnected_until.lock(), RevocationPosition(1));
+        enforcement.round().unwrap();
+        assert_eq!(*recorder.calls.lock(), ["send", "apply", "report", "send", "apply"]);
     }
 }

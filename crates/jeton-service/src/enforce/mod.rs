@@ -45,6 +45,8 @@ mod prober;
 mod progress;
 mod rules_writer;
 mod shared_file;
+#[cfg(test)]
+mod tests;
 mod tunnels;
 mod watch;
 

@@ -32,8 +32,7 @@ impl ServerProgress {
     /// revoked device connected.
     fn read(path: &Path) -> Option<Self> {
         let file = input::open_regular(path).ok()?;
-        let owner = file.metadata().ok()?.uid();
-        if owner != 0 && owner != geteuid().as_raw() {
+        if !is_trusted(file.metadata().ok()?.uid(), geteuid().as_raw()) {
             return None;
         }
         let bytes = input::opened(&file, input::SETTINGS_MAX).ok()?;
@@ -46,6 +45,10 @@ impl ServerProgress {
         let lines = rest.strip_prefix("lines ")?.strip_suffix('\n')?;
         Some(Self { disconnected_until: RevocationPosition(position), lines: lines.to_owned() })
     }
+}
+
+const fn is_trusted(owner: u32, reader: u32) -> bool {
+    owner == 0 || owner == reader
 }
 
 /// The file with the progress at one server.
@@ -107,5 +110,25 @@ mod tests {
         assert_eq!(progress.lines, "8f434346648f6b96");
         assert_eq!(fs::read_to_string(&path).unwrap(), stored);
         assert!(!former.exists());
+    }
+
+    #[test]
+    fn trusts_only_a_complete_file_of_root_or_of_this_user() {
+        for (owner, reader, expected) in [(0, 7, true), (7, 7, true), (7, 0, false), (8, 7, false)]
+        {
+            assert_eq!(is_trusted(owner, reader), expected, "{owner} {reader}");
+        }
+        for text in ["jeton enforce 1\ncut 7\nlines a", "jeton enforce 2\ncut 7\nlines a\n"] {
+            assert_eq!(ServerProgress::parse(text), None);
+        }
+    }
+
+    #[test]
+    fn prefers_its_own_file_to_the_former_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let [path, former] = ["progress", "former"].map(|name| dir.path().join(name));
+        fs::write(&path, "jeton enforce 1\ncut 7\nlines a\n").unwrap();
+        fs::write(&former, "jeton enforce 1\ncut 9\nlines a\n").unwrap();
+        assert_eq!(ProgressFile::open(path, Some(&former)).saved.disconnected_until.0, 7);
     }
 }

@@ -207,7 +207,7 @@ fn renew(path: &Path) -> io::Result<bool> {
 #[cfg(test)]
 mod tests {
     use std::fs::File;
-    use std::os::unix::fs::symlink;
+    use std::os::unix::fs::{PermissionsExt as _, symlink};
     use std::time::UNIX_EPOCH;
 
     use super::*;
@@ -266,5 +266,74 @@ mod tests {
         assert!(update(&path("shadow"), "").unwrap_err().reason().contains("other content"));
         let texts = ["shadow", "gate.rules"].map(|name| fs::read_to_string(path(name)).unwrap());
         assert_eq!(texts, ["secret".to_owned(), rules("")]);
+    }
+
+    #[test]
+    fn drops_only_the_rules_that_the_ledger_can_withdraw() {
+        let doctor = format!("user 90 {}\n", jeton_core::token::UserName::doctor().as_str());
+        for (held, offered, expected) in [
+            ("user 100 alice\n", "user 80 alice\n", "user 100 alice\n"),
+            ("user 101 alice\n", "user 80 alice\n", "user 80 alice\n"),
+            ("user 101 alice\n", "", "user 101 alice\n"),
+            ("batch 09090909\n", "", "batch 09090909\n"),
+            (&doctor, "", ""),
+        ] {
+            let [held, offered] =
+                [held, offered].map(|lines| rules(lines).parse::<DownloadRules>().unwrap());
+            assert_eq!(
+                choose_rules([held], Some(&offered), NOW).unwrap().to_string(),
+                rules(expected)
+            );
+        }
+        assert_eq!(choose_rules([], None, NOW), None);
+    }
+
+    #[test]
+    fn replaces_its_own_damaged_file_but_no_newer_format() {
+        for (content, is_replaced) in [
+            ("jeton download rules 1\nuser", true),
+            ("\0\0\n", true),
+            ("jeton download rules 2\nend\n", false),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let path = dir.path().join("gate.rules");
+            fs::write(&path, content).unwrap();
+            assert_eq!(update(&path, "").is_ok(), is_replaced, "{content:?}");
+            assert_eq!(fs::read_to_string(&path).unwrap() == content, !is_replaced, "{content:?}");
+        }
+    }
+
+    #[test]
+    fn makes_the_file_readable_for_the_gate_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("gate.rules");
+        let mut writer = update(&path, "").unwrap();
+        fs::write(&path, "").unwrap();
+        writer.update(Some(&rules("")), NOW).unwrap();
+        assert_eq!(fs::read_to_string(&path).unwrap(), rules(""));
+
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
+        update(&path, "").unwrap();
+        assert_eq!(path.metadata().unwrap().mode() & 0o777, 0o644);
+    }
+
+    #[test]
+    fn a_file_that_it_cannot_write_must_be_complete_and_at_most_15_seconds_old() {
+        for (offered, age, is_current) in
+            [("", 15, true), ("", 16, false), ("batch 09090909\n", 0, false)]
+        {
+            let dir = tempfile::tempdir().unwrap();
+            let path = dir.path().join("gate.rules");
+            fs::write(&path, rules("")).unwrap();
+            File::open(&path)
+                .unwrap()
+                .set_modified(UNIX_EPOCH + Duration::from_secs(NOW.get() - age))
+                .unwrap();
+            // Even root cannot write the copy while all its temporary names are taken.
+            let _others: Vec<_> =
+                std::iter::from_fn(|| durable::write_beside(&kept_path(&path), MODE, b"").ok())
+                    .collect();
+            assert_eq!(update(&path, offered).is_ok(), is_current, "{offered} {age}");
+        }
     }
 }

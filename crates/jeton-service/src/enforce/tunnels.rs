@@ -354,4 +354,133 @@ mod tests {
         );
         assert!(tunnels.unnamed.is_empty());
     }
+
+    fn revoking_alice(has_unknown_users: bool) -> DesiredState {
+        DesiredState {
+            position: RevocationPosition(7),
+            crl: Some(String::new()),
+            users: [UserName::new("alice").unwrap()].into(),
+            has_unknown_users,
+            ..DesiredState::default()
+        }
+    }
+
+    /// Returns the remark, after a server has listed `names` and has closed each connection that it was
+    /// asked to close.
+    fn disconnect(
+        tunnels: &mut Tunnels,
+        server: &VpnServer,
+        desired: &DesiredState,
+        names: &[&str],
+    ) -> Option<String> {
+        let done = "SUCCESS: done\n".repeat(names.len());
+        let (open, _peer) = scripted(&format!(">INFO:\n{}{done}", status(names)));
+        tunnels.disconnect(server, &mut open.unwrap(), desired, &[0x4f3c_2a10].into()).unwrap()
+    }
+
+    fn server(lines: &str) -> VpnServer {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("tls-server\n{lines}\n")).unwrap();
+        VpnServer::read(file.path()).unwrap()
+    }
+
+    #[test]
+    fn matches_a_device_only_by_both_its_user_and_its_suffix() {
+        use TunnelNames::{CommonName, Login};
+        for (naming, listed, has_unknown, expected) in [
+            (CommonName, "Alice", false, false),
+            (Login, "Alice", false, true),
+            (Login, "bob", false, false),
+            (CommonName, "bob.4f3c2a10", false, false),
+            (CommonName, "bob.4f3c2a10", true, true),
+            (CommonName, "bob.5f3c2a10", true, false),
+            (CommonName, "bob", true, false),
+            (CommonName, "alice.04f3c2a10", false, false),
+        ] {
+            let names = RevokedNames { users: ["alice".to_owned()].into(), has_unknown };
+            assert_eq!(names.matches(naming, listed, &[0x4f3c_2a10].into()), expected, "{listed}");
+        }
+    }
+
+    #[test]
+    fn reports_a_partial_result_only_if_a_tunnel_may_be_that_of_an_unknown_user() {
+        for (has_unknown, has_crl, listed, is_partial) in [
+            (true, true, "bob", true),
+            (true, true, "bob.5f3c2a10", false),
+            (true, false, "bob.5f3c2a10", true),
+            (false, true, "bob", false),
+        ] {
+            let mut desired = revoking_alice(has_unknown);
+            desired.crl.take_if(|_| !has_crl);
+            let mut tunnels = Tunnels::default();
+            disconnect(&mut tunnels, &VpnServer::default(), &desired, &[listed, "alice"]);
+            let expected = Disconnection { position: desired.position, tunnels: 1, is_partial };
+            assert_eq!(tunnels.disconnections, [expected], "{listed}");
+        }
+    }
+
+    #[test]
+    fn neither_counts_nor_doubts_a_closed_connection_that_is_still_listed() {
+        let server = server("username-as-common-name");
+        let mut desired = revoking_alice(false);
+        let mut tunnels = Tunnels::default();
+        for _ in 0..2 {
+            assert_eq!(disconnect(&mut tunnels, &server, &desired, &["alice"]), None);
+        }
+        assert_eq!(tunnels.disconnections[0].tunnels, 1);
+
+        desired.users.clear();
+        assert_eq!(disconnect(&mut tunnels, &server, &desired, &["alice"]), None);
+        disconnect(&mut tunnels, &server, &desired, &[]);
+        assert!(disconnect(&mut tunnels, &server, &desired, &["alice"]).is_some());
+    }
+
+    #[test]
+    fn reports_the_last_twelve_positions() {
+        let mut tunnels = Tunnels::default();
+        for position in (1..=13).map(RevocationPosition) {
+            tunnels.record(Disconnection { position, tunnels: 1, is_partial: false });
+        }
+        let positions = tunnels.disconnections.iter().map(|entry| entry.position.0);
+        assert!(positions.eq(2..=13));
+    }
+
+    #[test]
+    fn a_socket_that_may_work_later_is_a_fault() {
+        for (error, is_fault) in [
+            (ManagementError::Missing, false),
+            (ManagementError::InContainer, false),
+            (ManagementError::Reserved, false),
+            (ManagementError::NotRunning, false),
+            (ManagementError::Unusable(""), false),
+            (ManagementError::Unattributed(""), false),
+            (ManagementError::Busy, true),
+            (ManagementError::Denied, true),
+            (ManagementError::Password, true),
+            (ManagementError::Answer(""), true),
+        ] {
+            let explained = explain(&error, &VpnServer::default(), RevokedBy::Certificate, true);
+            assert_eq!(explained.is_err(), is_fault, "{error:?}");
+        }
+
+        let mut server = server("management /run/socket unix");
+        server.management.as_mut().unwrap().value.is_from_settings = true;
+        explain(&ManagementError::NotRunning, &server, RevokedBy::Certificate, true).unwrap_err();
+    }
+
+    #[test]
+    fn a_tunnel_lasts_until_the_server_checks_the_certificate_again() {
+        for (revoked_by, reneg_seconds, expected) in [
+            (RevokedBy::TlsKey, 60, "until its client connects again"),
+            (RevokedBy::Certificate, 0, "until its client connects again"),
+            (RevokedBy::Certificate, 1, "2 minutes"),
+            (RevokedBy::Certificate, 7_139, "120 minutes"),
+            (RevokedBy::Certificate, 7_140, "2 hours"),
+            (RevokedBy::Certificate, 7_141, "3 hours"),
+        ] {
+            let server =
+                VpnServer { reneg_seconds, transition_seconds: 60, ..VpnServer::default() };
+            assert_eq!(tunnel_lifetime(&server, revoked_by), expected);
+        }
+    }
 }

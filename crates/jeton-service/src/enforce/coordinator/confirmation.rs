@@ -288,4 +288,19 @@ mod tests {
             assert_eq!((info.state, info.is_settled, info.tunnels_cut), (state, is_settled, 4));
         }
     }
+
+    #[test]
+    fn a_file_is_done_once_it_has_the_position_without_a_fault() {
+        let fault = ServerFault::new(ServerFaultKind::Passing, "cause", "remedy");
+        for (position, fault, expected) in [
+            (8, None, None),
+            (7, None, Some(ServerState::Pending)),
+            (8, Some(fault), Some(ServerState::Failed)),
+        ] {
+            let facts = ServerFacts { fault, ..ServerFacts::default() };
+            let file = GateFile { position: RevocationPosition(position), facts };
+            let info = judge_file(String::new(), &file, RevocationPosition(8));
+            assert_eq!(info.map(|info| info.state), expected);
+        }
+    }
 }

@@ -289,4 +289,32 @@ mod tests {
         assert_eq!(schedule.due(&limited, now), Some(DueProbe::NoRoom));
         assert_eq!(schedule.due(&limited, now + SLOT_HELD), AFTER_REVOCATION);
     }
+
+    #[test]
+    fn repeats_a_probe_whose_result_is_lost() {
+        let now = Instant::now();
+        let subject = subject(7, Some("a"));
+        let mut schedule = ProbeSchedule::default();
+        schedule.start(1, subject.clone(), now);
+        assert_eq!(schedule.due(&subject, now + LOST_AFTER - Duration::from_millis(1)), None);
+        assert_eq!(schedule.due(&subject, now + LOST_AFTER), AFTER_REVOCATION);
+    }
+
+    #[test]
+    fn says_nothing_of_the_very_next_revocation() {
+        let mut schedule = ProbeSchedule::default();
+        assert_eq!(schedule.pending_from(&subject(0, Some("a"))), Some(RevocationPosition(0)));
+        schedule.record(subject(7, Some("a")), ProbeOutcome::Refused, Instant::now());
+        assert_eq!(schedule.pending_from(&subject(8, Some("a"))), Some(RevocationPosition(8)));
+    }
+
+    #[test]
+    fn begins_with_the_shortest_pause_for_each_new_subject() {
+        let now = Instant::now();
+        let mut schedule = ProbeSchedule::default();
+        for position in [7, 7, 8] {
+            schedule.record(subject(position, Some("a")), inconclusive(), now);
+        }
+        assert_eq!(schedule.due(&subject(8, Some("a")), now + RETRY_FIRST), AFTER_REVOCATION);
+    }
 }

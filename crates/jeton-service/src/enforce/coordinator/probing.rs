@@ -204,3 +204,24 @@ fn can_be_probed(server: &ProbedServer) -> bool {
     server.reported_at.is_some_and(|at| at.elapsed().as_secs() <= SILENT_AFTER_S)
         && server.facts.are_files_written()
 }
+
+#[cfg(test)]
+mod tests {
+    use jeton_openvpn::server::ServerFaultKind;
+
+    use super::*;
+
+    #[test]
+    fn probes_only_a_server_that_reports_and_has_its_files() {
+        let fault = ServerFault::new(ServerFaultKind::Finding, "cause", "remedy");
+        let now = Instant::now();
+        let long_ago = now.checked_sub(Duration::from_secs(SILENT_AFTER_S + 1));
+        for (reported_at, fault, expected) in
+            [(Some(now), None, true), (long_ago, None, false), (Some(now), Some(fault), false)]
+        {
+            let facts = ServerFacts { fault, ..ServerFacts::default() };
+            let server = ProbedServer { reported_at, facts, ..ProbedServer::default() };
+            assert_eq!(can_be_probed(&server), expected, "{server:?}");
+        }
+    }
+}

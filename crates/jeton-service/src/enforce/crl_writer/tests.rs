@@ -337,3 +337,72 @@ fn a_file_of_the_same_length_gets_another_second() {
     file.replace(&reading, b"two", &mut || {}).unwrap();
     assert_ne!(fs::metadata(site.file()).unwrap().mtime(), reading.metadata.unwrap().mtime());
 }
+
+#[test]
+fn reads_unchanged_files_again_for_another_crl_or_after_a_minute() {
+    let mut writer = Site::new().writer();
+    assert!(!writer.is_settled(None, NOW));
+    writer.settled = Some(SettledUpdate { offered: Some("a".to_owned()), at: NOW });
+    for (offered, now, is_settled) in [
+        (Some("a"), NOW, true),
+        (None, NOW.plus(59), true),
+        (Some("b"), NOW, false),
+        (None, NOW.plus(60), false),
+        (None, NOW.minus(1), false),
+    ] {
+        assert_eq!(writer.is_settled(offered, now), is_settled, "{offered:?} {now}");
+    }
+}
+
+#[test]
+fn writes_nothing_without_the_certificate_of_its_ca() {
+    let site = Site::new();
+    let fault = CrlWriter::new(site.file()).update(Some(&site.crl(9, &[1])), NOW).unwrap_err();
+    assert!(fault.kind == ServerFaultKind::Finding && !site.file().exists());
+}
+
+#[test]
+fn gives_up_if_another_program_keeps_changing_the_file() {
+    let site = Site::new();
+    let mut text = OTHER.to_owned();
+    let mut change = || {
+        text.push('\n');
+        site.write(&text);
+    };
+    let own = site.crl(9, &[1]);
+    let result =
+        site.writer().update_with_pause(&site.path("ca.crt"), Some(&own), NOW, &mut change);
+    assert!(result.unwrap_err().reason().contains("keeps changing"));
+    assert_eq!(site.text(), format!("{OTHER}{}", "\n".repeat(ATTEMPTS)));
+}
+
+#[test]
+fn a_file_that_it_cannot_write_is_enough_only_if_it_has_each_revocation() {
+    let site = Site::new();
+    site.offer(&site.crl(9, &[1])).unwrap();
+    // Even root cannot write the file while all its temporary names are taken.
+    let _others: Vec<_> =
+        std::iter::from_fn(|| durable::write_beside(&site.file(), 0o644, b"").ok()).collect();
+
+    let mut writer = site.writer();
+    let newer = site.crl(8, &[1]);
+    writer.update(Some(&newer), NOW).unwrap();
+    writer.unwritten_since = Some(Instant::now() - UNWRITTEN_MAX - SETTLED_AFTER);
+    writer.update(Some(&newer), NOW).unwrap_err();
+    site.offer(&site.crl(7, &[1, 2])).unwrap_err();
+}
+
+#[test]
+fn keeps_a_damaged_file_only_for_its_owner() {
+    let site = Site::new();
+    let own = site.crl(9, &[1]);
+    site.write(OTHER);
+    site.offer(&own).unwrap();
+    site.write(&OTHER[..100]);
+    File::open(site.file()).unwrap().set_modified(UNIX_EPOCH).unwrap();
+
+    let mut writer = site.writer();
+    writer.update(Some(&own), NOW).unwrap();
+    assert_eq!(damaged_path(&site.file()).metadata().unwrap().mode() & 0o777, 0o600);
+    assert!(writer.alarm(NOW.plus(3_599)).is_some() && writer.alarm(NOW.plus(3_600)).is_none());
+}

@@ -21,6 +21,8 @@ mod crl;
 mod records;
 mod revoker;
 mod service;
+#[cfg(test)]
+mod tests;
 mod tunnels;
 
 pub(crate) use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};

@@ -2,6 +2,7 @@
 
 mod devices;
 mod office;
+mod renewals;
 mod sightings;
 
 pub(crate) use office::{Office, day, user};

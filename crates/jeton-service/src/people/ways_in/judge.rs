@@ -250,3 +250,6 @@ fn fingerprint_ways(server: &ServerAdmission, holdings: &Holdings) -> Vec<WayIn>
 fn names(servers: &[&ServerAdmission]) -> String {
     servers.iter().map(|server| server.name.as_str()).collect::<Vec<_>>().join(" and ")
 }
+
+#[cfg(test)]
+mod tests;

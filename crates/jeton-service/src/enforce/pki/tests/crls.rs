@@ -1,0 +1,145 @@
+//! The CRL of the PKI, and the places that get it.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::symlink;
+
+use jeton_core::x509::Crl;
+use jeton_openvpn::pki::read_certificates;
+
+use super::{Machine, assert_refused, assert_revoked};
+use crate::enforce::pki::crl::CrlPlaces;
+use crate::enforce::tests::site::{NOW, Site, read, revoked_in, write};
+
+#[test]
+fn gives_the_crl_to_each_server_that_may_trust_the_pki() {
+    let mut machine = Machine::new();
+    let other = machine.site.pki("other");
+    machine.servers.push(machine.site.server("guests", &other, "crl-verify guests.pem"));
+    machine.add_server("unknown", "ca missing.crt\ncrl-verify unknown.pem");
+    machine.add_server("linked", "crl-verify link.pem");
+    symlink("linked.pem", machine.site.path("link.pem")).unwrap();
+
+    assert_revoked(&machine.revoke_mira(), &[1]);
+    let refused = |name| revoked_in(&machine.site.path(name));
+    assert_eq!(
+        ["guests.pem", "unknown.pem", "linked.pem"].map(refused),
+        [vec![], vec![1], vec![1]]
+    );
+    assert!(machine.site.path("link.pem").is_symlink());
+}
+
+#[test]
+fn finishes_a_revocation_that_any_place_lacks() {
+    for place in ["crl.pem", "pki/crl.pem", "serials/1"] {
+        let mut machine = Machine::new();
+        fs::create_dir(machine.site.path("serials")).unwrap();
+        machine.add_server("tcp", "crl-verify serials dir");
+        assert_revoked(&machine.revoke_mira(), &[1]);
+        let index = machine.pki.index();
+
+        fs::remove_file(machine.site.path(place)).unwrap();
+        assert_revoked(&machine.revoke_mira(), &[1]);
+        assert!(machine.site.path(place).exists(), "{place}");
+        assert_eq!(machine.pki.index(), index);
+        assert!(!machine.pki.path("jeton-revocations/index.txt.2").exists());
+    }
+}
+
+#[test]
+fn moves_the_files_that_an_interrupted_revocation_has_left() {
+    let machine = Machine::new();
+    machine.pki.mark_revoked(1);
+    assert_revoked(&machine.revoke_mira(), &[1]);
+    assert!(!machine.pki.path("issued/mira.crt").exists());
+}
+
+#[test]
+fn keeps_the_entries_of_the_index_and_of_the_latest_crl() {
+    let machine = Machine::new();
+    machine.pki.mark_revoked(2);
+    let crls = [machine.pki.crl(30, &[6]), machine.pki.crl(10, &[2, 7]), machine.pki.crl(20, &[8])];
+    write(&machine.site.path("crl.pem"), &crls.concat());
+    write(&machine.pki.path("crl.pem"), &machine.pki.crl(50, &[9]));
+
+    assert_revoked(&machine.revoke_mira(), &[1]);
+    let text = fs::read(machine.site.path("crl.pem")).unwrap();
+    let lengths: Vec<_> = Crl::parse_pem(&text).map(|crl| crl.unwrap().serials().len()).collect();
+    assert_eq!((machine.refused(), lengths), (vec![1, 2, 7, 9], vec![4]));
+}
+
+#[test]
+fn keeps_the_crl_of_another_ca_and_takes_no_entry_from_it() {
+    let machine = Machine::new();
+    // The other CA has the same name.
+    let elsewhere = Site::new();
+    let other = elsewhere.pki("pki").crl(10, &[1, 5]);
+    let file = machine.site.path("crl.pem");
+    write(&file, &format!("# first\n{other}{}# last\n", machine.pki.crl(100, &[])));
+
+    assert_revoked(&machine.revoke_mira(), &[1]);
+    let own = read(&machine.pki.path("crl.pem"));
+    assert_eq!(read(&file), format!("{own}# first\n{other}# last\n"));
+    assert_eq!(revoked_in(&machine.pki.path("crl.pem")), [1]);
+}
+
+#[test]
+fn does_not_replace_a_crl_that_jeton_signs_with_the_same_key() {
+    let machine = Machine::new();
+    let own = machine.pki.authority().crl(&BTreeMap::new(), NOW).unwrap();
+    write(&machine.site.path("crl.pem"), &own);
+    assert_refused(&machine.revoke_mira(), "jeton signs its own CRL");
+    machine.assert_unchanged();
+}
+
+#[test]
+fn writes_each_other_place_after_a_failure() {
+    let mut machine = Machine::new();
+    machine.add_server("tcp", "crl-verify a-missing-directory/crl.pem");
+    assert_refused(&machine.revoke_mira(), "a-missing-directory");
+    assert_eq!(machine.refused(), [1]);
+}
+
+#[test]
+fn leaves_a_crl_file_alone_that_is_incomplete() {
+    let machine = Machine::new();
+    let fragment = &machine.pki.crl(100, &[])[..100];
+    write(&machine.site.path("crl.pem"), fragment);
+    assert_refused(&machine.revoke_mira(), "is incomplete");
+    assert_eq!(read(&machine.site.path("crl.pem")), fragment);
+}
+
+#[test]
+fn starts_again_if_the_service_writes_the_file_first() {
+    let machine = Machine::new();
+    let file = machine.site.path("crl.pem");
+    let of_service = machine.site.pki("jeton").crl(10, &[5]);
+    let mut writes = Some(format!("{}{of_service}", read(&file)));
+    let mut write_once = || writes.take().into_iter().for_each(|text| write(&file, &text));
+
+    let ca = &read_certificates(&machine.pki.path("ca.crt"))[0];
+    let places = CrlPlaces::read(&machine.pki.dir, ca, &[]).unwrap();
+    let new = machine.pki.crl(0, &[1]);
+    places.install_in_file(&file, &new, &mut write_once).unwrap();
+    assert_eq!(read(&file), format!("{new}{of_service}"));
+}
+
+#[test]
+fn numbers_the_crl_and_updates_its_binary_copy_only_if_the_pki_does() {
+    for (number, next) in
+        [(None, None), (Some("09\n"), Some("0A\n")), (Some("FF\n"), Some("0100\n"))]
+    {
+        let machine = Machine::new();
+        let pki = &machine.pki;
+        if let Some(number) = number {
+            write(&pki.path("crlnumber"), number);
+            write(&pki.path("crl.der"), "old");
+        }
+
+        assert_revoked(&machine.revoke_mira(), &[1]);
+        let crl = Crl::parse_pem(read(&pki.path("crl.pem")).as_bytes()).next().unwrap().unwrap();
+        assert_eq!(crl.number().is_some(), number.is_some());
+        assert_eq!(fs::read_to_string(pki.path("crlnumber")).ok().as_deref(), next);
+        assert_eq!(fs::read(pki.path("crl.der")).ok().as_deref(), number.map(|_| crl.der()));
+    }
+}

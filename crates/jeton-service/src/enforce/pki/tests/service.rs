@@ -1,0 +1,105 @@
+//! The thread that follows the node's requests, and the tunnels of revoked certificates.
+
+use std::cell::RefCell;
+use std::fs;
+
+use jeton_core::token::UserName;
+use jeton_ledger::{PkiDevice, RevocationPosition};
+use jeton_openvpn::management::ManagementError;
+use jeton_openvpn::server::ManagementSettings;
+use tokio_util::sync::CancellationToken;
+
+use super::{Machine, numbers};
+use crate::base::api::ways_in::{PkiQuery, PkiRequests};
+use crate::enforce::pki::{PkiOutcome, PkiService, disconnect_users};
+use crate::enforce::tests::management::FakeManagement;
+use crate::enforce::tests::site::{NOW, serial};
+
+fn with_socket(machine: &Machine, lines: &str) -> FakeManagement {
+    let socket = machine.site.path("socket");
+    let lines = format!("crl-verify crl.pem\nmanagement {} unix\n{lines}", socket.display());
+    machine.site.server("server", &machine.pki, &lines);
+    FakeManagement::listen(&socket)
+}
+
+fn disconnect(machine: &Machine, names: &[&str]) -> Vec<(String, ManagementError)> {
+    let users = names.iter().map(|name| UserName::new(*name).unwrap()).collect();
+    disconnect_users(&machine.servers, &ManagementSettings::default(), &users)
+}
+
+#[test]
+fn disconnects_only_the_clients_with_the_name_of_a_revoked_certificate() {
+    let machine = Machine::new();
+    let management = with_socket(&machine, "");
+    management.list(&["mira Mira mira.4f3c2a10 olga paul mira"]);
+    assert!(disconnect(&machine, &["mira", "paul"]).is_empty());
+    assert_eq!(management.take_killed(), "mira paul mira");
+}
+
+#[test]
+fn looks_again_at_a_client_in_its_handshake() {
+    let machine = Machine::new();
+    let management = with_socket(&machine, "");
+    management.list(&["UNDEF olga", "mira olga"]);
+    assert!(disconnect(&machine, &["mira"]).is_empty());
+    assert_eq!(management.take_killed(), "mira");
+}
+
+#[test]
+fn reports_a_tunnel_whose_login_may_be_that_of_the_user() {
+    let machine = Machine::new();
+    let management = with_socket(&machine, "username-as-common-name");
+    management.list(&["Mira", "Mira olga"]);
+    assert!(disconnect(&machine, &["mira"]).is_empty());
+    let failures = disconnect(&machine, &["mira"]);
+    assert!(matches!(failures[..], [(_, ManagementError::Unattributed(_))]), "{failures:?}");
+    assert_eq!(management.take_killed(), "Mira Mira");
+}
+
+#[test]
+fn reports_a_server_without_a_socket_only_if_there_are_users() {
+    let machine = Machine::new();
+    assert!(disconnect(&machine, &[]).is_empty());
+    let failures = disconnect(&machine, &["mira"]);
+    assert!(matches!(failures[..], [(_, ManagementError::Missing)]), "{failures:?}");
+}
+
+#[test]
+fn carries_out_requests_and_tells_the_node_of_each_obstacle() {
+    let machine = Machine::new();
+    let management = with_socket(&machine, "");
+    management.list(&["mira olga"]);
+    fs::remove_file(machine.pki.path("issued/olga.crt")).unwrap();
+    let device = |(number, name): (u8, &str)| PkiDevice {
+        serial: serial(number),
+        user: UserName::new(name).unwrap(),
+        not_after: NOW,
+    };
+
+    let stop = CancellationToken::new();
+    let queries = RefCell::new(Vec::new());
+    let outcomes = RefCell::new(Vec::new());
+    let service = PkiService {
+        server_files: &machine.servers,
+        management: &ManagementSettings::default(),
+        find_pkis: &|| machine.pkis.clone(),
+        ask_node: &|query: &PkiQuery| {
+            let mut queries = queries.borrow_mut();
+            queries.push((query.has, query.obstacles.as_ref().map(Vec::len)));
+            if queries.len() == 2 {
+                stop.cancel();
+            }
+            let certificates = [(1, "mira"), (2, "olga")].map(device).into();
+            Ok(Some(PkiRequests { position: RevocationPosition(7), certificates }))
+        },
+        observe: &|outcome: &PkiOutcome| {
+            outcomes.borrow_mut().push((numbers(outcome), outcome.obstacles.len()));
+        },
+    };
+    service.run(&stop);
+
+    assert_eq!(queries.take(), [(None, Some(0)), (Some(RevocationPosition(7)), Some(1))]);
+    assert_eq!(outcomes.take(), [(vec![1], 1), (vec![], 0)]);
+    assert_eq!(management.take_killed(), "mira");
+    assert!(machine.pki.path("jeton-revocations/journal").exists(), "the daily limit applies");
+}

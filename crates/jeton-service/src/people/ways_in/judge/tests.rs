@@ -1,0 +1,348 @@
+//! Each decision of the judgment, with the nearest case on its other side.
+
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::PkiSerial;
+use jeton_openvpn::findings::{FormerCa, ServerAdmission};
+
+use crate::base::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
+use crate::people::ways_in::{
+    AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
+};
+
+/// When mira's device was created.
+const CREATED_AT: u64 = 1_000;
+
+const NONE: [WayInKind; 0] = [];
+
+fn serial(number: u8) -> PkiSerial {
+    PkiSerial::from_bytes(&[number]).unwrap()
+}
+
+/// A server that trusts `pki` and refuses the certificates `revoked`.
+fn server(name: &str, pki: &str, revoked: &[u8]) -> ServerAdmission {
+    ServerAdmission {
+        name: name.to_owned(),
+        has_ca: true,
+        pki: Some(pki.into()),
+        revoked: revoked.iter().copied().map(serial).collect(),
+        ..ServerAdmission::default()
+    }
+}
+
+fn facts(servers: impl Into<Vec<ServerAdmission>>) -> AccessFacts {
+    AccessFacts { servers: servers.into(), knows_pki: true, ..AccessFacts::default() }
+}
+
+fn mira() -> Holdings {
+    Holdings {
+        user: UserName::new("mira").unwrap(),
+        devices: Vec::new(),
+        certificates: Vec::new(),
+        profile: None,
+        is_password_closed: false,
+    }
+}
+
+fn with_certificate(pki: Option<&str>, is_revoked: bool) -> Holdings {
+    let held = HeldCertificate {
+        serial: serial(1),
+        pki: pki.map(Into::into),
+        is_revoked,
+        is_requested: true,
+    };
+    Holdings { certificates: vec![held], ..mira() }
+}
+
+fn with_device() -> Holdings {
+    let created_at = UnixSeconds::new(CREATED_AT);
+    Holdings {
+        devices: vec![HeldDevice { name: "mira.1".to_owned(), serial: serial(9), created_at }],
+        ..mira()
+    }
+}
+
+fn profile(number: u8) -> Option<HeldProfile> {
+    Some(HeldProfile::Certificate { serial: serial(number), fingerprint: "AA".to_owned() })
+}
+
+fn former_ca(used_until: u64, is_revoked: bool, revoked: &[u8]) -> FormerCa {
+    FormerCa {
+        name: "old".to_owned(),
+        used_until: UnixSeconds::new(used_until),
+        revoked: revoked.iter().copied().map(serial).collect(),
+        is_revoked,
+    }
+}
+
+fn kinds(access: &UserAccess) -> Vec<WayInKind> {
+    access.open_ways.iter().map(|way| way.kind).collect()
+}
+
+fn has_doubt(access: &UserAccess, words: &str) -> bool {
+    access.doubts.iter().any(|doubt| doubt.contains(words))
+}
+
+#[test]
+fn a_certificate_is_open_at_each_server_that_may_trust_its_pki() {
+    let foreign = ServerAdmission { foreign_cas: vec!["CA".to_owned()], ..server("b", "/b", &[]) };
+    let without_ca = ServerAdmission { has_ca: false, ..server("b", "/a", &[]) };
+    for (servers, open_at) in [
+        (vec![server("a", "/a", &[1])], None),
+        (vec![server("a", "/a", &[2])], Some("a")),
+        (vec![server("a", "/a", &[]), server("b", "/a", &[])], Some("a and b")),
+        (vec![server("a", "/a", &[1]), server("b", "/a", &[])], Some("b")),
+        (vec![server("a", "/a", &[1]), server("b", "/b", &[])], None),
+        (vec![server("a", "/a", &[]), server("b", "/b", &[1])], Some("a")),
+        (vec![server("a", "/a", &[1]), foreign], Some("b")),
+        (vec![server("a", "/a", &[1]), without_ca], None),
+        // No server is known to trust the PKI, so any may.
+        (vec![server("b", "/b", &[])], Some("b")),
+    ] {
+        let access = facts(servers.clone()).judge(&with_certificate(Some("/a"), true));
+        let found = access.open_ways.first().map(|way| way.cause.split_once("reached ").unwrap().1);
+        assert_eq!(found, open_at, "{servers:?}");
+    }
+}
+
+#[test]
+fn the_servers_decide_about_a_certificate_and_else_the_index() {
+    for (servers, is_revoked, is_open) in [
+        (vec![], false, true),
+        (vec![], true, false),
+        (vec![server("a", "/a", &[])], false, true),
+        (vec![server("a", "/a", &[1])], false, false),
+    ] {
+        let access = facts(servers).judge(&with_certificate(Some("/a"), is_revoked));
+        let found = access
+            .open_ways
+            .iter()
+            .map(|way| (way.kind, way.serial, way.cause.contains("still has")));
+        let expected = is_open.then_some((WayInKind::PkiCertificate, Some(serial(1)), true));
+        assert_eq!(found.collect::<Vec<_>>(), expected.as_slice(), "{access:?}");
+    }
+}
+
+#[test]
+fn a_certificate_that_no_index_lists_is_open_unless_it_is_refused() {
+    let in_profile = Holdings { profile: profile(1), ..mira() };
+    let without_pki = ServerAdmission { pki: None, ..server("a", "/a", &[1]) };
+    for holdings in [in_profile, with_certificate(None, false)] {
+        for (servers, can_revoke_downloads, is_open) in [
+            (vec![], false, true),
+            (vec![], true, false),
+            (vec![server("a", "/a", &[])], true, true),
+            (vec![server("a", "/a", &[1])], false, false),
+            (vec![without_pki.clone(), server("b", "/b", &[])], true, true),
+        ] {
+            let facts = AccessFacts { can_revoke_downloads, ..facts(servers) };
+            let expected = is_open.then_some(WayInKind::Profile);
+            assert_eq!(kinds(&facts.judge(&holdings)), expected.as_slice(), "{facts:?}");
+        }
+    }
+}
+
+#[test]
+fn the_certificate_of_a_profile_is_one_way_in_if_the_index_lists_it() {
+    let facts = facts([server("a", "/a", &[])]);
+    let judge =
+        |number| {
+            kinds(&facts.judge(&Holdings {
+                profile: profile(number),
+                ..with_certificate(Some("/a"), false)
+            }))
+        };
+    assert_eq!(judge(1), [WayInKind::PkiCertificate]);
+    assert_eq!(judge(2), [WayInKind::PkiCertificate, WayInKind::Profile]);
+}
+
+#[test]
+fn judges_only_the_wanted_certificates() {
+    let former_cas = vec![former_ca(CREATED_AT, false, &[])];
+    let facts = facts([ServerAdmission { former_cas, ..server("a", "/a", &[]) }]);
+    let holdings =
+        Holdings { devices: with_device().devices, ..with_certificate(Some("/a"), false) };
+    for (number, expected) in
+        [(1, Some(WayInKind::PkiCertificate)), (9, Some(WayInKind::FormerCa)), (2, None)]
+    {
+        let ways = facts.certificate_ways(&holdings, |held| held == serial(number));
+        assert_eq!(ways.iter().map(|way| way.kind).collect::<Vec<_>>(), expected.as_slice());
+    }
+}
+
+#[test]
+fn a_former_ca_vouches_for_the_devices_of_its_time_that_it_has_not_revoked() {
+    for (ca, has_ca, is_open, doubt) in [
+        (former_ca(CREATED_AT, false, &[]), true, true, Some("still trusts")),
+        (former_ca(CREATED_AT - 1, false, &[]), true, false, Some("still trusts")),
+        (former_ca(CREATED_AT, false, &[9]), true, false, Some("still trusts")),
+        (former_ca(CREATED_AT, false, &[]), false, false, None),
+        (former_ca(CREATED_AT, true, &[]), true, false, Some("if you ever renewed")),
+        (former_ca(CREATED_AT - 1, true, &[]), true, false, None),
+        (former_ca(CREATED_AT, true, &[9]), true, false, None),
+        (former_ca(CREATED_AT, true, &[]), false, false, None),
+    ] {
+        let server = ServerAdmission { former_cas: vec![ca], has_ca, ..server("a", "/a", &[]) };
+        let access = facts([server.clone()]).judge(&with_device());
+        assert_eq!(kinds(&access), is_open.then_some(WayInKind::FormerCa).as_slice(), "{server:?}");
+        assert_eq!(access.doubts.len(), usize::from(doubt.is_some()), "{server:?}");
+        assert!(doubt.is_none_or(|words| has_doubt(&access, words)), "{server:?}");
+    }
+}
+
+#[test]
+fn doubts_a_device_that_is_older_than_the_ca_unless_each_server_knows_its_issuer() {
+    let knowing = |ends: &[u64]| ServerAdmission {
+        former_cas: ends.iter().map(|end| former_ca(*end, true, &[9])).collect(),
+        ..server("a", "/a", &[])
+    };
+    let later = Some(CREATED_AT + 1);
+    for (ca_since, servers, is_doubted) in [
+        (None, vec![], false),
+        (Some(CREATED_AT), vec![], false),
+        (later, vec![], true),
+        (later, vec![knowing(&[])], true),
+        (later, vec![knowing(&[CREATED_AT - 1])], true),
+        (later, vec![knowing(&[CREATED_AT])], false),
+        (later, vec![knowing(&[CREATED_AT - 1, CREATED_AT])], false),
+        (later, vec![knowing(&[CREATED_AT]), knowing(&[])], true),
+        (later, vec![ServerAdmission { has_ca: false, ..knowing(&[]) }], false),
+    ] {
+        let facts = AccessFacts { ca_since: ca_since.map(UnixSeconds::new), ..facts(servers) };
+        assert_eq!(has_doubt(&facts.judge(&with_device()), "older than"), is_doubted, "{facts:?}");
+    }
+}
+
+#[test]
+fn a_password_is_open_until_the_administrator_has_closed_it() {
+    let plain = server("a", "/a", &[]);
+    let optional = ServerAdmission { password_line: Some("b:9".to_owned()), ..plain.clone() };
+    for (servers, is_opaque, can_revoke_downloads, is_open) in [
+        (vec![plain.clone(), optional], false, true, true),
+        (vec![plain], true, false, false),
+        (vec![], true, false, true),
+        (vec![], true, true, false),
+        (vec![], false, false, false),
+    ] {
+        let facts = AccessFacts { can_revoke_downloads, ..facts(servers) };
+        let holdings = Holdings { profile: is_opaque.then_some(HeldProfile::Opaque), ..mira() };
+        let access = facts.judge(&holdings);
+        assert_eq!(kinds(&access), is_open.then_some(WayInKind::Password).as_slice(), "{facts:?}");
+        assert_eq!(has_doubt(&access, "finds no certificate"), is_opaque, "{facts:?}");
+
+        let closed = facts.judge(&Holdings { is_password_closed: true, ..holdings });
+        assert!(closed.open_ways.is_empty() && closed.doubts.is_empty(), "{facts:?}");
+    }
+}
+
+#[test]
+fn a_fingerprint_is_the_users_by_its_owner_or_by_the_profile() {
+    for (listed, owner, has_profile, is_open) in [
+        ("BB", "mira", false, true),
+        ("BB", "olga", false, false),
+        ("BB", "olga", true, false),
+        ("AA", "olga", true, true),
+        ("AA", "olga", false, false),
+    ] {
+        let mut server = ServerAdmission::default();
+        server.fingerprints.insert(listed.to_owned(), "/server.conf".into());
+        server.files.fingerprint_owners.insert(listed.to_owned(), [owner.to_owned()].into());
+        let holdings = Holdings { profile: profile(1).filter(|_| has_profile), ..mira() };
+        let access = facts([ServerAdmission::default(), server]).judge(&holdings);
+        assert_eq!(
+            kinds(&access),
+            is_open.then_some(WayInKind::Fingerprint).as_slice(),
+            "{listed} {owner}"
+        );
+        assert!(
+            access.open_ways.iter().all(|way| way.remedy.contains(&format!("s/{listed}/00:00")))
+        );
+    }
+}
+
+#[test]
+fn doubts_what_it_cannot_see_at_a_server() {
+    let restart: fn(&mut AccessFacts) = |facts| facts.servers[1].needs_restart = true;
+    for (change, words, needs_ca) in [
+        (restart, "until it is restarted", false),
+        (|facts| facts.servers[1].files.unverified_fingerprints = 1, "1 fingerprint", false),
+        (|facts| facts.blind_spots.push("unreadable".to_owned()), "unreadable", false),
+        (|facts| facts.servers[1].foreign_cas.push("X".to_owned()), "trusts the CA X", true),
+        (|facts| facts.knows_pki = false, "in the PKI of b", true),
+    ] {
+        for has_ca in [true, false] {
+            let first = ServerAdmission { pki: None, ..server("a", "", &[]) };
+            let mut facts = facts([first, ServerAdmission { has_ca, ..server("b", "/b", &[]) }]);
+            assert_eq!(facts.judge(&mira()).doubts, [""; 0]);
+
+            change(&mut facts);
+            let access = facts.judge(&mira());
+            assert_eq!(kinds(&access), NONE);
+            assert_eq!(access.doubts.len(), usize::from(has_ca || !needs_ca), "{words}");
+            assert_eq!(has_doubt(&access, words), has_ca || !needs_ca, "{words}");
+        }
+    }
+}
+
+#[test]
+fn says_that_the_pki_has_no_valid_certificate_only_if_it_knows_the_pki() {
+    for (knows_pki, is_revoked, expected) in [
+        (true, false, Some(true)),
+        (false, false, Some(true)),
+        (true, true, Some(false)),
+        (false, true, None),
+    ] {
+        let facts = AccessFacts { knows_pki, ..AccessFacts::default() };
+        assert_eq!(
+            facts.judge(&with_certificate(Some("/a"), is_revoked)).pki_certificate,
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_certificate_is_about_to_close_only_if_nothing_is_in_the_way() {
+    let obstacle = |number| PkiObstacle {
+        serials: vec![serial(number)],
+        cause: String::new(),
+        needs_approval: true,
+    };
+    for (obstacles, is_requested, prerequisite, is_revoked, closing, remedy) in [
+        (vec![obstacle(2)], true, None, false, true, "as root, run `jeton device revoke 01`"),
+        (vec![obstacle(1)], true, None, false, false, "as root, run `jeton enforce approve --yes`"),
+        (vec![obstacle(1)], false, None, false, false, "as root, run `jeton device revoke 01`"),
+        (vec![], true, Some("X"), false, false, "as root, run `jeton device revoke 01`; then X"),
+        (vec![], true, Some("X"), true, false, "X"),
+    ] {
+        let crl_prerequisite = prerequisite.map(str::to_owned);
+        let mut facts = facts([ServerAdmission { crl_prerequisite, ..server("a", "/a", &[]) }]);
+        facts.revoking = PkiRevoking::Running(obstacles);
+        let mut holdings = with_certificate(Some("/a"), is_revoked);
+        holdings.certificates[0].is_requested = is_requested;
+
+        let way = facts.judge(&holdings).open_ways.remove(0);
+        assert_eq!((way.closing, way.remedy.as_str()), (closing, remedy));
+    }
+}
+
+#[test]
+fn assigns_a_single_pki_only_to_servers_with_one_unknown_ca() {
+    let unknown = |count: usize| ServerAdmission {
+        foreign_cas: vec!["CA".to_owned(); count],
+        ..ServerAdmission::default()
+    };
+    for (dirs, second, is_assigned) in [
+        (&["/a"][..], unknown(2), true),
+        (&["/a", "/b"], unknown(2), false),
+        (&["/a"], server("b", "/b", &[]), false),
+    ] {
+        let mut facts = facts([unknown(1), second.clone()]);
+        facts.assign_pkis(&dirs.iter().map(Into::into).collect::<Vec<_>>());
+        let first = &facts.servers[0];
+        assert_eq!(
+            [first.pki.is_some(), first.foreign_cas.is_empty()],
+            [is_assigned; 2],
+            "{dirs:?}"
+        );
+        assert_eq!(facts.servers[1].pki, second.pki);
+    }
+}
