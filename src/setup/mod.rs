@@ -24,3 +24,5 @@ pub(crate) mod restore;
 pub(crate) mod sign_in;
 pub(crate) mod staging;
 pub(crate) mod takeover;
+#[cfg(test)]
+mod tests;

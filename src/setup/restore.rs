@@ -36,15 +36,23 @@ pub(crate) fn restore(
     others_are_gone: bool,
     trust_clock: bool,
 ) -> Result<Restored, Failure> {
+    restore_at(config, from, others_are_gone, trust_clock, SystemClock.now())
+}
+
+/// Does what [`restore`] does on a machine whose `clock` shows this time.
+pub(super) fn restore_at(
+    config: &Config,
+    from: &Path,
+    others_are_gone: bool,
+    trust_clock: bool,
+    clock: UnixSeconds,
+) -> Result<Restored, Failure> {
     let dir = &config.ledger.dir;
     if dir.exists() {
         return Err(explain(&OpenError::Exists(dir.clone())));
     }
     let mut copy = LedgerCopy::read(from).map_err(|error| unreadable(&error))?;
-    if !others_are_gone && !copy.others().is_empty() {
-        return Err(shared(&copy));
-    }
-    let clock = SystemClock.now();
+    check_alone(copy.others(), others_are_gone)?;
     let is_ahead = |copy: &LedgerCopy| clock.plus(CLOCK_OFFSET_MAX) < copy.log_time();
     let is_set_back = trust_clock && is_ahead(&copy);
     if is_set_back {
@@ -78,15 +86,18 @@ pub(crate) fn restore(
     Ok(Restored { copy, born_at, is_set_back, holds_bindings, takeover })
 }
 
-/// Returns the failure of a copy that other nodes may still serve.
-fn shared(copy: &LedgerCopy) -> Failure {
-    let others = copy.others().join(", ");
-    Failure::say(
+/// Fails if `others` may still serve the copy.
+pub(super) fn check_alone(others: &[String], are_gone: bool) -> Result<(), Failure> {
+    if are_gone || others.is_empty() {
+        return Ok(());
+    }
+    let others = others.join(", ");
+    Err(Failure::say(
         format!("according to the copy, other nodes share this ledger: {others}"),
         "if they still run, let this machine join them again: `jeton cluster invite` there, `jeton \
          cluster join` here. If they are lost for good, use --others-are-gone; if they ran again, a \
          link would work both there and here",
-    )
+    ))
 }
 
 /// Returns the failure of a copy that is ahead of this machine's clock.

@@ -274,4 +274,12 @@ mod tests {
         assert_eq!(left.len(), 1, "{left:?}");
         assert_eq!(fs::read_to_string(temp.path().join("b")).unwrap(), "another was faster");
     }
+
+    #[test]
+    fn takes_no_hidden_directory_that_others_can_enter() {
+        let state = tempfile::tempdir().unwrap();
+        let name = hidden_in(state.path()).unwrap().keep();
+        fs::set_permissions(&name, Permissions::from_mode(0o701)).unwrap();
+        PinnedDir::pin(name).unwrap_err();
+    }
 }

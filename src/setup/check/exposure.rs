@@ -105,6 +105,7 @@ mod tests {
     use jeton_service::node::config::Environment;
 
     use super::*;
+    use crate::setup::tests::{ISSUE, Machine};
 
     fn mode(path: &Path, mode: u32) {
         fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
@@ -146,6 +147,26 @@ mod tests {
             let [warning] = found().try_into().unwrap();
             assert!(warning.contains("other users can write to") && warning.contains(name));
             fs::set_permissions(dir.join(name), before).unwrap();
+        }
+    }
+
+    #[test]
+    fn warns_of_the_open_keys_of_each_source() {
+        let directory = "[profiles]\nsource = 'directory'\nroot = 'profiles'";
+        let with_key = format!("{ISSUE}tls_crypt = 'tls.key'");
+        for (text, name, warns) in [
+            (ISSUE, "ca/ca.key", true),
+            (ISSUE, "ca/ca.crt", false),
+            (&with_key, "tls.key", true),
+            (directory, "profiles/mira.ovpn", true),
+            (directory, "profiles/mira/autologin.ovpn", true),
+            (directory, "profiles/README", false),
+        ] {
+            let machine = Machine::new();
+            machine.write(&format!("node/{name}"), "");
+            let found: String =
+                warnings(&machine.config(text)).iter().map(Problem::to_string).collect();
+            assert_eq!(found.contains("other users can read"), warns, "{name}");
         }
     }
 }

@@ -123,3 +123,71 @@ fn prune(dir: &Path, kept: &BTreeSet<PathBuf>) -> io::Result<()> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::setup::grant::reach::reach;
+    use crate::setup::grant::tests::SERVICE;
+    use crate::setup::tests::Machine;
+
+    fn store(machine: &Machine) -> CopyStore {
+        let store = CopyStore { dir: machine.path("copies"), user: SERVICE };
+        store.lock().unwrap();
+        store
+    }
+
+    fn update(store: &CopyStore, path: &Path) -> bool {
+        store.update(path, &reach(path, SERVICE).unwrap().1).unwrap()
+    }
+
+    #[test]
+    fn copies_again_after_any_change_and_only_for_the_service() {
+        let machine = Machine::new();
+        let store = store(&machine);
+        let original = machine.write("key", "one");
+        let copy = copies::path_in(&store.dir, &original).unwrap();
+        let is_current =
+            || store.is_current(&original, &reach(&original, SERVICE).unwrap().1).unwrap();
+        assert!(!is_current() && update(&store, &original) && is_current());
+        let acl = Acl::read(&copy, &copy.metadata().unwrap());
+        assert!(acl.allows(SERVICE, &[], READ) && !acl.allows(SERVICE + 1, &[], READ));
+
+        // The length and the time stay.
+        let modified = original.metadata().unwrap().modified().unwrap();
+        File::open(machine.write("key", "two")).unwrap().set_modified(modified).unwrap();
+        assert!(!is_current() && !update(&store, &original));
+        assert_eq!(fs::read_to_string(&copy).unwrap(), "two");
+
+        fs::set_permissions(&copy, Permissions::from_mode(0o600)).unwrap();
+        assert!(!is_current());
+    }
+
+    #[test]
+    fn lets_the_service_list_only_a_directory_that_is_copied_as_a_whole() {
+        let machine = Machine::new();
+        let store = store(&machine);
+        let files = ["whole/below/file", "passed/file"].map(|name| machine.write(name, ""));
+        [&machine.path("whole"), &files[0], &files[1]]
+            .iter()
+            .for_each(|path| _ = update(&store, path));
+
+        let copy = |name| copies::path_in(&store.dir, &machine.path(name)).unwrap();
+        let mode = |name| machine.mode(copy(name).to_str().unwrap());
+        assert_eq!(["whole", "whole/below", "passed"].map(mode), [LISTED, LISTED, PASSED]);
+        assert_eq!(machine.mode("copies"), 0o700);
+
+        store.retain(&[&files[1]]).unwrap();
+        assert!(copy("passed/file").exists() && !copy("whole").exists());
+        store.retain(&[&machine.path("passed")]).unwrap();
+        assert!(!copy("passed/file").exists());
+    }
+
+    #[test]
+    fn keeps_no_copies_in_a_directory_that_others_can_change() {
+        let machine = Machine::new();
+        machine.create_dir("node");
+        machine.chmod("node", 0o757);
+        assert!(CopyStore::find(&machine.config(""), SERVICE).is_none());
+    }
+}

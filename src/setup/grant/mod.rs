@@ -15,6 +15,8 @@ mod plan;
 mod reach;
 mod removal;
 mod secrets;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::mem;

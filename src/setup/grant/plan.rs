@@ -156,3 +156,53 @@ impl GrantPlan {
 pub(super) fn own_dir(config: &Config) -> Option<PathBuf> {
     durable::parent(config.file.as_ref()?).canonicalize().ok()
 }
+
+#[cfg(test)]
+mod tests {
+    use jeton_core::os::acl::{Acl, READ};
+
+    use super::*;
+    use crate::setup::grant::tests::{SERVICE, service};
+    use crate::setup::tests::Machine;
+
+    fn step(plan: &GrantPlan, path: PathBuf, method: AccessMethod) -> &'static str {
+        let need = Need { path, bits: READ, method, by: NeededBy::Service };
+        match plan.step(&need, &service()).unwrap() {
+            GrantStep::Nothing => "nothing",
+            GrantStep::Open(_) => "entry",
+            GrantStep::Copy => "copy",
+        }
+    }
+
+    #[test]
+    fn copies_a_closed_file_only_where_its_method_says_so() {
+        use AccessMethod::{Copy, Entry, EntryThenCopy};
+        let machine = Machine::new();
+        for name in ["open", "closed", "withdrawn", "copied/open"] {
+            machine.write(name, "");
+        }
+        let withdrawn = machine.path("withdrawn");
+        Acl::read(&withdrawn, &withdrawn.metadata().unwrap())
+            .set(&withdrawn, SERVICE, READ)
+            .unwrap();
+        ["closed", "withdrawn"].iter().for_each(|name| machine.chmod(name, 0o600));
+
+        let plan = GrantPlan {
+            can_copy: true,
+            copied_dirs: vec![machine.path("copied")],
+            ..GrantPlan::default()
+        };
+        for (name, expected) in [
+            ("missing", ["nothing"; 3]),
+            ("open", ["nothing"; 3]),
+            ("closed", ["entry", "entry", "copy"]),
+            ("withdrawn", ["entry", "copy", "copy"]),
+            ("copied/open", ["entry", "copy", "entry"]),
+        ] {
+            let steps =
+                [Entry, EntryThenCopy, Copy].map(|method| step(&plan, machine.path(name), method));
+            assert_eq!(steps, expected, "{name}");
+        }
+        assert_eq!(step(&GrantPlan::default(), machine.path("closed"), Copy), "entry");
+    }
+}

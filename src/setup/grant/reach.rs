@@ -91,7 +91,15 @@ fn parts(path: &Path) -> impl Iterator<Item = OsString> {
 /// root has put there, as easy-rsa does: with one name, and behind no link of that user. The user
 /// `service` gets no file of root in this way.
 pub(super) fn reach(path: &Path, service: u32) -> Result<(Vec<OpenEntry>, OpenEntry), Unreachable> {
-    let is_admin = |user: u32| user == 0 || user == geteuid().as_raw();
+    reach_as(|user| user == 0 || user == geteuid().as_raw(), path, service)
+}
+
+/// Does what [`reach`] does, with each user that `is_admin` in the place of root.
+pub(super) fn reach_as(
+    is_admin: impl Fn(u32) -> bool,
+    path: &Path,
+    service: u32,
+) -> Result<(Vec<OpenEntry>, OpenEntry), Unreachable> {
     let mut todo: Vec<_> = parts(&absolute(path)?).collect();
     let mut dirs = Vec::new();
     let mut here = OpenEntry::open(None, Path::new("/"))?;

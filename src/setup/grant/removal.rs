@@ -31,6 +31,11 @@ pub(crate) fn take_back(config: &Config) -> Result<Vec<PathBuf>, Failure> {
         })?;
     }
 
+    remove_entries(config, user)
+}
+
+/// Removes the ACL entries of `user` outside jeton's own directory, and returns their paths.
+pub(super) fn remove_entries(config: &Config, user: u32) -> Result<Vec<PathBuf>, Failure> {
     let own_dir = own_dir(config);
     let mut restored = Vec::new();
     // A directory comes first, so it is closed before its files lose their denials.

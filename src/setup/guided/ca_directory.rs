@@ -156,6 +156,7 @@ mod tests {
     use jeton_service::certificates::ca::NewAuthority;
 
     use super::*;
+    use crate::setup::tests::{ISSUE, Machine, NOW};
 
     fn new_ca() -> Certificate {
         let now = UnixSeconds::new(1_790_000_000);
@@ -203,5 +204,32 @@ mod tests {
 
         assert_eq!(file_for(&new_ca(), temp.path()), Some(first.with_extension("1")));
         assert_eq!(file_for(&former, temp.path()), Some(first));
+    }
+
+    #[test]
+    fn writes_its_ca_again_only_after_a_change() {
+        let machine = Machine::new();
+        let root = machine.root_ca("pki", 10);
+        let new_ca = || NewAuthority::under(&root, "jeton", NOW, NOW.plus(100)).unwrap();
+        let config = machine.config(ISSUE);
+        let dir = machine.path(NAME);
+        let server = server(&format!(
+            "ca {}\ncapath {}",
+            machine.path("pki/ca.crt").display(),
+            dir.display()
+        ));
+
+        for files in [1, 2] {
+            machine.write_ca("node/ca", &new_ca());
+            let ca = DeviceCa::configured(&config).unwrap();
+            assert_eq!(ca.outdated_directory(&server).as_ref(), Some(&dir));
+            write(&dir, &config).unwrap();
+            assert_eq!(ca.outdated_directory(&server), None);
+            assert_eq!((fs::read_dir(&dir).unwrap().count(), machine.mode(NAME)), (files, 0o755));
+        }
+
+        // A root in that directory would make the server trust further clients.
+        machine.root_ca("node/ca", 10);
+        write(&dir, &config).unwrap_err();
     }
 }

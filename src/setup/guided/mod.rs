@@ -36,6 +36,8 @@ mod server_file;
 mod server_plan;
 mod systemd;
 mod task_limit;
+#[cfg(test)]
+mod tests;
 mod undo;
 mod wording;
 

@@ -41,10 +41,19 @@ impl ServerPlan {
         needs: &NodeNeeds,
         notes: &mut Vec<String>,
     ) -> Result<Self, Failure> {
+        Self::with_confinement(path, needs, notes, Confinement::detect)
+    }
+
+    fn with_confinement(
+        path: &Path,
+        needs: &NodeNeeds,
+        notes: &mut Vec<String>,
+        detect: impl FnOnce(&VpnServer) -> Confinement,
+    ) -> Result<Self, Failure> {
         // The text is read first, so that any edit after the parsing is noticed.
         let file = ServerFile::read(path)?;
         let facts = ServerInspection::read(VpnServer::read(path)?);
-        let confinement = Confinement::detect(&facts.server);
+        let confinement = detect(&facts.server);
 
         let mut plan = Self {
             has_block: file.block()?.is_some(),
@@ -63,11 +72,16 @@ impl ServerPlan {
         }
 
         let is_running = plan.unit.is_some() || facts.started_at.is_some();
-        let is_behind = (plan.has_block && facts.is_older)
-            || plan.outdated_cas.is_some()
-            || (plan.server.asks_gate() && plan.task_limit.is_some());
-        plan.needs_restart = is_running && (is_behind || plan.edits_file());
+        plan.needs_restart = plan.must_restart(is_running, facts.is_older);
         Ok(plan)
+    }
+
+    /// `is_older` says whether the server's process is older than its files.
+    fn must_restart(&self, is_running: bool, is_older: bool) -> bool {
+        let is_behind = (self.has_block && is_older)
+            || self.outdated_cas.is_some()
+            || (self.server.asks_gate() && self.task_limit.is_some());
+        is_running && (is_behind || self.edits_file())
     }
 
     const fn needs_other_lines(&self) -> bool {
@@ -216,10 +230,11 @@ impl ServerPlan {
         }
 
         // The handshake of `jeton doctor` shows whether a silent server accepts clients.
-        if systemd::restart_server(unit) != ServerStart::Down {
+        let restart = || systemd::restart_server(unit);
+        if restart() != ServerStart::Down {
             return Ok(None);
         }
-        Err(Failure::say(self.recover(unit, edited.as_ref())?, systemd::see_log(unit)))
+        Err(Failure::say(self.recover(unit, edited.as_ref(), restart)?, systemd::see_log(unit)))
     }
 
     fn edit_file(&self) -> Result<ServerFile, Failure> {
@@ -233,13 +248,18 @@ impl ServerPlan {
 
     /// Brings up a server that has not started, and returns a report. `edited` is the server's file,
     /// if this run has changed it.
-    fn recover(&self, unit: &str, edited: Option<&ServerFile>) -> Result<String, Failure> {
+    fn recover(
+        &self,
+        unit: &str,
+        edited: Option<&ServerFile>,
+        restart: impl Fn() -> ServerStart,
+    ) -> Result<String, Failure> {
         let name = self.server.file.display();
         if let Some(edited) = edited
             && edited.check_unchanged().is_ok()
         {
             edited.put_back(&self.file)?;
-            let state = systemd::restart_server(unit).again();
+            let state = restart().again();
             return Ok(format!(
                 "{unit} did not start with the new lines. {name} is put back, and the server {state}"
             ));
@@ -248,7 +268,7 @@ impl ServerPlan {
         // The administrator may have edited the file since jeton added its block.
         let current = ServerFile::read(&self.server.file)?;
         let without = current.take_block_out()?;
-        let start = systemd::restart_server(unit);
+        let start = restart();
         if start == ServerStart::Down {
             without.put_back(&current)?;
             return Ok(format!(
@@ -270,3 +290,6 @@ impl ServerPlan {
         ))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -34,8 +34,8 @@ impl TaskLimitDropIn {
     /// administrator's choice.
     pub(super) fn missing(server: &VpnServer, confinement: &Confinement) -> Option<Self> {
         let file = Self::new(confinement.unit.as_ref()?);
-        let is_limited = ServerInspection::account(server)?.user != 0
-            && confinement.sandbox.task_limit? < ENOUGH;
+        let is_limited =
+            is_too_low(confinement.sandbox.task_limit?, ServerInspection::account(server)?.user);
         (is_limited && geteuid().is_root() && !file.path.exists()).then_some(file)
     }
 
@@ -54,5 +54,22 @@ impl TaskLimitDropIn {
             .and_then(|()| durable::replace(&self.path, 0o644, text.as_bytes()))
             .map_err(Failure::cannot("create", &self.path, WRITABLE))?;
         systemd::run(&["daemon-reload"], &[])
+    }
+}
+
+/// The kernel does not apply the limit to root.
+const fn is_too_low(limit: usize, user: u32) -> bool {
+    user != 0 && limit < ENOUGH
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn raises_a_limit_below_256_unless_the_user_is_root() {
+        for (limit, user, expected) in [(255, 1, true), (256, 1, false), (10, 0, false)] {
+            assert_eq!(is_too_low(limit, user), expected, "{limit} {user}");
+        }
     }
 }

@@ -442,3 +442,122 @@ fn serves_no_point_to_point_tunnel() {
     assert_eq!(machine.found(false).servers, [machine.path("server/server.conf")]);
     assert_has(&machine.failure("server/branch.conf", false), "is a point-to-point tunnel");
 }
+
+#[test]
+fn leads_one_profile_only_to_instances_with_the_same_key_and_options() {
+    for (first, second, are_alike) in [
+        ("tls-crypt k", "tls-crypt k", true),
+        ("tls-crypt k", "tls-crypt other", false),
+        ("tls-crypt k", "tls-auth k", false),
+        ("tls-crypt k", "", false),
+        ("tls-auth k 0", "tls-auth k 1", false),
+        ("", "dev tap\ndev-type tap", false),
+        ("", "auth SHA512", false),
+        ("", "fragment 1300", false),
+        ("", "comp-lzo", false),
+        ("", "plugin auth-pam.so", false),
+    ] {
+        let machine = Machine::with(first);
+        machine.write("server/k", STATIC_KEY);
+        machine.write("server/second.conf", &format!("{SERVER}port 1196\n{second}\n"));
+        let found = machine.found(false);
+        assert_eq!(file(&found, TEMPLATE).unwrap().contains(" 1196 "), are_alike, "{second}");
+        assert_eq!(found.servers.len(), 2);
+    }
+}
+
+#[test]
+fn refuses_named_servers_with_different_cas() {
+    let machine = Machine::with("");
+    machine.write("server/ca.crt", &root()).write("server/other.crt", &root());
+    let paths = ["server/server.conf", "server/second.conf"].map(|name| machine.path(name));
+    for (line, is_found) in [("", true), ("ca missing.crt", true), ("ca other.crt", false)] {
+        machine.write("server/second.conf", &format!("{SERVER}{line}\n"));
+        assert_eq!(Instances::find(&paths, None, &mut Vec::new()).is_ok(), is_found, "{line}");
+    }
+}
+
+#[test]
+fn overrides_the_port_of_a_template_only_with_a_named_one() {
+    let machine = Machine::with("port 1196");
+    machine.write("server/base.conf", CLIENT);
+    let paths = &[machine.path("server")];
+    for (vpn_port, expected) in [(None, "1195"), (Some(950), "950")] {
+        let search = ServerSearch {
+            certificate_days: None,
+            vpn_port,
+            paths,
+            pki: None,
+            ca_key: None,
+            template: None,
+            host: "h.example",
+            port: 443,
+            issues: false,
+        };
+        let found = find(&search, &Layout::in_one(&machine.path("node"))).unwrap();
+        assert_has(&found.summary(""), &format!("remote vpn.example.com {expected} udp"));
+    }
+}
+
+#[test]
+fn takes_the_address_of_the_listener_only_where_clients_can_reach_it() {
+    for (local, known_host, expected) in [
+        ("198.51.100.7", "203.0.113.1", "198.51.100.7"),
+        ("198.51.100.7", "vpn.example.com", "vpn.example.com"),
+        ("10.0.0.7", "203.0.113.1", "203.0.113.1"),
+        ("10.0.0.7", "localhost", "10.0.0.7"),
+        ("0.0.0.0", "localhost", "localhost"),
+    ] {
+        let machine = Machine::with(&format!("local {local}"));
+        let server = VpnServer::read(&machine.path("server/server.conf")).unwrap();
+        assert_eq!(remotes::host(&server.listeners[0], known_host), expected, "{local}");
+    }
+}
+
+#[test]
+fn prefers_a_pki_with_its_key_and_names_it_if_the_search_finds_another() {
+    let machine = Machine::with("");
+    let ca = root();
+    machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
+    assert!(!machine.found(true).section.contains("\npki = "));
+
+    machine.write("server/keys/ca.crt", &ca).write("server/keys/ca.key", "");
+    let found = machine.write("server/keys/index.txt", "").found(true);
+    assert_has(&found.section, &format!("\npki = \"{}\"", machine.path("server/keys").display()));
+    assert_eq!(machine.found(false).pki, machine.path("server/easy-rsa/pki"));
+}
+
+#[test]
+fn checks_a_server_by_its_name_only_if_its_certificate_has_no_usage() {
+    use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, ServerAuth};
+    for (usages, has_key_usage, by_name) in [
+        (vec![ServerAuth], true, false),
+        (vec![ServerAuth], false, true),
+        (vec![], true, true),
+        (vec![ClientAuth], false, false),
+    ] {
+        let mut params = rcgen::CertificateParams::default();
+        params.is_ca = rcgen::IsCa::ExplicitNoCa;
+        params.extended_key_usages.clone_from(&usages);
+        params.key_usages.extend(has_key_usage.then_some(rcgen::KeyUsagePurpose::DigitalSignature));
+        let certificate = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
+
+        let machine = Machine::with("cert server.crt");
+        let found = machine.write("server/server.crt", &certificate.pem()).found(false);
+        let template = file(&found, TEMPLATE).unwrap();
+        let checks =
+            ["verify-x509-name", "remote-cert-tls"].map(|option| template.contains(option));
+        assert_eq!(checks, [by_name, !by_name], "{usages:?} {has_key_usage}");
+    }
+}
+
+#[test]
+fn gives_profiles_the_ca_of_the_server_only_if_the_pki_lacks_it() {
+    let machine = Machine::with("cert server.crt");
+    let (clients, servers) = (root(), root());
+    machine.write("server/ca.crt", &clients).write("server/easy-rsa/pki/ca.crt", &clients);
+    for (certificate, is_added) in [(&clients, false), (&servers, true)] {
+        let found = machine.write("server/server.crt", certificate).found(false);
+        assert_eq!(file(&found, TEMPLATE).unwrap().contains("<ca>"), is_added);
+    }
+}

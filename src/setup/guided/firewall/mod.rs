@@ -107,3 +107,16 @@ fn ipv6_uplink(routes: &str) -> Option<&str> {
         _ => None,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn takes_the_interface_of_the_default_route() {
+        let ipv4 = "tun0 00000000 0 0 0 0 0 00000080 0\nlan 0000000A 0 0 0 0 0 00000000 0\n\
+                    wan 00000000 0 0 0 0 0 00000000 0\n";
+        assert_eq!(ipv4_uplink(ipv4), Some("wan"));
+        assert_eq!(ipv6_uplink("0 40 0 lan\n0 00 0 lo\n0 00 0 wan\n"), Some("wan"));
+    }
+}

@@ -84,3 +84,36 @@ fn has_no_links(dir: &Path, depth: usize) -> bool {
         Err(_) => false,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::setup::tests::{Machine, NOW};
+
+    #[test]
+    fn counts_each_device_but_those_of_doctor() {
+        let mira = UserName::new("mira").unwrap();
+        let mut count = DeviceCount::default();
+        for (user, revoked_at) in
+            [(&mira, None), (&mira, None), (&mira, Some(NOW)), (&UserName::doctor(), None)]
+        {
+            count.add(user, revoked_at);
+        }
+        assert_eq!(count, DeviceCount { valid: 2, revoked: 1 });
+    }
+
+    #[test]
+    fn reads_no_ledger_with_a_link_or_too_many_levels() {
+        let machine = Machine::new();
+        crate::setup::ledger::create(&machine.path("ledger"), NOW.min(SystemClock.now())).unwrap();
+        let is_read = || from_ledger(&machine.path("ledger")).is_some();
+        machine.create_dir("ledger/1/2/3/4");
+        assert!(is_read());
+
+        machine.link("ledger/1/2/link", "3");
+        assert!(!is_read());
+        machine.remove("ledger/1/2/link");
+        machine.create_dir("ledger/1/2/3/4/5");
+        assert!(!is_read());
+    }
+}

@@ -1,0 +1,132 @@
+//! The edits of a server's file, and what follows a restart that fails.
+
+use std::cell::RefCell;
+
+use super::*;
+use crate::setup::guided::block::{BEGIN, END};
+use crate::setup::guided::systemd::ServerStart::{Down, Serving};
+use crate::setup::guided::tests::{SERVER, needs};
+use crate::setup::tests::{Machine, assert_has};
+
+const FILE: &str = "vpn/server.conf";
+
+/// Plans for a server without restrictions, which lacks only the management socket.
+fn plan(machine: &Machine) -> ServerPlan {
+    let unconfined = |_: &VpnServer| Confinement::default();
+    ServerPlan::with_confinement(&machine.path(FILE), &needs(true), &mut Vec::new(), unconfined)
+        .unwrap()
+}
+
+fn machine(lines: &str) -> Machine {
+    let machine = Machine::new();
+    machine.write(FILE, &format!("{SERVER}crl-verify crl.pem\n{lines}"));
+    machine
+}
+
+#[test]
+fn adds_its_block_once_and_keeps_a_copy_of_the_file_without_it() {
+    let machine = machine("");
+    let before = machine.read(FILE);
+    let first = plan(&machine);
+    let new_files =
+        ["vpn/jeton-sockets", "vpn/server.conf.before-jeton"].map(|name| machine.path(name));
+    assert_eq!((first.steps().len(), first.new_files()), (1, new_files.to_vec()));
+    assert_eq!(first.revocation_files(true), [machine.path("vpn/crl.pem")]);
+    assert!(first.revocation_files(false).is_empty());
+
+    assert_eq!(first.carry_out(&machine.config(""), true).unwrap(), None);
+    assert!(machine.read(FILE).starts_with(BEGIN) && new_files[0].is_dir());
+    assert_eq!(machine.read("vpn/server.conf.before-jeton"), before);
+    assert_eq!(machine.mode("vpn/server.conf.before-jeton"), 0o600);
+    assert_eq!(plan(&machine).steps(), [""; 0]);
+
+    // The administrator's own line takes the place of jeton's.
+    machine.append(FILE, "management own.sock unix");
+    let last = plan(&machine);
+    assert!(last.steps()[0].starts_with("remove from") && last.new_files().is_empty());
+    last.carry_out(&machine.config(""), true).unwrap();
+    assert_eq!(machine.read(FILE), format!("{before}management own.sock unix\n"));
+    assert!(!machine.path("vpn/server.conf.before-jeton.2").exists());
+}
+
+#[test]
+fn edits_no_file_that_a_tool_manages() {
+    let machine = machine("# Ansible managed\n");
+    let before = machine.read(FILE);
+    let first = plan(&machine);
+    assert_has(&first.lines_for_template().unwrap(), "management /");
+    assert!(first.steps().is_empty() && !first.must_restart(true, false));
+    first.carry_out(&machine.config(""), true).unwrap();
+    assert_eq!(machine.read(FILE), before);
+
+    machine.append(FILE, "management own.sock unix");
+    assert_eq!(plan(&machine).lines_for_template(), None);
+}
+
+#[test]
+fn restarts_only_a_running_server_that_lacks_lines_of_jeton() {
+    let own = "management own.sock unix\n";
+    let block = format!("{BEGIN}\nmanagement jeton.sock unix\n{END}\n");
+    for (lines, is_running, is_older, expected) in [
+        ("", true, false, true),
+        ("", false, false, false),
+        (own, true, true, false),
+        (&block, true, true, true),
+        (&block, true, false, false),
+    ] {
+        assert_eq!(plan(&machine(lines)).must_restart(is_running, is_older), expected, "{lines}");
+    }
+
+    let machine = machine(own);
+    assert!(
+        ServerPlan { outdated_cas: Some("cas".into()), ..plan(&machine) }.must_restart(true, false)
+    );
+}
+
+#[test]
+fn leaves_the_restart_to_the_administrator_unless_it_may_restart_a_unit() {
+    for (unit, may_restart, words) in [
+        (None, true, "for the new lines in"),
+        (Some("jeton-test"), false, "systemctl restart jeton-test"),
+    ] {
+        let machine = machine("");
+        let plan =
+            ServerPlan { needs_restart: true, unit: unit.map(str::to_owned), ..plan(&machine) };
+        assert_has(&plan.carry_out(&machine.config(""), may_restart).unwrap().unwrap(), words);
+    }
+}
+
+#[test]
+fn brings_a_server_back_without_losing_an_edit_of_the_administrator() {
+    for (edit, start, has_block, words) in [
+        ("", Serving, false, "is put back, and the server runs again"),
+        ("", Down, false, "is put back, and the server IS STILL DOWN"),
+        ("verb 4", Serving, false, "took the block out"),
+        ("verb 4", Down, true, "starts neither with jeton's block nor without"),
+    ] {
+        let machine = machine("");
+        let plan = plan(&machine);
+        let edited = plan.edit_file().unwrap();
+        if !edit.is_empty() {
+            machine.append(FILE, edit);
+        }
+
+        let started_with = RefCell::new(Vec::new());
+        let restart = || {
+            started_with.borrow_mut().push(machine.read(FILE).contains(BEGIN));
+            start
+        };
+        let report = plan.recover("vpn", Some(&edited), restart).unwrap();
+        assert!(report.contains(words) && !report.contains("REVOKED"), "{report}");
+        assert_eq!(started_with.take(), [false]);
+        let text = machine.read(FILE);
+        assert!(text.contains(edit) && text.contains(BEGIN) == has_block, "{text}");
+    }
+}
+
+#[test]
+fn says_that_the_server_has_lost_its_gate() {
+    let gate = format!("{BEGIN}\nscript-security 2\ntls-crypt-v2-verify jeton-gate.sh\n{END}\n");
+    let report = plan(&machine(&gate)).recover("vpn", None, || Serving).unwrap();
+    assert_has(&report, "REVOKED DEVICES CAN CONNECT AGAIN");
+}

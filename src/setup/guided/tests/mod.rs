@@ -1,0 +1,14 @@
+//! The decisions of `jeton setup` and `setup --undo`. No test starts a service or a program.
+
+mod lines;
+mod node;
+mod undo;
+
+use super::additions::NodeNeeds;
+
+pub(super) const SERVER: &str = "server 10.8.0.0 255.255.255.0\ndev tun\n";
+
+pub(super) fn needs(issues: bool) -> NodeNeeds {
+    let listen = "127.0.0.1:8443".parse().unwrap();
+    NodeNeeds { issues, ca: None, port: 443, listen, reads_peers: false }
+}

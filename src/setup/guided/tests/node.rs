@@ -1,0 +1,259 @@
+//! The settings of a new node, and what a second run does with an existing one.
+
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+
+use jeton_core::failure::Failure;
+use jeton_core::x509::params::certificate_params;
+use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use rcgen::{BasicConstraints, IsCa, KeyPair};
+
+use crate::setup::guided::CertificateChoice::{Device, Pki};
+use crate::setup::guided::node::{NodePlan, NodeWork};
+use crate::setup::guided::{AcmeOptions, SetupRequest, conflicts};
+use crate::setup::layout::Layout;
+use crate::setup::tests::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
+
+const NO_OPTIONS: AcmeOptions<'static> =
+    AcmeOptions { directory: None, ca_file: None, contact: None };
+
+/// A machine with a server, and what a request borrows.
+struct Run {
+    machine: Machine,
+    openvpn: [PathBuf; 1],
+    passphrase: PassphraseArgs,
+}
+
+impl Run {
+    fn new() -> Self {
+        let machine = Machine::with_server();
+        Self { openvpn: [machine.path("vpn")], passphrase: PassphraseArgs::default(), machine }
+    }
+
+    fn request(&self) -> SetupRequest<'_> {
+        SetupRequest {
+            layout: Layout::in_one(&self.machine.path("node")),
+            openvpn: &self.openvpn,
+            pki: None,
+            certificates: None,
+            ca_key: None,
+            template: None,
+            revokes_in_pki: true,
+            vpn_port: None,
+            acme: None,
+            may_mint: true,
+            passphrase: &self.passphrase,
+        }
+    }
+
+    /// Gives the PKI a CA below which there may be `limit` further CAs.
+    fn limit_path_length(&self, limit: u8) {
+        let is_ca = IsCa::Ca(BasicConstraints::Constrained(limit));
+        let key = KeyPair::generate().unwrap();
+        let params = certificate_params("root", is_ca, NOW..NOW.plus(20_000 * DAY_S));
+        self.machine.write("vpn/pki/ca.crt", &params.self_signed(&key).unwrap().pem());
+        std::fs::write(self.machine.path("vpn/pki/private/ca.key"), key.serialize_pem()).unwrap();
+    }
+}
+
+/// Plans for links on a port of loopback that no program is likely to have.
+fn plan(request: &SetupRequest<'_>) -> Result<NodePlan, Failure> {
+    NodePlan::new(request, "https://localhost:9".parse().unwrap())
+}
+
+#[test]
+fn gives_each_device_a_certificate_unless_that_may_cost_connections() {
+    let unchanged: fn(&Run) = |_| {};
+    let no_key: fn(&Run) = |run| run.machine.remove("vpn/pki/private/ca.key");
+    let script: fn(&Run) = |run| run.machine.append("vpn/server.conf", "tls-verify check.sh");
+    let refusing: fn(&Run) = |run| run.machine.append("vpn/server.conf", "remote-cert-ku 88");
+    let last_ca: fn(&Run) = |run| run.limit_path_length(0);
+    for (why, change, certificates, issues) in [
+        ("the default", unchanged, None, Some(true)),
+        ("declined", unchanged, Some(Pki), Some(false)),
+        ("no key", no_key, None, Some(false)),
+        ("no key", no_key, Some(Device), None),
+        ("a script", script, None, Some(false)),
+        ("a script", script, Some(Device), Some(true)),
+        ("refused", refusing, None, Some(false)),
+        ("refused", refusing, Some(Device), None),
+        ("no further CA", last_ca, None, Some(false)),
+        ("no further CA", last_ca, Some(Device), None),
+        ("one further CA", |run| run.limit_path_length(1), None, Some(true)),
+    ] {
+        let run = Run::new();
+        change(&run);
+        let planned = plan(&SetupRequest { certificates, ..run.request() }).ok();
+        let found = planned.map(|plan| {
+            [plan.needs.issues, plan.needs.ca.is_some(), plan.config.admin.signing_key.is_some()]
+        });
+        assert_eq!(found, issues.map(|issues| [issues; 3]), "{why} {certificates:?}");
+    }
+}
+
+#[test]
+fn takes_no_right_that_the_administrator_has_declined() {
+    let run = Run::new();
+    for (may_mint, revokes_in_pki) in [(true, false), (false, true)] {
+        let plan = plan(&SetupRequest { may_mint, revokes_in_pki, ..run.request() }).unwrap();
+        assert_eq!(plan.config.admin.signing_key.is_some(), may_mint);
+        assert_eq!(plan.config.openvpn.revoke_in_pki, revokes_in_pki);
+        let steps = plan.steps.concat();
+        assert_eq!(
+            [steps.contains("minting key"), steps.contains("let root revoke")],
+            [may_mint, revokes_in_pki]
+        );
+        assert!(!plan.notes.concat().contains("will not revoke"));
+    }
+}
+
+#[test]
+fn says_why_it_will_not_revoke_in_the_pki() {
+    let run = Run::new();
+    run.machine.chmod("vpn/pki/index.txt", 0o646);
+    let plan = plan(&run.request()).unwrap();
+    assert!(!plan.config.openvpn.revoke_in_pki);
+    assert_has(
+        &plan.notes.concat(),
+        "will not revoke the installer's certificates: other users can write",
+    );
+}
+
+#[test]
+fn goes_behind_the_program_that_has_the_port_of_the_links() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let taken = listener.local_addr().unwrap().port();
+    let vpn = "proto tcp\nport 9";
+    for (port, lines, is_proxied, reads_peers) in [
+        (9, String::new(), false, false),
+        (taken, String::new(), true, false),
+        (9, vpn.to_owned(), false, true),
+        (9, format!("{vpn}\nport-share localhost 10"), false, true),
+        (9, format!("{vpn}\nport-share localhost {taken}"), true, false),
+        (9, format!("{vpn}\nport-share 192.0.2.1 10"), true, false),
+    ] {
+        let run = Run::new();
+        run.machine.write(
+            "vpn/server.conf",
+            &run.machine.read("vpn/server.conf").replace("proto udp4", ""),
+        );
+        run.machine.append("vpn/server.conf", &lines);
+        let plan =
+            NodePlan::new(&run.request(), format!("https://localhost:{port}").parse().unwrap())
+                .unwrap();
+        assert_eq!((plan.is_proxied, plan.needs.reads_peers), (is_proxied, reads_peers), "{lines}");
+        assert_eq!(plan.needs.listen.port() == port, !is_proxied && !reads_peers, "{lines}");
+    }
+}
+
+#[test]
+fn plans_a_certificate_for_a_private_host_only_from_a_named_acme_server() {
+    let run = Run::new();
+    for (directory, has_acme) in [(None, false), (Some("https://acme.test/directory"), true)] {
+        let acme = Some(AcmeOptions { directory, ..NO_OPTIONS });
+        let plan = plan(&SetupRequest { acme, ..run.request() }).unwrap();
+        assert_eq!(plan.config.acme.is_some(), has_acme);
+        assert_eq!(plan.notes.concat().contains("is not public"), !has_acme);
+    }
+}
+
+#[test]
+fn appends_the_servers_only_to_a_file_that_lacks_them_and_is_not_managed() {
+    for (first_line, last_lines, is_completed) in [
+        ("", "", true),
+        ("", OPENVPN, false),
+        ("", "[openvpn]\n", false),
+        ("# Ansible managed\n", "", false),
+    ] {
+        let run = Run::new();
+        let text = format!("{first_line}public_url = 'https://localhost:9'\n{last_lines}");
+        run.machine.write("node/jeton.toml", &text);
+        let before = run.machine.read("node/jeton.toml");
+        let request = run.request();
+        let plan = NodePlan::existing(&request, &request.existing().unwrap().unwrap()).unwrap();
+        assert_eq!(matches!(plan.work, NodeWork::Complete(_)), is_completed, "{text}");
+
+        plan.work.carry_out(&request).unwrap();
+        let after = run.machine.read("node/jeton.toml");
+        assert_eq!(after.strip_prefix(&before).unwrap().contains("server.conf"), is_completed);
+    }
+}
+
+#[test]
+fn refuses_an_option_that_the_existing_configuration_contradicts() {
+    let run = Run::new();
+    let minting = "[admin]\nsigning_key = 'key.pem'\n";
+    let acme = "[acme]\nagree_to_terms = true\ncontact = 'a@example.com'\n";
+    let default = || run.request();
+    let with_acme = |options| SetupRequest { acme: Some(options), ..default() };
+    for (text, request, words) in [
+        (minting, default(), None),
+        (minting, SetupRequest { may_mint: false, ..default() }, Some("--no-minting")),
+        ("", SetupRequest { may_mint: false, ..default() }, None),
+        (ISSUE, SetupRequest { certificates: Some(Device), ..default() }, None),
+        (ISSUE, SetupRequest { certificates: Some(Pki), ..default() }, Some("--certificates")),
+        (EASY_RSA, SetupRequest { certificates: Some(Pki), ..default() }, None),
+        (
+            EASY_RSA,
+            SetupRequest { certificates: Some(Device), ..default() },
+            Some("--certificates"),
+        ),
+        (acme, default(), Some("--no-acme")),
+        (acme, with_acme(NO_OPTIONS), None),
+        (
+            acme,
+            with_acme(AcmeOptions { contact: Some("mailto:a@example.com"), ..NO_OPTIONS }),
+            None,
+        ),
+        (
+            acme,
+            with_acme(AcmeOptions { contact: Some("b@example.com"), ..NO_OPTIONS }),
+            Some("`contact ="),
+        ),
+        (
+            acme,
+            with_acme(AcmeOptions { directory: Some("https://a.test"), ..NO_OPTIONS }),
+            Some("`directory ="),
+        ),
+        (
+            acme,
+            with_acme(AcmeOptions { ca_file: Some(Path::new("/a")), ..NO_OPTIONS }),
+            Some("`ca_file ="),
+        ),
+    ] {
+        let config = run.machine.config(&format!("public_url = 'https://vpn.test'\n{text}"));
+        let failure = conflicts::check(&request, config.public_url.as_ref(), &config).err();
+        assert_eq!(failure.is_some(), words.is_some(), "{text} {words:?}");
+        failure.zip(words).inspect(|(failure, words)| assert_has(&failure.to_string(), words));
+    }
+
+    let config = run.machine.config("public_url = 'https://vpn.test'");
+    conflicts::check(&default(), None, &config).unwrap();
+    conflicts::check(&default(), Some(&"https://other.test".parse().unwrap()), &config)
+        .unwrap_err();
+}
+
+#[test]
+fn names_each_option_that_only_a_first_run_uses() {
+    let run = Run::new();
+    let other = [run.machine.path("other")];
+    let file = Some(Path::new("file"));
+    for (text, request, count) in [
+        (OPENVPN, run.request(), 0),
+        (OPENVPN, SetupRequest { openvpn: &other, ..run.request() }, 1),
+        ("", SetupRequest { openvpn: &other, ..run.request() }, 0),
+        (
+            OPENVPN,
+            SetupRequest {
+                pki: file,
+                template: file,
+                ca_key: file,
+                vpn_port: Some(1),
+                ..run.request()
+            },
+            4,
+        ),
+    ] {
+        assert_eq!(conflicts::unused(&request, &run.machine.config(text)).len(), count);
+    }
+}
