@@ -23,7 +23,7 @@ const WRITERS_MAX: u32 = 16;
 /// The path of a temporary file that only this writer uses. Dropping it removes the file, unless
 /// that was renamed.
 #[derive(Debug)]
-pub(crate) struct StagedFile {
+pub struct StagedFile {
     path: PathBuf,
     /// Open only for reading, so that no process takes this one for a writer after the rename.
     lock: File,

@@ -39,7 +39,7 @@ pub(crate) fn as_owner(owner: Option<PkiOwner>, program: &str) -> String {
     format!("setpriv --reuid={user} --regid={group} --clear-groups {program}")
 }
 
-pub(crate) struct PkiCommands {
+pub struct PkiCommands {
     /// `None` if the PKI is not on this machine.
     pki: Option<PathBuf>,
     owner: Option<PkiOwner>,
@@ -51,7 +51,7 @@ pub(crate) struct PkiCommands {
 }
 
 impl PkiCommands {
-    pub(crate) fn new(pki: Option<PathBuf>) -> Self {
+    pub fn new(pki: Option<PathBuf>) -> Self {
         let owner = pki.as_deref().and_then(PkiOwner::find);
         Self::with_owner(pki, owner)
     }
@@ -81,18 +81,18 @@ impl PkiCommands {
     }
 
     /// Returns `true` if the PKI has revoked the certificate with the hexadecimal `serial`.
-    pub(crate) fn has_revoked(&self, serial: &str) -> bool {
+    pub fn has_revoked(&self, serial: &str) -> bool {
         let Some(pki) = &self.pki else { return false };
         let index = input::text(&pki.join("index.txt"), input::LIST_MAX).unwrap_or_default();
         revoked_certificates(&index).iter().any(|entry| hex::upper(&entry.serial) == serial)
     }
 
-    pub(crate) fn revoke(&mut self, name: &str) {
+    pub fn revoke(&mut self, name: &str) {
         self.lines.push(format!("{} revoke {}", self.easy_rsa, shell::word(name)));
     }
 
     /// Revokes a certificate of which the PKI has no record.
-    pub(crate) fn revoke_file(&mut self, certificate: &Path) {
+    pub fn revoke_file(&mut self, certificate: &Path) {
         let copy = match self.owner {
             Some(PkiOwner { user, group }) => format!("install -m 644 -o {user} -g {group}"),
             None => "cp".to_owned(),
@@ -108,11 +108,11 @@ impl PkiCommands {
     }
 
     /// Returns the command that changes to the directory of easy-rsa.
-    pub(crate) fn enter(&self) -> String {
+    pub fn enter(&self) -> String {
         self.lines.first().cloned().unwrap_or_default()
     }
 
-    pub(crate) fn call(&self) -> &str {
+    pub fn call(&self) -> &str {
         &self.easy_rsa
     }
 
@@ -143,7 +143,7 @@ impl PkiCommands {
 
     /// Returns all lines, the last of which give the new CRL to `servers`. `own_crls` counts jeton's
     /// CRLs in a file.
-    pub(crate) fn finish(
+    pub fn finish(
         mut self,
         servers: &[VpnServer],
         own_crls: impl Fn(&Path) -> usize,

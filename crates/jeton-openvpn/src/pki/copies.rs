@@ -16,11 +16,11 @@ use super::trusted::{read_certificates, share_a_key};
 
 /// The PKIs with the key of one CA.
 #[derive(Debug, Default)]
-pub(crate) struct PkiCopies {
+pub struct PkiCopies {
     /// The PKIs that list what no other PKI lists. The first has issued the latest certificate.
-    pub(crate) in_use: Vec<PathBuf>,
+    pub in_use: Vec<PathBuf>,
     /// The PKIs that add nothing to those in use.
-    pub(crate) unused: Vec<PathBuf>,
+    pub unused: Vec<PathBuf>,
 }
 
 /// What an index records about a serial number.
@@ -36,7 +36,7 @@ type IndexHistory = Option<BTreeSet<(Vec<u8>, IndexEvent)>>;
 impl PkiCopies {
     /// Compares the first of `pkis` with the others that have its CA. Of equal copies, the earlier
     /// one is in use.
-    pub(crate) fn compare(pkis: &[PathBuf]) -> Self {
+    pub fn compare(pkis: &[PathBuf]) -> Self {
         let Some(first) = pkis.first() else { return Self::default() };
         let alone = || Self { in_use: vec![first.clone()], unused: Vec::new() };
         let same_ca = with_ca_of(first, pkis);

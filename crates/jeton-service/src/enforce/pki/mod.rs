@@ -25,6 +25,6 @@ mod service;
 mod tests;
 mod tunnels;
 
-pub(crate) use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};
-pub(crate) use service::PkiService;
-pub(crate) use tunnels::disconnect_users;
+pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};
+pub use service::PkiService;
+pub use tunnels::disconnect_users;
