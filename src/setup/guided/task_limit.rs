@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
-use jeton_openvpn::findings::{ServerInspection, TASK_LIMIT_MIN, TASK_LIMIT_SETTING};
+use jeton_openvpn::findings::{ServerInspection, TASK_LIMIT_SETTING, is_task_limit_low};
 use jeton_openvpn::server::VpnServer;
 use rustix::process::geteuid;
 
@@ -26,8 +26,8 @@ impl TaskLimitDropIn {
     /// administrator's choice.
     pub(super) fn missing(server: &VpnServer, confinement: &Confinement) -> Option<Self> {
         let file = Self::new(confinement.unit.as_ref()?);
-        let is_limited = ServerInspection::account(server)?.user != 0
-            && confinement.sandbox.task_limit? < TASK_LIMIT_MIN;
+        let is_limited =
+            is_task_limit_low(confinement.sandbox.task_limit?, ServerInspection::account(server)?.user);
         (is_limited && geteuid().is_root() && !file.path.exists()).then_some(file)
     }
 
@@ -46,5 +46,17 @@ impl TaskLimitDropIn {
             .and_then(|()| durable::replace(&self.path, 0o644, text.as_bytes()))
             .map_err(Failure::cannot("create", &self.path, WRITABLE))?;
         systemd::run(&["daemon-reload"], &[])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn raises_a_limit_below_256_unless_the_user_is_root() {
+        for (limit, user, expected) in [(255, 1, true), (256, 1, false), (10, 0, false)] {
+            assert_eq!(is_task_limit_low(limit, user), expected, "{limit} {user}");
+        }
     }
 }

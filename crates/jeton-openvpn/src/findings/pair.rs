@@ -11,6 +11,7 @@ use jeton_core::x509::{Certificate, Crl};
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::client::{ClientRemote, ProfileEdit, ProfileFix, ProfileRule, remotes};
+use crate::pki::as_owner;
 use crate::server::VpnServer;
 
 /// How long before an expiry to warn of it, in seconds.
@@ -74,9 +75,10 @@ impl<'a> ServerSide<'a> {
 
     /// Returns the command that runs easy-rsa on the server's PKI.
     pub(super) fn easyrsa(&self) -> String {
+        let program = as_owner(self.inspection.pki_owner, "easyrsa");
         match &self.inspection.pki {
-            Some(pki) => format!("easyrsa --pki-dir={}", shell::path(pki)),
-            None => "easyrsa".to_owned(),
+            Some(pki) => format!("{program} --pki-dir={}", shell::path(pki)),
+            None => program,
         }
     }
 
@@ -191,7 +193,7 @@ impl Pairing<'_> {
 }
 
 /// Returns up to five of `names`, and how many more there are.
-pub(super) fn some_of<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+pub fn some_of<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     let mut names = names.into_iter();
     let shown: Vec<_> = names.by_ref().take(5).map(|name| name.as_ref().to_owned()).collect();
     match names.count() {

@@ -8,14 +8,21 @@ use super::inspection::ServerInspection;
 use crate::server::process::ServerProcess;
 
 /// The lowest limit that is high enough.
-pub(crate) const TASK_LIMIT_MIN: usize = 256;
+const TASK_LIMIT_MIN: usize = 256;
 
 /// The line of a systemd unit that raises the limit.
-pub(crate) const TASK_LIMIT_SETTING: &str = "LimitNPROC=4096";
+pub const TASK_LIMIT_SETTING: &str = "LimitNPROC=4096";
 
-/// Returns the limit of `process` if it is too low. The kernel does not apply it to root.
+/// Returns `true` if `limit` is too low for a server that runs as `user`. It does not bind root.
+#[must_use]
+pub const fn is_task_limit_low(limit: usize, user: u32) -> bool {
+    user != 0 && limit < TASK_LIMIT_MIN
+}
+
+/// Returns the limit of `process` if it is too low.
 pub(super) fn find_low(process: &ServerProcess) -> Option<usize> {
-    process.task_limit().filter(|limit| *limit < TASK_LIMIT_MIN && process.user() != Some(0))
+    let user = process.user()?;
+    process.task_limit().filter(|limit| is_task_limit_low(*limit, user))
 }
 
 pub(super) fn check(inspection: &ServerInspection) -> Option<VpnFinding> {

@@ -3,7 +3,7 @@
 //! `index.txt` does not say what a certificate is for, so each certificate is opened once. A
 //! certificate whose file is gone counts as a client's: to hide a way in would be worse.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,9 +15,10 @@ use jeton_core::os::input;
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::{CLIENT_AUTH, Certificate};
-use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_core::x509::{PkiDevice, PkiSerial};
 
-use super::find;
+use super::copies::have_same_ca;
+use super::find_copies;
 use super::renewed_root::RenewedRoot;
 use super::trusted::{certificates_at, read_certificates};
 use crate::pki::{PkiClient, PkiIndex};
@@ -28,24 +29,25 @@ const REFRESH: Duration = Duration::from_secs(60);
 
 /// Where to look for PKIs.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct PkiPlaces {
+pub struct PkiPlaces {
     /// The directories that the configuration names.
-    pub(crate) dirs: Vec<PathBuf>,
+    pub dirs: Vec<PathBuf>,
     /// The configuration files of the servers, beside which a PKI may be.
-    pub(crate) servers: Vec<PathBuf>,
+    pub servers: Vec<PathBuf>,
 }
 
 impl PkiPlaces {
     /// Returns the directories of the PKIs. A directory may appear twice.
-    pub(crate) fn find_all(&self) -> Vec<PathBuf> {
+    pub fn find_all(&self) -> Vec<PathBuf> {
         let servers = self.servers.iter().filter_map(|file| VpnServer::read(file).ok());
-        self.dirs.iter().cloned().chain(servers.filter_map(|server| find(&server))).collect()
+        let found = servers.flat_map(|server| find_copies(&server).in_use);
+        self.dirs.iter().cloned().chain(found).collect()
     }
 }
 
 /// Reads indexes, and keeps the result until a file changes.
 #[derive(Debug, Default)]
-pub(crate) struct PkiReader {
+pub struct PkiReader {
     places: PkiPlaces,
     watch: FileWatch,
     indexes: Arc<[PkiIndex]>,
@@ -57,7 +59,7 @@ pub(crate) struct PkiReader {
 
 impl PkiReader {
     /// Returns the index of each PKI. The result is the same `Arc` while nothing was read again.
-    pub(crate) fn read(&mut self, places: &PkiPlaces) -> Arc<[PkiIndex]> {
+    pub fn read(&mut self, places: &PkiPlaces) -> Arc<[PkiIndex]> {
         if self.places == *places && !self.watch.is_due(REFRESH) {
             return Arc::clone(&self.indexes);
         }
@@ -66,7 +68,10 @@ impl PkiReader {
         let mut dirs = places.dirs.clone();
         let mut server_certificates = Vec::new();
         for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
-            dirs.extend(find(&server));
+            let copies = find_copies(&server);
+            dirs.extend(copies.in_use);
+            // The administrator may go on with another copy.
+            stamps.extend(copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt"))));
             server_certificates.extend(certificates_at(server.cert.as_ref()));
         }
 
@@ -76,7 +81,8 @@ impl PkiReader {
             if indexes.iter().all(|index| index.dir != dir) {
                 // easy-rsa writes the index before it moves the certificate into place.
                 stamps.extend(["index.txt", "issued"].map(|name| FileStamp::new(&dir.join(name))));
-                indexes.push(self.read_index(&dir, &server_certificates));
+                let index = self.read_index(&dir, &server_certificates);
+                indexes.push(without_repeats(index, &indexes));
             }
         }
 
@@ -130,6 +136,15 @@ impl PkiReader {
         index.renewed_root = RenewedRoot::read(dir, dated);
         index
     }
+}
+
+/// Leaves out the certificates that an `earlier` copy of the PKI lists in the same state.
+fn without_repeats(mut index: PkiIndex, earlier: &[PkiIndex]) -> PkiIndex {
+    let key = |client: &PkiClient| (client.certificate.serial, client.revoked_at.is_some());
+    let copies = earlier.iter().filter(|other| have_same_ca(&other.dir, &index.dir));
+    let listed: HashSet<_> = copies.flat_map(|copy| &copy.clients).map(key).collect();
+    index.clients.retain(|client| !listed.contains(&key(client)));
+    index
 }
 
 fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::Certificate;
-use jeton_ledger::PkiSerial;
+use jeton_core::x509::PkiSerial;
 use serde::{Deserialize, Serialize};
 
 use super::ca_certificate_file;
@@ -20,12 +20,12 @@ const ENTRIES_MAX: usize = 1_000;
 
 /// A root CA that is younger than some of its certificates.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct RenewedRoot {
+pub struct RenewedRoot {
     /// The fingerprint of the root's present certificate.
-    pub(crate) fingerprint: String,
+    pub fingerprint: String,
     /// The older client certificates. Each has the expiry of the root's certificate at the time of
     /// its issue, if a copy of that is left.
-    pub(crate) older_clients: Vec<(PkiSerial, Option<UnixSeconds>)>,
+    pub older_clients: Vec<(PkiSerial, Option<UnixSeconds>)>,
 }
 
 impl RenewedRoot {

@@ -6,22 +6,22 @@ use serde::{Deserialize, Serialize};
 
 /// A handshake of the valid test device that failed at a server for which the profiles are meant.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct ControlFailure {
+pub struct ControlFailure {
     /// Such as `127.0.0.1 1194/udp`.
     #[serde(deserialize_with = "plain")]
-    pub(crate) address: String,
-    pub(crate) stage: FailureStage,
+    pub address: String,
+    pub stage: FailureStage,
     /// The server's `max-clients`, if it is set and known.
-    pub(crate) max_clients: Option<u32>,
+    pub max_clients: Option<u32>,
     /// Since when the server is as it is now, if that is known. A device that has connected since
     /// then shows that the server refuses only the test device.
-    pub(crate) since: Option<UnixSeconds>,
+    pub since: Option<UnixSeconds>,
 }
 
 /// Where a handshake ended.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum FailureStage {
+pub enum FailureStage {
     /// The server has no process, and nothing answers.
     Absent,
     /// The server's process does not answer.
@@ -38,7 +38,7 @@ pub(crate) enum FailureStage {
 
 impl FailureStage {
     /// Returns `true` if a restart or a stall of the server looks the same.
-    pub(crate) const fn is_silence(self) -> bool {
+    pub const fn is_silence(self) -> bool {
         matches!(self, Self::Absent | Self::Silent)
     }
 }

@@ -7,11 +7,14 @@
 mod configuration;
 mod control_failure;
 mod handshake;
+mod outcome;
 mod relay;
-pub(crate) mod routes;
-pub(crate) mod trial;
+pub mod routes;
+pub mod trial;
 
-pub(crate) use configuration::Probe;
-pub(crate) use control_failure::{ControlFailure, FailureStage};
-pub(crate) use handshake::Handshake;
-pub(crate) use handshake::program as openvpn_program;
+pub use configuration::Probe;
+pub use control_failure::{ControlFailure, FailureStage};
+pub use handshake::Handshake;
+pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
+
+pub use handshake::program as openvpn_program;

@@ -19,7 +19,7 @@ use crate::base::api::enforcement::{
 
 /// How often to check whether another program has changed a file. Most fronts also fetch the
 /// desired state this often.
-pub(crate) const CHECK_EVERY: Duration = Duration::from_millis(200);
+pub const CHECK_EVERY: Duration = Duration::from_millis(200);
 
 /// How long to wait before a request to a node or a management socket is repeated.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -30,21 +30,21 @@ const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// The paths that enforcement needs. They come from the command line or from `jeton.toml`, never
 /// from the answer of a node.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct EnforcementSettings {
+pub struct EnforcementSettings {
     /// The certificate of jeton's CA, if each device has a certificate.
-    pub(crate) ca_cert: Option<PathBuf>,
+    pub ca_cert: Option<PathBuf>,
     /// The configuration files of all VPN servers on this machine. They may share a CRL file.
-    pub(crate) servers: Vec<PathBuf>,
+    pub servers: Vec<PathBuf>,
     /// The file to which a node on this machine writes the gate's rules: `gate.rules`.
-    pub(crate) node_rules: Option<PathBuf>,
+    pub node_rules: Option<PathBuf>,
     /// Whether the node is on another machine. Such a node adopts no rules, which are unsigned.
-    pub(crate) is_remote: bool,
+    pub is_remote: bool,
     /// The management sockets to use in place of the servers' own.
-    pub(crate) management: ManagementSettings,
+    pub management: ManagementSettings,
 }
 
 /// Where the desired state comes from, and where the reports go.
-pub(crate) trait StateSource: Sync {
+pub trait StateSource: Sync {
     /// Returns the current settings.
     fn settings(&self) -> EnforcementSettings;
 
@@ -69,7 +69,7 @@ pub(crate) trait StateSource: Sync {
 
 /// What a source did with a report.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum ReportDelivery {
+pub enum ReportDelivery {
     Done,
     /// The loop is to offer the report again in a second.
     Postponed,
@@ -85,7 +85,7 @@ impl From<Option<RevocationPosition>> for ReportDelivery {
 }
 
 /// What the loop keeps current: a whole VPN server, or one file.
-pub(crate) trait EnforcementTarget: Send {
+pub trait EnforcementTarget: Send {
     /// Returns the name in reports.
     fn name(&self) -> String;
 
@@ -111,7 +111,7 @@ pub(crate) trait EnforcementTarget: Send {
 }
 
 /// Keeps one target current.
-pub(crate) struct EnforcementLoop<'a, S, T> {
+pub struct EnforcementLoop<'a, S, T> {
     source: &'a S,
     /// Shared with the thread that restores the files.
     target: Arc<Mutex<T>>,
@@ -124,7 +124,7 @@ pub(crate) struct EnforcementLoop<'a, S, T> {
 }
 
 impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
-    pub(crate) fn new(source: &'a S, target: T) -> Self {
+    pub fn new(source: &'a S, target: T) -> Self {
         Self {
             source,
             target: Arc::new(Mutex::new(target)),
@@ -137,7 +137,7 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
 
     /// Runs a round after each `interval` until `stop` is canceled, and passes each result to
     /// `observe`. A second thread restores the files, because a node may take long to answer.
-    pub(crate) fn run(
+    pub fn run(
         mut self,
         interval: Duration,
         stop: &CancellationToken,
@@ -162,7 +162,7 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
 
     /// Fetches the desired state, applies it, and returns what is in effect. Fails if the source
     /// does; a fault of the target is part of the report.
-    pub(crate) fn round(&mut self) -> Result<EnforcementReport, Failure> {
+    pub fn round(&mut self) -> Result<EnforcementReport, Failure> {
         let desired = self.fetch()?;
 
         let mut target = self.target.lock();
@@ -254,6 +254,7 @@ mod tests {
         position: Mutex<Option<u64>>,
         disconnected_until: Mutex<RevocationPosition>,
         has_lost: bool,
+        disconnect_since: Option<RevocationPosition>,
         calls: Mutex<Vec<&'static str>>,
     }
 
@@ -286,7 +287,7 @@ mod tests {
 
         fn report(&self, _: &EnforcementReport) -> Result<ReportDelivery, Failure> {
             self.calls.lock().push("report");
-            Ok(ReportDelivery::Done)
+            Ok(self.disconnect_since.into())
         }
     }
 
@@ -297,6 +298,10 @@ mod tests {
 
         fn disconnected_until(&self) -> RevocationPosition {
             *self.disconnected_until.lock()
+        }
+
+        fn disconnect_again(&mut self, position: RevocationPosition) {
+            *self.disconnected_until.lock() = position;
         }
 
         fn restore(&mut self, _: UnixSeconds) {
@@ -340,5 +345,38 @@ mod tests {
         let recorder = Recorder { position: Some(1).into(), has_lost: true, ..Recorder::default() };
         EnforcementLoop::new(&recorder, &recorder).round().unwrap_err();
         assert_eq!(*recorder.calls.lock(), ["send", "apply", "adopt", "report"]);
+    }
+
+    #[test]
+    fn asks_for_an_adoption_again_only_after_a_pause() {
+        let recorder = Recorder { position: Some(1).into(), has_lost: true, ..Recorder::default() };
+        let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+        let now = Instant::now();
+        for (last, is_asked) in [(now + REPORT_EVERY, false), (now - RETRY_AFTER, true)] {
+            enforcement.last_adoption = Some(last);
+            assert_eq!(enforcement.round().is_err(), is_asked);
+        }
+    }
+
+    #[test]
+    fn repeats_an_unchanged_report_when_it_is_due() {
+        let recorder = Recorder { position: Some(1).into(), ..Recorder::default() };
+        let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+        enforcement.round().unwrap();
+        enforcement.last_report.as_mut().unwrap().1 = Instant::now();
+        enforcement.round().unwrap();
+        assert_eq!(*recorder.calls.lock(), ["send", "apply", "report", "apply", "report"]);
+    }
+
+    #[test]
+    fn fetches_the_users_again_if_the_node_asks_for_another_disconnection() {
+        let disconnect_since = Some(RevocationPosition(1));
+        let recorder =
+            Recorder { position: Some(3).into(), disconnect_since, ..Recorder::default() };
+        let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+        enforcement.round().unwrap();
+        assert_eq!(*recorder.disconnected_until.lock(), RevocationPosition(1));
+        enforcement.round().unwrap();
+        assert_eq!(*recorder.calls.lock(), ["send", "apply", "report", "send", "apply"]);
     }
 }

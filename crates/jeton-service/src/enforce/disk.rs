@@ -58,7 +58,7 @@ pub(super) fn canonical_name(path: &Path) -> Option<PathBuf> {
 
 /// Opens a regular file that another user may have replaced. Never waits, and follows only links
 /// that root or this user control.
-pub(crate) fn open_untrusted(path: &Path) -> io::Result<File> {
+pub fn open_untrusted(path: &Path) -> io::Result<File> {
     input::open_regular(&resolved(path))
 }
 
@@ -101,7 +101,8 @@ fn remedy(path: &Path, error: &io::Error, is_root: bool) -> String {
 }
 
 /// Keeps other jeton processes out of the directory of `path` until the result is dropped. Any user
-/// can hold this lock, so the function gives up after a second.
+/// can hold this lock, so the function gives up after a second. The lock only spares writers a
+/// second attempt: each has its own temporary file, and notices the changes of the others.
 pub(super) fn lock(path: &Path) -> Option<OwnedFd> {
     let dir =
         open(durable::parent(path), OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty()).ok()?;

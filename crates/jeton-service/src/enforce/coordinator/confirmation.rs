@@ -73,7 +73,7 @@ impl Coordinator {
         state: &'a State,
     ) -> BTreeMap<ServerName, Option<&'a ServerReport>> {
         let mut servers = BTreeMap::new();
-        if !self.redeemer.has_download_keys() {
+        if !self.profiles.has_download_keys() {
             return servers;
         }
 
@@ -107,7 +107,7 @@ impl Coordinator {
         report: Option<&ServerReport>,
         range: RevokedRange,
     ) -> ServerInfo {
-        let mut info = judge(name.to_string(), report, range, self.redeemer.now());
+        let mut info = judge(name.to_string(), report, range, self.ledger.now());
         info.label = self.label(name).to_owned();
         if state.version() < StateVersion::ACCESS_CHANGES {
             info.cause =
@@ -245,6 +245,21 @@ mod tests {
             let range = (RevocationPosition(6), RevocationPosition(8));
             let info = judge(String::new(), Some(&report), range, UnixSeconds::new(100));
             assert_eq!((info.state, info.is_settled, info.tunnels_cut), (state, is_settled, 4));
+        }
+    }
+
+    #[test]
+    fn a_file_is_done_once_it_has_the_position_without_a_fault() {
+        let fault = ServerFault::new(ServerFaultKind::Passing, "cause", "remedy");
+        for (position, fault, expected) in [
+            (8, None, None),
+            (7, None, Some(ServerState::Pending)),
+            (8, Some(fault), Some(ServerState::Failed)),
+        ] {
+            let facts = ServerFacts { fault, ..ServerFacts::default() };
+            let file = GateFile { position: RevocationPosition(position), facts };
+            let info = judge_file(String::new(), &file, RevocationPosition(8));
+            assert_eq!(info.map(|info| info.state), expected);
         }
     }
 }

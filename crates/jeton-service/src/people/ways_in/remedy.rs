@@ -2,8 +2,9 @@
 
 use jeton_core::text::shell;
 
-use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking, ServerAdmission};
+use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking};
 use crate::base::api::ways_in::{WayIn, WayInKind};
+use jeton_openvpn::findings::ServerAdmission;
 
 /// Sets `openvpn.revoke_in_pki` for one command.
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";
@@ -76,7 +77,8 @@ fn easy_rsa_command(
 
     if !certificate.is_revoked {
         let name = holdings.user.as_str();
-        let valid = holdings.certificates.iter().filter(|held| !held.is_revoked);
+        let in_same_pki = holdings.certificates.iter().filter(|held| held.pki == certificate.pki);
+        let valid = in_same_pki.filter(|held| !held.is_revoked);
         if valid.count() > 1 || !first.issued.contains(name) {
             return None;
         }

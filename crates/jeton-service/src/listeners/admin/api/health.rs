@@ -41,11 +41,11 @@ pub(super) async fn ready(
     listener: Data<AdminListener>,
 ) -> Result<HttpResponse, AdminError> {
     listener.enter_to_monitor(&request)?;
-    Ok(match listener.ledger.status().ready {
+    Ok(match listener.service.ledger.status().ready {
         Ok(()) => text(StatusCode::OK, "ok\n"),
         Err(why) => {
             let mut reasons = vec![why.to_string()];
-            reasons.extend(listener.cluster.peer_errors().iter().map(Problem::to_unnamed_line));
+            reasons.extend(listener.service.cluster.peer_errors().iter().map(Problem::to_unnamed_line));
             let reasons = reasons.join("; ");
             text(StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reasons}\n"))
         }
