@@ -61,7 +61,8 @@ def by_jeton(site: Site, ended: int, connected: int, rounds: int) -> list[float]
     times = []
     for user in leavers:
         began = time.monotonic()
-        assert "1 client disconnected" in said(site.jeton(*revoke, user), 0)
+        answer = json.loads(site.jeton(*revoke, user, "--format", "json").stdout)
+        assert answer["servers"][0]["tunnels_cut"] == 1, answer
         times.append(time.monotonic() - began)
     return times
 
@@ -88,7 +89,7 @@ def block(site: Site, users: list[str]) -> float:
         site.download(user)
     began = time.monotonic()
     answer = said(site.jeton("user", "block", "--wait", 60, *users), 0)
-    assert re.search("(?m)^confirmed: ", answer), answer
+    assert answer.count(" is out") == len(users), answer
     return time.monotonic() - began
 
 

@@ -1,24 +1,43 @@
-//! What `user block`, `user confirm-last-day` and `device revoke` do once the node has recorded their
-//! change: close the ways in that root can close, wait once, and say what stays open.
+//! What a command does once the service has recorded a block or a revocation: root's step in the
+//! PKI, and showing the verdict of the service.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
 
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
-use jeton_service::base::api::servers::{ServerConfirmation, ServerInfo};
-use jeton_service::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use jeton_service::base::api::verdict::{AccessVerdict, Verdict, VerdictList, VerdictQuery};
+use jeton_service::base::api::ways_in::{WayIn, WayInKind};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
+use jeton_service::people::verdict::{Subject, VerdictFacts, decide};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::confirmation::{self, WaitArgs};
+use super::confirmation::WaitArgs;
 use super::terminal::output;
-use crate::client::{self, AdminClient};
+use crate::client::{self, AdminClient, ClientError};
 use crate::setup::local_pki::{self, LocalPki};
+
+const OLDER_NODE: &str = "the service runs an older jeton, which checks less; finish the upgrade";
+
+/// What the service has recorded.
+pub(super) struct Recorded {
+    pub(super) query: VerdictQuery,
+    /// One for each verdict that `query` asks for.
+    pub(super) changes: Vec<RecordedChange>,
+    /// The positions that the servers have to confirm, in their order.
+    pub(super) positions: Vec<u64>,
+}
+
+pub(super) struct RecordedChange {
+    pub(super) subject: Subject,
+    /// The only user whose certificates root may revoke for it.
+    pub(super) owner: Option<UserName>,
+    /// The ways that were open at first.
+    pub(super) open_ways: Vec<WayIn>,
+}
 
 /// A command that is about to record its change.
 pub(super) struct Shutout<'a> {
@@ -28,12 +47,9 @@ pub(super) struct Shutout<'a> {
     pki: LocalPki<'a>,
 }
 
-/// What is closed, and what is not.
+/// The verdicts, and what has kept root from revoking.
 pub(super) struct ShutoutResult {
-    pub(super) users: Vec<UserAccess>,
-    confirmation: Option<ServerConfirmation>,
-    /// The certificates of the PKI that were open at first, and are no longer.
-    closed: Vec<PkiTarget>,
+    list: VerdictList,
     warnings: Vec<Problem>,
 }
 
@@ -42,78 +58,84 @@ impl<'a> Shutout<'a> {
         Self { node, config, wait, pki: LocalPki::lock(config) }
     }
 
-    /// Takes the ways in of `users` as the node has answered them, and the `positions` that the
-    /// servers have to confirm.
-    pub(super) fn finish(
-        self,
-        mut users: Vec<UserAccess>,
-        positions: &[u64],
-    ) -> Result<ShutoutResult, Failure> {
-        let mut closed = pki_targets(&users);
-        let outcome = self.pki.revoke(&closed, &Passphrase::none());
-
-        let deadline = self.wait.deadline();
-        let mut confirmation = None;
-        if !positions.is_empty() {
-            confirmation = Some(self.wait.wait(self.node, positions.iter().copied())?);
+    /// Revokes in the PKI what root may revoke, and waits once for all verdicts.
+    pub(super) fn finish(self, mut recorded: Recorded) -> Result<ShutoutResult, Failure> {
+        let outcome = self.pki.revoke(&pki_targets(&recorded.changes), &Passphrase::none());
+        let revoked: BTreeSet<_> = outcome.revoked.iter().map(|target| target.serial).collect();
+        for change in &mut recorded.changes {
+            change.open_ways.retain(|way| way.serial.is_none_or(|it| !revoked.contains(&it)));
         }
-        review_pki_ways(self.node, &mut users, deadline)?;
-        let still_open = pki_targets(&users);
-        closed.retain(|target| !still_open.contains(target));
+        let mut result = recorded.judge(self.node, self.wait)?;
+        result.warnings = obstacle_warnings(&outcome);
 
-        // Without a position, no enforcement loop disconnects a user who was revoked by hand.
-        let mut to_disconnect = revoked_users(&outcome);
-        if confirmation.is_none() {
-            let shut_out = users.iter().filter(|access| access.open_ways.is_empty());
-            to_disconnect.extend(shut_out.map(|access| access.user.clone()));
+        // Without `jeton enforce`, only this command may reach the management socket. The verdict
+        // says already that a tunnel may remain.
+        if result.list.verdicts.iter().any(|verdict| verdict.tunnels_left.is_some()) {
+            let mut users = revoked_users(&outcome);
+            users.extend(recorded.query.users);
+            local_pki::disconnect(self.config, &users);
         }
-        let mut warnings = obstacle_warnings(&outcome);
-        warnings.extend(local_pki::disconnect(self.config, &to_disconnect));
-
-        let servers = confirmation.iter().flat_map(ServerConfirmation::all);
-        let unconfirmed: Vec<_> = servers.filter_map(ServerInfo::open_way).collect();
-        for access in &mut users {
-            access.open_ways.retain(|way| way.kind != WayInKind::Device);
-            access.open_ways.extend_from_slice(&unconfirmed);
-        }
-        Ok(ShutoutResult { users, confirmation, closed, warnings })
+        Ok(result)
     }
 }
 
-fn pki_targets(users: &[UserAccess]) -> Vec<PkiTarget> {
+impl Recorded {
+    /// Waits for the verdicts.
+    pub(super) fn judge(
+        &self,
+        node: &AdminClient,
+        wait: WaitArgs,
+    ) -> Result<ShutoutResult, Failure> {
+        let since = self.positions.iter().copied().min();
+        let query = VerdictQuery { since, ..self.query.clone() };
+        let list = match client::confirmation::verdicts(node, &query, wait.time()) {
+            Err(ClientError::Refused { status: 404, .. }) => self.at_older_node(node, wait),
+            result => result,
+        };
+        let list = list.map_err(|error| {
+            let why = Failure::from(error);
+            Failure::say(
+                format!("recorded, but it is not known whether it is in effect: {}", why.reason()),
+                "`jeton status` lists the VPN servers; it is safe to repeat this command",
+            )
+        })?;
+        Ok(ShutoutResult { list, warnings: Vec::new() })
+    }
+
+    /// Decides from what jeton 0.3.0 and earlier can say.
+    fn at_older_node(
+        &self,
+        node: &AdminClient,
+        wait: WaitArgs,
+    ) -> Result<VerdictList, ClientError> {
+        let mut list = VerdictList::default();
+        if let Some((first, last)) = self.positions.iter().min().zip(self.positions.last()) {
+            list.confirmation = client::confirmation::wait(node, *first, *last, wait.time())?;
+        }
+        for RecordedChange { subject, open_ways, .. } in &self.changes {
+            let lasting = open_ways.iter().filter(|way| way.kind != WayInKind::Device);
+            let facts = VerdictFacts {
+                open_ways: lasting.cloned().collect(),
+                confirmation: Some(&list.confirmation),
+                ..VerdictFacts::default()
+            };
+            let mut verdict =
+                decide(subject, VerdictFacts { doubts: vec![OLDER_NODE.into()], ..facts });
+            verdict.tunnels_left.get_or_insert_with(|| OLDER_NODE.to_owned());
+            list.verdicts.push(verdict);
+        }
+        Ok(list)
+    }
+}
+
+fn pki_targets(changes: &[RecordedChange]) -> Vec<PkiTarget> {
     let mut targets = Vec::new();
-    for UserAccess { user, open_ways, .. } in users {
-        let serials = open_ways.iter().filter_map(|way| way.serial);
-        targets.extend(serials.map(|serial| PkiTarget { serial, user: user.clone() }));
+    for RecordedChange { owner, open_ways, .. } in changes {
+        let Some(user) = owner else { continue };
+        let serials: BTreeSet<_> = open_ways.iter().filter_map(|way| way.serial).collect();
+        targets.extend(serials.into_iter().map(|serial| PkiTarget { serial, user: user.clone() }));
     }
     targets
-}
-
-/// Asks the node again about the certificates of the PKI that were open.
-fn review_pki_ways(
-    node: &AdminClient,
-    users: &mut [UserAccess],
-    deadline: Instant,
-) -> Result<(), Failure> {
-    let has_serial =
-        |access: &&mut UserAccess| access.open_ways.iter().any(|way| way.serial.is_some());
-    let concerned: Vec<_> = users.iter_mut().filter(has_serial).collect();
-    let names: Vec<_> = concerned.iter().map(|access| access.user.clone()).collect();
-    let current = client::access::ways_in(node, &names, deadline).map_err(|error| {
-        let cause = format!("recorded, but it is not known whether a way in is left: {error}");
-        Failure::say(cause, "it is safe to repeat this command")
-    })?;
-
-    for (access, current) in concerned.into_iter().zip(current) {
-        let update = |way: &WayIn| match way.serial {
-            Some(_) => current.open_ways.iter().find(|open| open.serial == way.serial).cloned(),
-            None => Some(way.clone()),
-        };
-        access.open_ways = access.open_ways.iter().filter_map(update).collect();
-        access.pki_certificate = current.pki_certificate;
-        access.doubts = current.doubts;
-    }
-    Ok(())
 }
 
 pub(super) fn revoked_users(outcome: &PkiOutcome) -> BTreeSet<UserName> {
@@ -127,73 +149,105 @@ pub(super) fn obstacle_warnings(outcome: &PkiOutcome) -> Vec<Problem> {
         .collect()
 }
 
-/// Returns the line for a revoked certificate. No handshake confirms it, because jeton signs no
-/// probe with the PKI's key.
-pub(super) fn revoked_line(PkiTarget { serial, user }: &PkiTarget) -> String {
-    format!("written, not confirmed: the PKI has revoked the certificate {serial} of {user}")
-}
-
 impl ShutoutResult {
-    /// Returns the users who can still connect, as a list for a sentence.
-    pub(super) fn open_users(&self) -> Option<String> {
-        let open = self.users.iter().filter(|access| !access.open_ways.is_empty());
-        let names: Vec<_> = open.map(|access| access.user.to_string()).collect();
-        (!names.is_empty()).then(|| names.join(", "))
-    }
+    /// Returns the text for people, the worst verdict first.
+    pub(super) fn text(&self) -> String {
+        let mut verdicts: Vec<_> = self.list.verdicts.iter().collect();
+        verdicts.sort_by_key(|one| (one.verdict, &one.doubts));
+        let have_same_doubts = |one: &&AccessVerdict, other: &&AccessVerdict| {
+            [one.verdict, other.verdict] == [Verdict::Unchecked; 2] && one.doubts == other.doubts
+        };
 
-    /// Returns the open ways that the lines about the servers do not name.
-    fn other_ways(&self) -> impl Iterator<Item = &WayIn> {
-        let ways = self.users.iter().flat_map(|access| &access.open_ways);
-        ways.filter(|way| way.kind != WayInKind::Device)
-    }
-
-    /// Returns the lines about the servers, the PKI and the open ways. `what` was revoked.
-    pub(super) fn lines(&self, what: &str) -> Vec<String> {
         let mut lines = Vec::new();
-        if let Some(confirmation) = &self.confirmation {
-            let is_partial = self.other_ways().next().is_some();
-            let what = if is_partial { "what jeton itself can revoke" } else { what };
-            lines.extend(confirmation::lines(confirmation, what).lines().map(str::to_owned));
-        }
-        lines.extend(self.closed.iter().map(revoked_line));
-        for way in self.other_ways() {
-            lines.push(format!("still open: {}", way.cause));
-            lines.push(format!("  to close it: {}", way.remedy));
-        }
-        lines
-    }
-
-    /// Returns the fields of `recorded`, updated by those of `access` and of the servers.
-    pub(super) fn to_json(&self, recorded: &impl Serialize, access: &UserAccess) -> Value {
-        let mut fields = serde_json::Map::new();
-        for part in [json!(recorded), json!(access), json!(self.confirmation)] {
-            if let Value::Object(part) = part {
-                fields.extend(part);
+        for group in verdicts.chunk_by(have_same_doubts) {
+            for AccessVerdict { verdict, summary, open_ways, .. } in group {
+                if open_ways.is_empty() {
+                    lines.push(format!(
+                        "{summary}{}",
+                        if *verdict == Verdict::Out { '.' } else { ':' }
+                    ));
+                }
+                for (number, WayIn { cause, remedy, .. }) in open_ways.iter().enumerate() {
+                    let start = if number == 0 { summary } else { "  still open" };
+                    lines.extend([format!("{start}: {cause}"), format!("  to close it: {remedy}")]);
+                }
+            }
+            for first in group.iter().take(1) {
+                let start = if first.verdict == Verdict::Open { "not checked: " } else { "" };
+                lines.extend(first.doubts.iter().map(|doubt| format!("  {start}{doubt}")));
             }
         }
-        // A handshake says nothing about the PKI's certificates, or about another way in.
-        if !access.open_ways.is_empty()
-            || self.closed.iter().any(|target| target.user == access.user)
-        {
-            fields.insert("proof".to_owned(), "none".into());
-        }
-        fields.into()
+        lines.into_iter().map(|line| line + "\n").collect()
     }
 
-    /// Prints the doubts, and fails if a way in is open.
-    pub(super) fn conclude(&self) -> Result<(), Failure> {
-        self.warnings.iter().for_each(output::report);
-        let doubts: BTreeSet<_> = self.users.iter().flat_map(|access| &access.doubts).collect();
-        for doubt in doubts {
-            output::warn(format!("another way in may be open: {doubt}"));
-        }
+    /// Returns the fields of each of `recorded`, updated by those of its verdict and of the servers.
+    pub(super) fn to_json(&self, recorded: impl IntoIterator<Item = impl Serialize>) -> Vec<Value> {
+        let merge = |(recorded, verdict): (_, &AccessVerdict)| {
+            let mut fields = serde_json::Map::new();
+            for part in [json!(recorded), json!(self.list.confirmation), json!(verdict)] {
+                if let Value::Object(part) = part {
+                    fields.extend(part);
+                }
+            }
+            // A handshake says nothing about another way in.
+            if verdict.verdict == Verdict::Open {
+                fields.insert("proof".to_owned(), "none".into());
+            }
+            Value::Object(fields)
+        };
+        recorded.into_iter().zip(&self.list.verdicts).map(merge).collect()
+    }
 
-        self.confirmation.as_ref().map_or(Ok(()), confirmation::conclude)?;
-        let Some(way) = self.other_ways().next() else { return Ok(()) };
+    /// Prints the warnings, and fails if a verdict is `open`.
+    pub(super) fn conclude(&self) -> Result<(), Failure> {
+        let Some(way) = self.list.verdicts.iter().find_map(|one| one.open_ways.first()) else {
+            return Ok(());
+        };
+        self.warnings.iter().for_each(output::report);
         Err(Failure::say(
             format!("recorded, but {}", way.cause),
-            "the output says how to close each way in. Then repeat this command, which also \
-             disconnects the user",
+            "the output says how to close each way in. Then repeat this command, which finishes \
+             what is left",
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn verdict(verdict: Verdict, summary: &str, doubts: &[&str], ways: usize) -> AccessVerdict {
+        AccessVerdict {
+            verdict,
+            summary: summary.to_owned(),
+            open_ways: vec![WayIn::new(WayInKind::Password, "cause", "remedy"); ways],
+            doubts: doubts.iter().map(ToString::to_string).collect(),
+            tunnels_left: None,
+            pki_certificate: None,
+        }
+    }
+
+    fn result(verdicts: Vec<AccessVerdict>) -> ShutoutResult {
+        let list = VerdictList { verdicts, ..VerdictList::default() };
+        ShutoutResult { list, warnings: Vec::new() }
+    }
+
+    #[test]
+    fn shows_the_worst_verdict_first_and_a_shared_doubt_once() {
+        let mut verdicts = vec![
+            verdict(Verdict::Out, "a is out", &[], 0),
+            verdict(Verdict::Unchecked, "b is blocked", &["doubt"], 0),
+            verdict(Verdict::Unchecked, "c is blocked", &["doubt"], 0),
+        ];
+        assert!(result(verdicts.clone()).conclude().is_ok());
+
+        verdicts.push(verdict(Verdict::Open, "d can connect", &["doubt"], 2));
+        let result = result(verdicts);
+        assert_eq!(
+            result.text(),
+            "d can connect: cause\n  to close it: remedy\n  still open: cause\n  to close it: \
+             remedy\n  not checked: doubt\nb is blocked:\nc is blocked:\n  doubt\na is out.\n"
+        );
+        assert_eq!(result.conclude().unwrap_err().reason(), "recorded, but cause");
     }
 }

@@ -8,9 +8,10 @@ use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::token::AdminRole;
 use jeton_ledger::RevocationPosition;
+use jeton_service::base::api::connections::{ConnectionOrders, ConnectionReport};
 use jeton_service::base::api::enforcement::{
-    AdoptionRequest, CREDENTIAL_PREFIX, ConnectionReport, DesiredState, DesiredStateQuery,
-    ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
+    AdoptionRequest, CREDENTIAL_PREFIX, DesiredState, DesiredStateQuery, ENFORCE_PATH,
+    EnforcementReport, LOCAL_CREDENTIAL,
 };
 use jeton_service::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 use jeton_service::base::api::ways_in::{PkiQuery, PkiRequests};
@@ -71,8 +72,11 @@ impl EnforcementClient {
         Ok(Self { nodes, current: AtomicUsize::new(0), local: None, settings })
     }
 
-    /// Reports who is connected. Returns `true` if the node wants a fresh list.
-    pub(crate) fn report_connections(&self, report: &ConnectionReport) -> Result<bool, Failure> {
+    /// Reports who is connected. Returns what the node wants.
+    pub(crate) fn report_connections(
+        &self,
+        report: &ConnectionReport,
+    ) -> Result<ConnectionOrders, Failure> {
         self.post("connections", report)
     }
 

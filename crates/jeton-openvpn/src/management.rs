@@ -16,7 +16,7 @@ use thiserror::Error;
 use zeroize::Zeroizing;
 
 use super::server::process::ServerProcess;
-use super::server::{ManagementAddress, VpnServer};
+use super::server::{ListedClient, ManagementAddress, VpnServer, listed_clients};
 
 /// How long the server may be silent. It has one thread, which also runs its scripts.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
@@ -38,9 +38,8 @@ pub(crate) enum ManagementError {
     Reserved,
     #[error("the management socket can be reached only inside the server's container")]
     InContainer,
-    /// The server's list does not show whose a tunnel is.
-    #[error("{0}")]
-    Unattributed(&'static str),
+    #[error("another OpenVPN server answers on the management socket")]
+    OtherServer,
     #[error("nothing listens on the management socket")]
     NotRunning,
     #[error("another program holds the management socket")]
@@ -75,6 +74,12 @@ impl From<io::Error> for ManagementError {
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct ConnectionId(u64);
 
+impl ConnectionId {
+    pub(crate) const fn number(self) -> u64 {
+        self.0
+    }
+}
+
 /// A client that is connected, or that is in its handshake.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct VpnConnection {
@@ -83,6 +88,10 @@ pub(crate) struct VpnConnection {
     pub(crate) since: u64,
     /// The common name; `None` until the server has seen a certificate or a login.
     pub(crate) name: Option<String>,
+    /// The name with which the client has logged in.
+    pub(crate) login: Option<String>,
+    /// Whether the server has admitted the client, so that it has a tunnel.
+    pub(crate) is_admitted: bool,
 }
 
 /// An open connection to the interface. Drop it at once: other programs wait meanwhile.
@@ -102,7 +111,31 @@ impl Management {
             }
             ManagementAddress::Tcp { host, port } => connect_to_server(server, host, *port)?,
         };
-        Self::greeted(socket, || server.management_password())
+        let mut open = Self::greeted(socket, || server.management_password())?;
+        if !interface.is_from_settings {
+            open.check_process(server)?;
+        }
+        Ok(open)
+    }
+
+    /// Fails if the process of another server answers. Of two servers with the same `management`
+    /// line, the later one takes the socket.
+    fn check_process(&mut self, server: &VpnServer) -> Result<(), ManagementError> {
+        let own = server.process.and_then(|id| id.running());
+        let Some(own) = own.or_else(|| ServerProcess::find(server)) else { return Ok(()) };
+        // A container numbers its processes by itself.
+        if own.has_own_namespace("pid") {
+            return Ok(());
+        }
+
+        self.send("pid")?;
+        let pid = self.line()?.strip_prefix("SUCCESS: pid=").and_then(|pid| pid.parse().ok());
+        match pid {
+            Some(pid) if pid != own.id().pid && server.is_other_than(pid) => {
+                Err(ManagementError::OtherServer)
+            }
+            Some(_) | None => Ok(()),
+        }
     }
 
     fn greeted(
@@ -158,11 +191,18 @@ impl Management {
 
     /// Closes a connection, and tells its client to connect again with the password that it has.
     /// Returns `false` if the client has left meanwhile.
-    pub(crate) fn disconnect(
-        &mut self,
-        ConnectionId(id): ConnectionId,
-    ) -> Result<bool, ManagementError> {
-        self.send(&format!("client-kill {id} RESTART,[P]"))?;
+    pub(crate) fn disconnect(&mut self, id: ConnectionId) -> Result<bool, ManagementError> {
+        self.kill(id, "RESTART,[P]")
+    }
+
+    /// Closes a connection, and tells its client to stop. It thereby forgets its session token.
+    /// Returns `false` if the client has left meanwhile.
+    pub(crate) fn halt(&mut self, id: ConnectionId) -> Result<bool, ManagementError> {
+        self.kill(id, "HALT")
+    }
+
+    fn kill(&mut self, id: ConnectionId, message: &str) -> Result<bool, ManagementError> {
+        self.send(&format!("client-kill {} {message}", id.0))?;
         match self.line()? {
             line if line.starts_with("SUCCESS") => Ok(true),
             line if line.contains("client-kill command failed") => Ok(false),
@@ -239,28 +279,13 @@ fn connect(host: &str, port: u16) -> Result<Socket, ManagementError> {
     Err(error.into())
 }
 
-/// Reads the answer to `status 3`. Its header names the columns, which differ between versions.
+/// Reads the answer to `status 3`.
 fn connections(lines: &[String]) -> Option<Vec<VpnConnection>> {
-    let header = lines.iter().find_map(|line| line.strip_prefix("HEADER\tCLIENT_LIST\t"))?;
-    let column = |name| header.split('\t').position(|one| one == name);
-    let name = column("Common Name")?;
-    let id = column("Client ID")?;
-    let since = column("Connected Since (time_t)")?;
-
-    let rows = lines.iter().filter_map(|line| line.strip_prefix("CLIENT_LIST\t"));
-    rows.map(|row| {
-        let cells: Vec<_> = row.split('\t').collect();
-        // A tab in a name would shift the id.
-        if cells.len() != header.split('\t').count() {
-            return None;
-        }
-        Some(VpnConnection {
-            id: ConnectionId(cells.get(id)?.parse().ok()?),
-            since: cells.get(since)?.parse().ok()?,
-            name: Some(*cells.get(name)?).filter(|name| *name != "UNDEF").map(str::to_owned),
-        })
-    })
-    .collect()
+    let connection = |ListedClient { name, login, since, id, is_admitted }| {
+        Some(VpnConnection { id: ConnectionId(id?), since: since?, name, login, is_admitted })
+    };
+    let lines: Vec<_> = lines.iter().map(String::as_str).collect();
+    listed_clients(&lines)?.into_iter().map(connection).collect()
 }
 
 #[cfg(test)]

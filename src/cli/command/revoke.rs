@@ -9,20 +9,18 @@ use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::profile::DownloadName;
-use jeton_core::text::counted;
 use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
-use jeton_service::base::api::revocations::{
-    NewRevocation, RevocationInfo, RevokeDownload, RevokeUser,
-};
-use jeton_service::base::api::servers::ServerConfirmation;
+use jeton_service::base::api::revocations::{NewRevocation, RevocationInfo, RevokeUser};
+use jeton_service::base::api::verdict::VerdictQuery;
+use jeton_service::base::api::ways_in::WayIn;
 use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 
-use super::user::block::unendable;
-use crate::cli::confirmation::{self, WaitArgs};
+use crate::cli::confirmation::WaitArgs;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
+use crate::cli::shutout::{Recorded, RecordedChange, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table;
@@ -49,10 +47,8 @@ keeps working. With --downloads, this command waits until each VPN server has co
 it refuses the device and has disconnected it. For that, each device needs its own
 certificate or tls-crypt-v2 key. Otherwise, revoke the user's certificate in your PKI.
 
-Exit codes: 0 the revocation is recorded, and each VPN server that jeton knows has confirmed
-it; 1 it is not recorded, or the output says that it is NOT in effect at a server. Where
-jeton cannot test a server with a handshake, it is enough that the server's files are
-written.";
+Exit codes: 0 the revocation is recorded, and with --downloads the devices are out, or jeton
+lists what it could not check; 1 it is not recorded, or a device can still connect.";
 
 /// The longest wait for the end of the second until which a user's links are revoked, in seconds.
 /// The node's clock sets that second. If it is further ahead, a remark says so.
@@ -123,7 +119,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     let mut done = Vec::new();
     let revoked = targets.iter().try_for_each(|target| {
         let info = node.revoke(target)?;
-        if format == ChangeFormat::Text {
+        if format == ChangeFormat::Text && !downloads {
             output::show(&format!("{}\n", describe(target, info.issued_until)))?;
         }
         if let Some(issued_until) = info.issued_until {
@@ -132,11 +128,10 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         done.push((target, info));
         Ok::<_, Failure>(())
     });
-    let positions = done.iter().flat_map(|(_, info)| [info.since, info.position]).flatten();
-    let confirmation =
-        revoked.and_then(|()| downloads.then(|| wait.wait(&node, positions)).transpose());
-    show(&done, confirmation.as_ref().ok().and_then(Option::as_ref), format)?;
-    let confirmation = confirmation?;
+    let judged =
+        revoked.and_then(|()| downloads.then(|| recorded(&done).judge(&node, wait)).transpose());
+    show(&done, judged.as_ref().ok().and_then(Option::as_ref), format, downloads)?;
+    let judged = judged?;
     // The warnings come last: a possible typo must not delay the revocation of others.
     for (target, info) in &done {
         if let Some(warning) = typo_warning(&node, target, info) {
@@ -155,7 +150,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     if let Some(key) = which.key {
         output::remark(&format!("To stop signing with it: jeton key retire {key}"));
     }
-    let Some(confirmation) = confirmation else {
+    let Some(judged) = judged else {
         output::remark(
             "A profile that was downloaded before keeps working. To revoke that device too, \
              repeat this command with --downloads, or revoke its certificate.",
@@ -165,10 +160,25 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     if let Some(user) = &which.user {
         report_other_ways(&node, user);
     }
-    confirmation::conclude(&confirmation)?;
-    done.iter()
-        .find_map(|(_, info)| info.unendable.as_deref())
-        .map_or(Ok(()), |why| Err(unendable(why)))
+    judged.conclude()
+}
+
+fn recorded(done: &[DoneRevocation<'_>]) -> Recorded {
+    let change = |(target, info): &DoneRevocation<'_>| RecordedChange {
+        subject: (*target).into(),
+        owner: None,
+        open_ways: Vec::from_iter(info.unendable.as_deref().map(WayIn::unlisted)),
+    };
+    let revocations = done.iter().map(|(target, _)| (*target).clone()).collect();
+    Recorded {
+        query: VerdictQuery { revocations, ..VerdictQuery::default() },
+        changes: done.iter().map(change).collect(),
+        positions: done
+            .iter()
+            .flat_map(|(_, info)| [info.since, info.position])
+            .flatten()
+            .collect(),
+    }
 }
 
 /// Names the ways in that `user` keeps. An error of the node is ignored: the revocation is done.
@@ -183,34 +193,26 @@ fn report_other_ways(node: &AdminClient, user: &UserName) {
 /// A revocation that the node has recorded.
 type DoneRevocation<'a> = (&'a NewRevocation, RevocationInfo);
 
-/// Shows what is in effect or, for programs, all that was done.
+/// Shows the verdicts about the devices or, if there are none, what was done.
 fn show(
     done: &[DoneRevocation<'_>],
-    confirmation: Option<&ServerConfirmation>,
+    judged: Option<&ShutoutResult>,
     format: ChangeFormat,
+    downloads: bool,
 ) -> Result<(), Failure> {
-    match (format, confirmation) {
-        (ChangeFormat::Text, None) => Ok(()),
-        (ChangeFormat::Text, Some(confirmation)) => {
-            output::show(&confirmation::lines(confirmation, &ended(done)))
-        }
-        (ChangeFormat::Json, _) => done.iter().try_for_each(|(target, info)| {
-            output::show(&for_programs(target, info, confirmation)?)
+    let lines = done.iter().map(|(target, info)| for_programs(target, info));
+    match (format, judged) {
+        (ChangeFormat::Text, None) if downloads => done.iter().try_for_each(|(target, info)| {
+            output::show(&format!("{}\n", describe(target, info.issued_until)))
         }),
-    }
-}
-
-/// Returns what was revoked, such as `2 devices of alice`.
-fn ended(done: &[DoneRevocation<'_>]) -> String {
-    let count: Option<usize> = done.iter().map(|(_, info)| info.downloads).sum();
-    let downloads =
-        count.map_or_else(|| "the devices".to_owned(), |count| counted(count, "device"));
-    match done {
-        [(NewRevocation::User(RevokeUser { user, .. }), _)] => format!("{downloads} of {user}"),
-        [(NewRevocation::Download(RevokeDownload { download }), _)] => {
-            format!("the device {download}")
+        (ChangeFormat::Text, None) => Ok(()),
+        (ChangeFormat::Text, Some(judged)) => output::show(&judged.text()),
+        (ChangeFormat::Json, None) => {
+            lines.into_iter().try_for_each(|line| output::show(&table::to_json(&line)?))
         }
-        _ => downloads,
+        (ChangeFormat::Json, Some(judged)) => {
+            judged.to_json(lines).iter().try_for_each(|line| output::show(&table::to_json(line)?))
+        }
     }
 }
 
@@ -295,12 +297,8 @@ fn describe(target: &NewRevocation, issued_until: Option<UnixSeconds>) -> String
     format!("revoked {kind} {id}{too}: {which}")
 }
 
-/// Returns a line of JSON.
-fn for_programs(
-    target: &NewRevocation,
-    info: &RevocationInfo,
-    confirmation: Option<&ServerConfirmation>,
-) -> Result<String, Failure> {
+/// Returns the fields of a line of JSON.
+fn for_programs<'a>(target: &NewRevocation, info: &'a RevocationInfo) -> impl Serialize + use<'a> {
     #[derive(Serialize)]
     struct RevokedLine<'a> {
         revoked: &'a str,
@@ -314,23 +312,12 @@ fn for_programs(
         downloads: Option<usize>,
         #[serde(skip_serializing_if = "Option::is_none")]
         unendable: Option<&'a str>,
-        #[serde(flatten)]
-        confirmation: Option<&'a ServerConfirmation>,
     }
     let (revoked, id) = kind_and_id(target, |user| user.as_str().to_owned());
     let RevocationInfo { issued_until, matched, downloads, .. } = *info;
     let did_you_mean = info.did_you_mean.as_deref();
     let unendable = info.unendable.as_deref();
-    table::to_json(&RevokedLine {
-        revoked,
-        id,
-        issued_until,
-        matched,
-        did_you_mean,
-        downloads,
-        unendable,
-        confirmation,
-    })
+    RevokedLine { revoked, id, issued_until, matched, did_you_mean, downloads, unendable }
 }
 
 /// Waits until the second `until` is over, so that links minted after this command are not revoked.
@@ -413,18 +400,13 @@ mod tests {
     fn json_has_what_is_revoked() {
         let user = NewRevocation::user(UserName::new("alice").unwrap());
         let until = Some(UnixSeconds::new(1_795_435_200));
+        let info = RevocationInfo { issued_until: until, ..RevocationInfo::default() };
         assert_eq!(
-            for_programs(
-                &user,
-                &RevocationInfo { issued_until: until, ..RevocationInfo::default() },
-                None
-            )
-            .unwrap(),
+            table::to_json(&for_programs(&user, &info)).unwrap(),
             "{\"revoked\":\"user\",\"id\":\"alice\",\"issued_until\":\"2026-11-23T12:00:00Z\"}\n"
         );
-        let batch =
-            for_programs(&NewRevocation::batch(Batch([1; 4])), &RevocationInfo::default(), None)
-                .unwrap();
+        let (batch, info) = (NewRevocation::batch(Batch([1; 4])), RevocationInfo::default());
+        let batch = table::to_json(&for_programs(&batch, &info)).unwrap();
         assert_eq!(batch, "{\"revoked\":\"batch\",\"id\":\"01010101\",\"issued_until\":null}\n");
     }
 

@@ -58,7 +58,8 @@ async function manageDevices(page, options) {
   await pause(options, 'replaced');
 
   await change(page, 'Revoke');
-  await page.getByText('The device is revoked').waitFor();
+  // No VPN server runs in this test, so the page cannot say that the device is out.
+  await page.getByText('revocation is recorded').waitFor();
   assert.deepEqual(await labels(), []);
   await pause(options, 'revoked');
 }

@@ -43,7 +43,7 @@ async function revoke(page) {
   await confirm(row(page, 'alice'), /^revoke/i);
   const dialog = await outcome(page);
   // No VPN server runs in this test, so nothing can be confirmed.
-  assert.match(await dialog.innerText(), /(NOT in effect|Written, not confirmed) at server\.conf/);
+  assert.match(await dialog.innerText(), /^the device alice\S+ (can STILL connect|is revoked, but).*server\.conf/s);
   await close(dialog);
   await row(page, 'alice').waitFor({ state: 'hidden' });
   await page.getByLabel('State').selectOption('All');

@@ -81,31 +81,31 @@ async function assertViewerSeesNoAddress(page, { adminUrl, viewer }) {
   }
 }
 
-/** Stands in for the report of a VPN server, since none runs here. */
-function answerWith(page, report) {
-  const server = { label: 'server.conf', state: 'confirmed', proof: 'none', tunnels_cut: 1, ...report };
-  const json = { servers: [server], files: [], proof: server.proof };
-  return page.route('**/api/v1/servers?*', (route) => route.fulfill({ json }));
+/** Stands in for the second answer of the service, since no VPN server runs here. */
+function answerWith(page, verdict) {
+  const json = { verdicts: [{ open_ways: [], doubts: [], ...verdict }] };
+  return page.route('**/api/v1/verdicts', (route) => route.fulfill({ json }));
 }
 
 async function blockWithEachAnswer(page, { adminUrl }) {
   await page.goto(`${adminUrl}/users`);
-  for (const [report, expected] of [
-    [{ state: 'failed', cause: 'old CRL', remedy: 'restart' }, /^erik can STILL connect\s+NOT in effect.*old CRL.*restart/s],
-    [{ no_proof: 'probes are off' }, /^Blocked erik: written, not confirmed\n.*probes are off/s],
-    [{ proof: 'handshake', tunnels_left: 'no socket' }, /^Blocked erik: a connection may remain\n.*no socket/s],
-    [{ proof: 'handshake' }, /^Blocked erik: confirmed\n.*1 client disconnected/s],
+  const ways = [{ cause: 'old CRL', remedy: 'restart' }];
+  for (const [verdict, expected] of [
+    [{ verdict: 'open', summary: 'erik is in', open_ways: ways }, /^erik is in\s+Still open.*old CRL.*restart/is],
+    [{ verdict: 'unchecked', summary: 'erik may be in', doubts: ['no socket'] }, /^erik may be in\s+Not checked.*no socket/is],
+    [{ verdict: 'out', summary: 'erik is out' }, /^erik is out\s+\w+\s*$/],
   ]) {
-    await answerWith(page, report);
+    await answerWith(page, verdict);
     await confirm(row(page, 'erik'), /^block/i);
     const dialog = await outcome(page);
     assert.match(await dialog.innerText(), expected);
     await close(dialog);
     await confirm(row(page, 'erik'), /^unblock/i);
   }
+  await page.unroute('**/api/v1/verdicts');
 }
 
-/** Asserts that the way in comes first, even though the server confirms. */
+/** Asserts that the way in comes first. */
 async function blockWithAWayIn(page, options) {
   await confirm(row(page, 'mira'), /^block/i);
   const dialog = await outcome(page);

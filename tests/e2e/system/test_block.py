@@ -19,6 +19,7 @@ from tiers import long_story
 REFUSED_S = 3
 # The server logs this. An idle client may not learn that it was disconnected.
 DISCONNECTED = r"mira/\S+ SIGTERM\[soft,"
+CONNECTED = "blocked-user-connected"
 
 
 def start(site: Site, *options: Word, revokes: bool = False) -> None:
@@ -57,9 +58,16 @@ def block_fails(site: Site, user: str) -> str:
 
 def assert_shut_out(site: Site, user: str, *profiles: Path) -> None:
     text = said(site.jeton("user", "block", user, "--wait", 60), 0)
-    assert "another way in" not in text, text
+    assert re.fullmatch(rf"{user} is out.*\.\s*", text), text
     assert not faults(site)
     assert not any(site.connects(profile, wait_s=REFUSED_S) for profile in profiles)
+
+
+def is_admitted(site: Site, profile: Path) -> bool:
+    """jeton soon closes the tunnel of a blocked user, so this waits for no ping."""
+    tunnel = site.dial(profile)
+    tunnel.client.kill()
+    return tunnel.is_up
 
 
 def faults(site: Site, name: str = "way-in-open") -> list[dict[str, str]]:
@@ -81,7 +89,7 @@ def the_remedy_for_the_installers_profile_works(site: Site) -> None:
     text = block_fails(site, "mira")
     _, answer = api(site, "PUT", "users/mira/blocked", {"blocked": True})
     assert answer["open_ways"][0]["way_type"] == "pki_certificate", answer
-    assert site.connects(profile)
+    assert is_admitted(site, profile)
     assert not revoked(site)
     assert not (site.pki / "jeton-revocations").exists()
     assert len(faults(site)) == 1
@@ -102,13 +110,14 @@ def root_revokes_a_renewed_certificate_too(site: Site) -> None:
     assert site.dial(old).is_up
 
     assert_shut_out(site, "mira", old, new, site.download("mira"))
+    assert not faults(site, CONNECTED)
     assert site.servers["server"].logs(DISCONNECTED)
     assert sorted(revoked(site)) == ["mira", "mira", "noor"]
     assert (site.pki / "jeton-revocations/index.txt.1").read_text() == index
     assert "Key Compromise" in said(site.run("openssl", "crl", "-text", "-in", site.pki / "crl.pem"), 0)
 
     site.easy_rsa("build-client-full", "mira", "nopass")
-    assert site.connects(site.by_hand("mira"))
+    assert is_admitted(site, site.by_hand("mira"))
     run_as_printed(site, faults(site)[0]["remedy"])
     assert not faults(site)
 
@@ -177,7 +186,7 @@ def a_device_of_a_former_ca(site: Site) -> None:
     site.config.write_text(site.config.read_text().replace('"ca/ca.', '"ca2/ca.'))
     site.serve()
     assert "former CA" in block_fails(site, "nora")
-    assert site.connects(profile)
+    assert is_admitted(site, profile)
 
     shutil.copy(site.config.parent / "ca/ca.crt", site.pki / "issued/jeton.crt")
     site.easy_rsa("revoke", "jeton")
@@ -201,7 +210,7 @@ def a_fingerprint(site: Site) -> None:
     for user in "mira", "noor":
         profile = site.by_hand(user)
         text = block_fails(site, user)
-        assert site.connects(profile)
+        assert is_admitted(site, profile)
         run_as_printed(site, text)
         assert "until it is restarted" in said(site.jeton("user", "block", user))
         site.start_vpn()
@@ -216,7 +225,7 @@ def a_password(site: Site) -> None:
     files = f"ca {site.vpn}/ca.crt\ntls-crypt {site.vpn}/tc.key\nauth-user-pass {login}\n"
     profile = site.write(site.dir / "password.ovpn", TEMPLATE + files)
     text = block_fails(site, "mira")
-    assert site.connects(profile)
+    assert is_admitted(site, profile)
 
     checker.write_text("#!/bin/sh\nexit 1\n")
     run_as_printed(site, text)
@@ -261,6 +270,74 @@ def a_last_day_in_a_leap_needs_a_confirmation(site: Site) -> None:
     assert not faults(site, "last-day-held")
 
 
+def block(site: Site, user: str, code: int) -> Any:
+    done = site.jeton("user", "block", user, "--wait", 60, "--format", "json")
+    said(done, code)
+    return json.loads(done.stdout)
+
+
+def a_certificate_that_only_a_file_shows(site: Site) -> None:
+    profile = site.by_hand("mira")
+    index = site.pki / "index.txt"
+    index.write_text(re.sub(r"(?m)^.*/CN=mira\n", "", index.read_text()))
+    start(site, "--issue", revokes=True)
+    text = block_fails(site, "mira")
+    assert "that the index lacks" in text, text
+    assert not revoked(site)
+    run_as_printed(site, text)
+    assert_shut_out(site, "mira", profile)
+
+
+def a_certificate_that_jeton_cannot_know(site: Site) -> None:
+    """The net closes the connection, and the fault stays until the user is unblocked."""
+    shutil.copytree(site.pki, site.dir / "pki")
+    site.easy_rsa("build-client-full", "nora", "nopass")
+    hidden = site.by_hand("nora")
+    shutil.rmtree(site.pki)
+    shutil.copytree(site.dir / "pki", site.pki)
+    start(site, "--issue")
+    site.download("nora")
+    other = site.dial(site.by_hand("noor"))
+    assert block(site, "nora", 0)["verdict"] == "out"
+
+    client = site.dial(hidden).client
+    assert client.logs("Halt command was pushed"), client.log
+    assert "nora connected to server.conf" in faults(site, CONNECTED)[0]["cause"]
+    assert block(site, "nora", 0)["verdict"] == "unchecked"
+    assert other.passes_ping()
+    wait_until("the saved fault", (site.config.parent / "ledger/intrusions").exists)
+    site.node.stop()
+    site.serve()
+    assert faults(site, CONNECTED)
+    said(site.jeton("user", "unblock", "nora"), 0)
+    assert not faults(site, CONNECTED)
+
+
+def a_second_server(site: Site) -> None:
+    """At first no setting names it, and then it takes the management socket of the first one."""
+    start(site, "--issue")
+    site.download("nora")
+    shutil.copy(site.pki / "crl.pem", site.vpn / "own.pem")
+    (site.vpn / "own.pem").chmod(0o644)
+    text = (site.vpn / "server.conf").read_text().replace("10.77", "10.78")
+    site.write("second.conf", f"{text}port 21195\ncrl-verify own.pem\n")
+    site.start_vpn("second")
+
+    answer = block(site, "nora", 1)
+    assert [way["way_type"] for way in answer["open_ways"]] == ["unnamed_server"], answer
+    assert "another OpenVPN server answers" in answer["tunnels_left"], answer
+    assert "second.conf" in faults(site, "server-not-named")[0]["cause"]
+    assert (site.vpn / "own.pem").read_text().count("BEGIN") == 1
+
+
+def a_repeated_sync_finishes_the_block(site: Site) -> None:
+    start(site)
+    sync: list[Word] = ["user", "sync", site.write("staff.csv", "user\nnoor\n"), "--include-pki", "--yes"]
+    said(site.jeton(*sync), 1)
+    run_as_printed(site, said(site.jeton(*sync), 1))
+    assert "mira" not in said(site.jeton(*sync), 0)
+
+
 class WaysIn(unittest.TestCase):
     def test_a_block_leaves_no_way_in_or_fails(self) -> None:
         stories = [
@@ -275,6 +352,10 @@ class WaysIn(unittest.TestCase):
             a_password,
             one_device_and_then_the_last_day,
             a_last_day_in_a_leap_needs_a_confirmation,
+            a_certificate_that_only_a_file_shows,
+            a_certificate_that_jeton_cannot_know,
+            a_second_server,
+            a_repeated_sync_finishes_the_block,
         ]
         each(self, {story.__name__: story for story in stories})
 
@@ -308,7 +389,7 @@ class Packaged(Installed):
         self.assert_is_refused(by_page)
 
         by_root = self.add_user("paul")
-        self.assertNotIn("warning", self.must("jeton user block paul --wait 60 2>&1"))
+        self.assertRegex(self.must("jeton user block paul --wait 60 2>&1"), r"\Apaul is out: ")
         self.assert_is_refused(by_root)
         self.assert_connects(self.add_user("rita"))
 
@@ -324,7 +405,7 @@ class Packaged(Installed):
         self.must(f"jeton ca new --parent {pki} --dir /etc/jeton/ca2")
         self.replace("/etc/jeton/jeton.toml", r"ca/ca\.", "ca2/ca.")
         self.must("jeton config grant; systemctl restart jeton")
-        self.assertRegex(self.machine.run("jeton user block alice").stdout, "still open: .* former CA")
+        self.assertRegex(self.machine.run("jeton user block alice").stdout, "STILL connect: .* former CA")
         self.assert_connects(profile)
 
         profile = self.add_user("olga")

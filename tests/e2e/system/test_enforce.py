@@ -113,7 +113,7 @@ def a_tunnel_is_cut_and_stays_out(site: Site, variant: str) -> None:
     site.init(*["--issue"] * (variant != "tls key"))
     site.serve()
     profile, cut, other = two_tunnels(site, site)
-    assert re.search(r"confirmed: server.conf refuses .* of mira; 1 client disconnected", revoke(site, 0))
+    assert re.match(r"the devices of mira are out: .*1 connection closed\.", revoke(site, 0))
     assert_cut(cut, other)
     assert is_refused(site, profile)
     site.node.stop()
@@ -123,7 +123,7 @@ def a_tunnel_is_cut_and_stays_out(site: Site, variant: str) -> None:
     site.start_vpn()
     assert is_refused(site, profile)
     site.serve()
-    assert "0 clients disconnected" in revoke(site, 0)
+    assert re.match(r"the devices of mira are out(: 1 device revoked)?\.", revoke(site, 0))
     assert is_refused(site, profile)
 
 
@@ -165,7 +165,7 @@ def a_node_without_rights_needs_enforce(site: Site) -> None:
         assert site.run(*AS_SERVICE, "test", "-r", secret).returncode == 1
     profile, cut, other = two_tunnels(site, site)
     wait_until("the alarm", lambda: "jeton-enforce" in site.jeton("cluster", "status").stderr)
-    assert re.search("NOT in effect at server.conf: .*jeton-enforce", revoke(site, 1, "--wait", 1))
+    assert re.search("(?s)not in effect at server.conf: .*jeton-enforce", revoke(site, 1, "--wait", 1))
     writer = enforce(site)
     assert writer.logs("1 client disconnected")
     revoke(site, 0)
@@ -209,14 +209,13 @@ def two_instances_share_a_list(site: Site) -> None:
     site.serve()
     profile = site.download("mira")
     text = revoke(site, 0)
-    assert "server.conf refuses 1 device of mira; 0 clients disconnected" in text, text
-    assert re.search("second.conf refuses .* can last 2 hours.*`management /run/", text), text
+    assert re.search(r"everything:\n  second.conf: .* can last 2 hours.*`management /run/.*\n(?! )", text), text
     profile.write_text(profile.read_text().replace(" 21194", " 21195"))
     assert is_refused(site, profile, "second")
     typo = json.loads(site.jeton("revoke", "--downloads", "--user", "mria", "--format", "json").stdout)
     assert (typo["matched"], typo["did_you_mean"], len(typo["servers"])) == (False, "mira", 2), typo
     assert "did you mean mira?" in said(site.jeton("revoke", "--user", "mria"), 0)
-    assert "second.conf refuses" in said(site.jeton("user", "block", "nora", "--wait", 60), 0)
+    assert "second.conf: a tunnel" in said(site.jeton("user", "block", "nora", "--wait", 60), 0)
 
 
 def link(near: Site, far: Site) -> None:
@@ -250,7 +249,7 @@ def another_machine_confirms_with_its_credential_only(site: Site) -> None:
             assert status("enforce/v1/report", bearer, report) == 401
         assert status("api/v1/servers", viewer, {"name": "mine"}) == 403
         assert [status("api/v1/servers", bearer) for bearer in (viewer, credential)] == [200, 401]
-        assert "NOT in effect at far: it has never reported" in revoke(site, 1, "--wait", 0, user="x")
+        assert "not in effect at far: it has never reported" in revoke(site, 1, "--wait", 0, user="x")
         node = site.config.parent
         command: list[Word] = ["env", f"SSL_CERT_FILE={node}/tls/cert.pem", site.program, "enforce"]
         command += ["--node", "https://192.0.2.11:21444", "--ca-cert", node / "ca/ca.crt"]
@@ -259,11 +258,11 @@ def another_machine_confirms_with_its_credential_only(site: Site) -> None:
         writer = far.start("enforce", *command, far.write("credential", credential))
         assert writer.logs("all revocations are written")
         # The `remote` of these profiles does not lead from the node to that server.
-        assert re.search("not confirmed: far/server.conf .*; 1 client disconnected", revoke(site, 0))
+        assert "far/server.conf has the revocation, but was not seen to refuse" in revoke(site, 0)
         assert_cut(cut, other)
         assert is_refused(far, profile)
         writer.kill()
-        assert "NOT in effect at far/server.conf" in revoke(site, 1, "--wait", 1, user="noor")
+        assert "not in effect at far/server.conf" in revoke(site, 1, "--wait", 1, user="noor")
         said(site.jeton("enforce", "remove", "far"), 0)
         assert status("enforce/v1/orders", credential, {"cut_until": 0}) == 401
         assert "knows no VPN server" in revoke(site, 0)
@@ -297,7 +296,7 @@ def three_nodes_of_which_one_is_down(site: Site) -> None:
     # It has only just joined.
     wait_until("the second node", lambda: site.get("https://127.0.0.1:21452/readyz") == 200)
     text = revoke(site, 0, "--node", "http://127.0.0.1:21462")
-    assert re.search("[0-9a-f]{16}/server.conf refuses 1 device of mira; 1 client disconnected", text), text
+    assert text.startswith("the devices of mira are out: 1 device revoked, 1 connection closed."), text
     assert_cut(cut, other)
     assert is_refused(site, profile)
 
@@ -340,7 +339,7 @@ def a_missing_line_is_named_and_needs_a_restart(site: Site, variant: str) -> Non
     site.init(*["--issue"] * (variant == "crl-verify"))
     site.serve()
     profile = site.download("mira")
-    assert re.search(f"NOT in effect at server.conf: .*{variant}", revoke(site, 1))
+    assert re.search(f"not in effect at server.conf: .*{variant}", revoke(site, 1))
     site.add(*lines)
     assert "restart the OpenVPN server" in revoke(site, 1)
     assert not is_refused(site, profile)

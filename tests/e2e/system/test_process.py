@@ -122,8 +122,7 @@ def assert_revocation_works(site: Site, *options: Word) -> Tunnel:
     tunnel = site.dial(profile, *options)
     assert tunnel.is_up and tunnel.passes_ping(), tunnel.client.log
     answer = revoke(site)
-    assert "1 client disconnected" in answer and answer.count("\nconfirmed: ") == 1, answer
-    assert "another login" not in answer, answer
+    assert answer.startswith("the devices of ines are out: 1 device revoked, 1 connection closed."), answer
     assert tunnel.client.logs(DISCONNECTED)
 
     site.start("attempt", "openvpn", "--config", profile, "--ifconfig-noexec", *options)

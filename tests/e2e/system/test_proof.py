@@ -67,7 +67,7 @@ def lines_come_back_without_a_restart(site: Site, with_gate: bool, probes: bool 
     site.init(*([] if with_gate else ["--issue"]))
     site.serve("env", f"JETON_OPENVPN_PROBE={probes}")
     profile = site.download("mira")
-    assert ("written, not confirmed: " in revoke(site, 0, user="noor")) != probes
+    assert ("was not seen to refuse" in revoke(site, 0, user="noor")) != probes
     assert site.servers["server"].has_logged("doctor") == probes
 
     whole = (site.vpn / "server.conf").read_text()
@@ -134,9 +134,9 @@ def a_copy_of_the_configuration_confirms_nothing(site: Site) -> None:
         link(site, far)
         site.init("--issue")
         site.serve()
-        assert re.search("written, not confirmed: .* no server at 192.0.2.12", revoke(site, 0))
+        assert re.search("not seen to refuse: .*no server at 192.0.2.12", revoke(site, 0))
         far.start_vpn()
-        assert re.search(f"NOT in effect at server.conf: .*{ACCEPTED}.* a copy", revoke(site, 1))
+        assert re.search(f"not in effect at server.conf: .*{ACCEPTED}.* a copy", revoke(site, 1))
         assert site.doctor().results("revocation") == ["fault"]
 
 
@@ -158,7 +158,7 @@ def another_machine_is_probed_from_here(site: Site, is_old: bool) -> None:
         command += ["--openvpn", far.vpn / "server.conf"]
         writer = far.start("enforce", *command, "--token-file", far.write("secret", credential))
 
-        assert "confirmed: far/server.conf refuses" in revoke(site, 0)
+        assert proof(site, 0) == "handshake"
         assert prober.logs("confirmed: far/server.conf refuses"), prober.log
         assert not writer.has_logged("error"), writer.log
         for path in "probes", "probe-result":
@@ -184,7 +184,7 @@ def a_machine_without_openvpn_gets_a_warning(site: Site) -> None:
     said(site.run("mount", "--bind", "/dev/null", str(shutil.which("openvpn"))), 0)
     site.serve()
     answer = revoke(site, 0)
-    assert re.search("(?s)written, not confirmed: .*warning: .*is not installed", answer), answer
+    assert re.search("not seen to refuse: .*is not installed.*; install OpenVPN", answer), answer
     assert "warning" in site.doctor().results("handshake")
 
 

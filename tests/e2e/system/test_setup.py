@@ -86,7 +86,7 @@ class Installed(Case):
         self.addCleanup(client.kill)
         wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
         answer = self.must("jeton user block alice 2>&1")
-        self.assertRegex(answer, "(?m)^confirmed: .*1 client disconnected")
+        self.assertRegex(answer, r"\Aalice is out: \d devices? revoked, 1 connection closed\.\s*\Z")
         wait_until("its end", lambda: "SIGUSR1" in log.read_text())
         client.kill()
 

@@ -4,6 +4,7 @@
 //! reading
 //!   inspection         a server's configuration, with the public content of the files that it names
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
+//!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   published          what root writes for a node that may not read those files
 //!   loading            chooses between the files and what root has published
 //!   x509               certificates and CRLs, as OpenSSL judges them
@@ -55,6 +56,7 @@ mod tests;
 mod tmp_dir;
 mod transport;
 mod trust;
+mod unnamed;
 mod users;
 mod x509;
 
@@ -69,4 +71,5 @@ pub(crate) use people::check_people;
 pub(crate) use published::{PublishedPkis, Publisher, published_path};
 pub(crate) use revocation::{RevocationMethod, check_revocation};
 pub(crate) use server_names::ServerNames;
+pub(crate) use unnamed::UnnamedServer;
 pub(crate) use x509::decimal_serial;

@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jeton_core::os::account::Account;
 use jeton_core::os::clock::{Clock as _, SystemClock};
@@ -18,8 +18,10 @@ use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use serde::{Deserialize, Serialize};
 
 use super::inspection::ServerInspection;
+use super::unnamed::UnnamedServer;
 use crate::pki::PkiIndex;
 use crate::pki::reader::{PkiPlaces, PkiReader};
+use crate::server::process::{ProcessId, ServerProcess};
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -30,6 +32,9 @@ const SERVICE_CACHE: &str = "/var/cache/jeton";
 
 /// After what time the files are read again although none seems to have changed.
 const REFRESH: Duration = Duration::from_secs(30);
+
+/// How often to look whether an OpenVPN process has started or ended.
+const SEARCH_EVERY: Duration = Duration::from_millis(1_500);
 
 /// For how many seconds after root last looked an inspection counts as current, if the node cannot see
 /// the files.
@@ -45,6 +50,8 @@ struct Publication {
     servers: Vec<(PathBuf, Result<ServerInspection, String>)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pkis: Vec<PkiIndex>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    unnamed: Vec<UnnamedServer>,
 }
 
 impl Publication {
@@ -53,6 +60,11 @@ impl Publication {
             serde_json::from_slice(&input::regular(path, input::LIST_MAX).ok()?).ok()?;
         (all.version == VERSION).then_some(all)
     }
+}
+
+/// Returns the running servers that no setting names, if root has published any file at `path`.
+pub(super) fn unnamed_servers(path: &Path) -> Option<Vec<UnnamedServer>> {
+    Some(Publication::read(path)?.unnamed)
 }
 
 /// Returns the file that is published for the configuration `config`: `jeton.openvpn.json` beside
@@ -89,6 +101,8 @@ pub(crate) struct Publisher {
     pki_reader: PkiReader,
     /// The indexes that were last published.
     pkis: Arc<[PkiIndex]>,
+    /// The OpenVPN processes, and when they were looked for.
+    processes: Option<(Vec<ProcessId>, Instant)>,
 }
 
 impl Publisher {
@@ -104,6 +118,7 @@ impl Publisher {
             pki_places: PkiPlaces::default(),
             pki_reader: PkiReader::default(),
             pkis: Arc::default(),
+            processes: None,
         }
     }
 
@@ -138,6 +153,18 @@ impl Publisher {
         Ok(())
     }
 
+    /// Returns `true` if an OpenVPN process has started or ended since the last search.
+    fn have_processes_changed(&mut self) -> bool {
+        if self.processes.as_ref().is_some_and(|(_, at)| at.elapsed() < SEARCH_EVERY) {
+            return false;
+        }
+        let processes = ServerProcess::configured_by(&[]);
+        let ids: Vec<_> = processes.iter().map(|(process, _)| process.id()).collect();
+        let has_changed = self.processes.as_ref().is_none_or(|(before, _)| *before != ids);
+        self.processes = Some((ids, Instant::now()));
+        has_changed
+    }
+
     /// Publishes what has changed, and returns whether anything has. While nothing changes, it
     /// reads only metadata.
     pub(crate) fn refresh(&mut self) -> io::Result<bool> {
@@ -145,7 +172,8 @@ impl Publisher {
             self.restore_cache()?;
         }
         let pkis = self.pki_reader.read(&self.pki_places);
-        if Arc::ptr_eq(&pkis, &self.pkis) && !self.watch.is_due(REFRESH) && self.path.exists() {
+        let is_due = self.have_processes_changed() || self.watch.is_due(REFRESH);
+        if Arc::ptr_eq(&pkis, &self.pkis) && !is_due && self.path.exists() {
             return Ok(false);
         }
 
@@ -156,8 +184,10 @@ impl Publisher {
                 .map_err(|error| error_chain(&error));
             servers.push((key(file), inspection));
         }
-        let text =
-            serde_json::to_vec(&Publication { version: VERSION, servers, pkis: pkis.to_vec() })?;
+        let named: Vec<_> = servers.iter().filter_map(|(_, read)| read.as_ref().ok()).collect();
+        let unnamed = UnnamedServer::find_all(&named, &mut stamps);
+        let publication = Publication { version: VERSION, servers, pkis: pkis.to_vec(), unnamed };
+        let text = serde_json::to_vec(&publication)?;
         let is_changed = !self.has(&text);
         if is_changed {
             self.write(&text)?;

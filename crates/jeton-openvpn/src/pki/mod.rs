@@ -7,6 +7,7 @@ pub(crate) mod reader;
 #[cfg(test)]
 mod tests;
 mod trusted;
+mod unindexed;
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -15,6 +16,7 @@ use std::{fs, io};
 pub(crate) use self::commands::PkiCommands;
 use self::trusted::TrustedCas;
 pub(crate) use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
+pub(crate) use self::unindexed::UnindexedCertificate;
 use crate::server::{Located, PemSource, VpnServer};
 use jeton_core::os::input;
 

@@ -19,6 +19,7 @@ use jeton_ledger::{PkiDevice, PkiSerial};
 
 use super::find;
 use super::trusted::{certificates_at, read_certificates};
+use super::unindexed::{CertificateFiles, DIRECTORIES};
 use crate::pki::{PkiClient, PkiIndex};
 use crate::server::VpnServer;
 
@@ -50,6 +51,7 @@ pub(crate) struct PkiReader {
     indexes: Arc<[PkiIndex]>,
     /// For each PKI, whether each certificate that was opened is a client's.
     purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
+    files: CertificateFiles,
 }
 
 impl PkiReader {
@@ -72,7 +74,9 @@ impl PkiReader {
             let dir = fs::canonicalize(&dir).unwrap_or(dir);
             if indexes.iter().all(|index| index.dir != dir) {
                 // easy-rsa writes the index before it moves the certificate into place.
-                stamps.extend(["index.txt", "issued"].map(|name| FileStamp::new(&dir.join(name))));
+                let watched = DIRECTORIES.into_iter().filter(|name| !name.is_empty());
+                let watched = watched.chain(["index.txt"]);
+                stamps.extend(watched.map(|name| FileStamp::new(&dir.join(name))));
                 indexes.push(self.read_index(&dir, &server_certificates));
             }
         }
@@ -93,6 +97,12 @@ impl PkiReader {
         });
 
         let now = SystemClock.now();
+        if index.doubt.is_none() {
+            let indexed = entries.iter().filter_map(|entry| PkiSerial::from_bytes(&entry.serial));
+            index.unindexed = self.files.unindexed(dir, &indexed.collect());
+            index.unindexed.retain(|file| now < file.certificate.not_after);
+        }
+
         let purposes = self.purposes.entry(dir.to_owned()).or_default();
         for IndexedCertificate { serial, name, not_after, revoked_at } in entries {
             let Some(serial) = PkiSerial::from_bytes(&serial) else {

@@ -8,6 +8,7 @@
 
 mod admission;
 mod argument;
+mod client_list;
 pub(crate) mod fuzzing;
 mod key_digest;
 mod known;
@@ -23,6 +24,7 @@ mod transport;
 mod tunnel_names;
 mod value;
 
+pub(crate) use client_list::{ListedClient, admitted_clients, listed_clients};
 pub(crate) use key_digest::key_digest;
 pub(crate) use management_settings::{ManagementChoice, ManagementSettings};
 pub(crate) use running::IMAGE_SETTINGS;

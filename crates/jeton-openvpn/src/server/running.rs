@@ -4,12 +4,12 @@ use std::path::{Component, Path, PathBuf};
 
 use jeton_core::os::account::Account;
 use jeton_core::os::{durable, input};
-use jeton_core::profile::server::option_list::{OptionList, ServerError};
+use jeton_core::profile::server::option_list::{OptionList, ServerError, StartOptions};
 use jeton_core::profile::server::syntax::ConfigOption;
 
 use super::known;
 use super::paths::{self, PathMapping};
-use super::process::{FileView, ServerLaunch, ServerProcess, WantedServer};
+use super::process::{FileView, OptionSource, ServerLaunch, ServerProcess, WantedServer};
 use super::read::interpret;
 use super::value::{DirectoryName, VpnServer};
 
@@ -49,6 +49,66 @@ impl VpnServer {
     }
 }
 
+impl VpnServer {
+    /// Returns the servers that run on this machine beside the `known` ones, each with the number of
+    /// its process. Only root and the `administrators` are believed.
+    pub(crate) fn running_beside(known: &[&Self], administrators: &[u32]) -> Vec<(u32, Self)> {
+        // A plugin may leave a fork of the server behind, which has the same command line.
+        let same =
+            |file: &Path, process: &ServerProcess| (file.canonicalize().ok(), process.arguments());
+        let processes = ServerProcess::configured_by(administrators);
+        let mut seen = Vec::new();
+        let mut known_ids = Vec::new();
+        for server in known {
+            let running = server.process.and_then(|id| id.running());
+            let Some(process) = running.or_else(|| ServerProcess::find(server)) else { continue };
+            seen.push(same(&server.file, &process));
+            known_ids.push(process.id());
+        }
+
+        let mut found = Vec::new();
+        for (process, source) in processes {
+            let pid = process.id().pid;
+            let server = match source {
+                _ if known_ids.contains(&process.id()) => continue,
+                OptionSource::File(file) if seen.contains(&same(&file, &process)) => continue,
+                OptionSource::File(file) => {
+                    seen.push(same(&file, &process));
+                    read_as_run_by(&file, process)
+                }
+                OptionSource::CommandLine(start) => read_command_line(&process, &start),
+            };
+            found.extend(server.filter(|server| server.is_multi_client).map(|it| (pid, it)));
+        }
+        found
+    }
+
+    /// Returns `true` if the process `pid` is an OpenVPN that was not started with this server's file.
+    pub(crate) fn is_other_than(&self, pid: u32) -> bool {
+        let process = ServerProcess::with_pid(pid);
+        process.is_some_and(|process| ServerLaunch::examine(process, &wanted(self)).is_none())
+    }
+}
+
+fn read_as_run_by(file: &Path, process: ServerProcess) -> Option<VpnServer> {
+    let stopped = read_stopped(file, |_| {}).ok();
+    let blank = VpnServer { file: file.to_owned(), ..VpnServer::default() };
+    let known = stopped.as_ref().unwrap_or(&blank);
+    let launch =
+        ServerLaunch::examine(process, &wanted(known)).filter(|launch| launch.is_trusted)?;
+    let running = read_running(file, &launch, |_| {}).ok();
+    running.filter(|running| is_credible(running, known, &launch)).or(stopped)
+}
+
+fn read_command_line(process: &ServerProcess, start: &StartOptions) -> Option<VpnServer> {
+    let file = process.entry.join("cmdline");
+    let options = start.after.iter().map(|words| ConfigOption::from_command_line(words, &file));
+    let options = options.collect();
+    let mut list = OptionList { options, files: vec![file], directory: start.directory.clone() };
+    known::sift(&mut list.options).ok()?;
+    interpret(&list, PathMapping::Same).ok()
+}
+
 impl ServerProcess {
     /// Returns the process that runs with the file of `server` now, if this user can see it.
     pub(crate) fn find(server: &VpnServer) -> Option<Self> {
@@ -57,14 +117,18 @@ impl ServerProcess {
 }
 
 fn find_launch(server: &VpnServer) -> Option<ServerLaunch> {
+    ServerLaunch::find(&wanted(server))
+}
+
+fn wanted(server: &VpnServer) -> WantedServer<'_> {
     let directory = server.chroot.as_ref().map_or(&server.directory, |jail| &jail.value);
     let account = server.user.as_ref().and_then(|user| Account::after_change(&user.value, None));
-    ServerLaunch::find(&WantedServer {
+    WantedServer {
         file: &server.file,
         directory,
         has_chroot: server.chroot.is_some(),
         user: account.map(|account| account.user),
-    })
+    }
 }
 
 /// Reads the server from its files alone, and infers from their places how it is started.

@@ -3,11 +3,13 @@
 //! Source: `verify_cert` and `verify_user_pass` in `ssl_verify.c` of OpenVPN 2.6.
 
 use jeton_core::token::UserName;
+use serde::{Deserialize, Serialize};
 
 use super::value::VpnServer;
 
 /// How a server names its tunnels.
-#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum TunnelNames {
     #[default]
     CommonName,
@@ -58,16 +60,27 @@ impl TunnelNames {
         TunnelName { text: listed, serial: None }
     }
 
-    /// Returns `true` if the `listed` name stands for `user`. The name of a single device, such as
-    /// `alice.4f3c2a10`, does not count.
-    pub(crate) fn is_user(self, listed: &str, user: &str) -> bool {
+    /// Splits the common name of a device, such as `alice.4f3c2a10`.
+    pub(crate) fn user_and_suffix(name: &str) -> Option<(&str, u32)> {
+        let (user, suffix) = name.rsplit_once('.')?;
+        if suffix.len() != 8 {
+            return None;
+        }
+        Some((user, u32::from_str_radix(suffix, 16).ok()?))
+    }
+
+    /// Returns `true` if the `listed` name has the common name of a certificate.
+    pub(crate) fn is_exact(self, listed: &str) -> bool {
+        self.doubt(listed).is_none()
+    }
+
+    /// Returns the parts of a `listed` name that may be a login, in any spelling.
+    pub(crate) fn logins(self, listed: &str) -> Vec<&str> {
         let text = self.split(listed).text;
         match self {
-            Self::CommonName | Self::WithSerial => text == user,
-            Self::Login => is_same_account(text, user),
-            Self::OtherFields => {
-                text.split('_').chain([text]).any(|field| is_same_account(field, user))
-            }
+            Self::CommonName | Self::WithSerial => Vec::new(),
+            Self::Login => vec![text.trim()],
+            Self::OtherFields => text.split('_').chain([text]).collect(),
         }
     }
 
@@ -87,38 +100,22 @@ impl TunnelNames {
     }
 }
 
-/// Compares as directories do: in any letter case, and with or without the domain.
-fn is_same_account(login: &str, user: &str) -> bool {
-    let login = login.trim().rsplit('\\').next().unwrap_or(login).to_lowercase();
-    let user = user.to_lowercase();
-    let adds_domain = |long: &str, short: &str| long.split('@').next() == Some(short);
-    login == user || adds_domain(&login, &user) || adds_domain(&user, &login)
-}
-
 #[cfg(test)]
 mod tests {
     use super::TunnelNames::{CommonName, Login, OtherFields, WithSerial};
 
     #[test]
-    fn attributes_a_tunnel_to_its_user() {
-        for (names, listed, user, expected) in [
-            (CommonName, "mira", "mira", true),
-            (CommonName, "Mira", "mira", false),
-            (CommonName, "mira_0x4F", "mira", false),
-            (WithSerial, "mira_k_0x4F", "mira_k", true),
-            (WithSerial, "0x4F_mira_k", "mira_k", true),
-            (WithSerial, "mira_k_0x4F", "mira", false),
-            (WithSerial, "0x4F", "mira", false),
-            (OtherFields, "Sales_Mira@example.com", "mira", true),
-            (Login, "MIRA", "Mira", true),
-            (Login, "J\u{d6}RG", "j\u{f6}rg", true),
-            (Login, "CORP\\Mira", "mira", true),
-            (Login, "mira@example.com", "mira", true),
-            (Login, "mira", "mira@example.com", true),
-            (Login, "mira@example.org", "mira@example.com", false),
-            (Login, "mira.keller", "mira", false),
+    fn finds_the_common_name_or_the_logins_in_a_listed_name() {
+        for (names, listed, common_name, logins) in [
+            (CommonName, "mira_0x4F", Some("mira_0x4F"), &[][..]),
+            (WithSerial, "mira_k_0x4F", Some("mira_k"), &[]),
+            (WithSerial, "0x4F_mira_k", Some("mira_k"), &[]),
+            (WithSerial, "0x4F", None, &[]),
+            (OtherFields, "Sales_m@x", None, &["Sales", "m@x", "Sales_m@x"]),
+            (Login, "mira_0x4F", None, &["mira_0x4F"]),
         ] {
-            assert_eq!(names.is_user(listed, user), expected, "{listed}");
+            let found = names.is_exact(listed).then(|| names.split(listed).text);
+            assert_eq!((found, &names.logins(listed)[..]), (common_name, logins), "{listed}");
         }
     }
 }

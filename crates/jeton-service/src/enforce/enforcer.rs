@@ -21,10 +21,11 @@ use super::disk;
 use super::paths;
 use super::progress::{ProgressFile, ServerProgress};
 use super::rules_writer::RulesWriter;
-use super::tunnels::{self, Tunnels};
+use super::tunnels::Tunnels;
 use super::watch::ServerWatch;
 use crate::base::api::enforcement::{AdoptionRequest, DesiredState, RevokedBy, ServerFacts};
 use crate::base::api::probe::ServerIdentity;
+use crate::people::connections;
 
 /// Enforces revocations at one server.
 #[derive(Debug)]
@@ -217,7 +218,7 @@ impl Enforcer {
         let no_suffixes = BTreeSet::new();
         let suffixes = self.crl.as_ref().map_or(&no_suffixes, CrlWriter::revoked_suffixes);
         let explain =
-            |error| tunnels::explain(&error, server, desired.revoked_by, self.watch.is_running);
+            |error| connections::explain(&error, server, desired.revoked_by, self.watch.is_running);
 
         let has_revoked_users = desired.has_unknown_users || !desired.users.is_empty();
         if server.management.is_none() {

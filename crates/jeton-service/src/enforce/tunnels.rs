@@ -2,20 +2,21 @@
 //!
 //! The server lists only a name for each tunnel. A device with a name of its own is disconnected
 //! alone. Otherwise all devices of its user are disconnected, and the server's files decide which of
-//! them come back.
+//! them come back. Under a login, the node finds the tunnels of users who must be out: only it knows
+//! whether a user with access has the same login.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use jeton_core::text::counted;
+use jeton_core::token::UserName;
 use jeton_ledger::RevocationPosition;
 use jeton_openvpn::management::{ConnectionId, Management, ManagementError, VpnConnection};
 use jeton_openvpn::server::VpnServer;
-use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 use jeton_openvpn::server::{TunnelName, TunnelNames};
 
-use super::disk::AS_ROOT;
-use crate::base::api::enforcement::{DesiredState, Disconnection, RevokedBy};
+use crate::base::api::enforcement::{DesiredState, Disconnection};
+use crate::people::connections::{names_a_tunnel, tunnel_lifetime};
+use crate::people::names::NameIndex;
 
 /// How many disconnections a report has.
 const DISCONNECTIONS_MAX: usize = 12;
@@ -23,10 +24,7 @@ const DISCONNECTIONS_MAX: usize = 12;
 /// How long to wait before looking again at a connection that is in its handshake.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
-const SOCKET_IN_CONTAINER: &str =
-    "give the server `management /run/openvpn.sock unix`, and restart its container";
-const PASS_THROUGH: &str =
-    "if the other program has a pass-through socket, name that in `openvpn.management`";
+const UNNAMED: &str = "a tunnel may remain, because the server lists it without a name";
 
 /// The id and the start of a connection, which identify it across restarts of the server.
 type ConnectionKey = (ConnectionId, u64);
@@ -51,6 +49,9 @@ pub(super) struct Tunnels {
 #[derive(Debug, Default)]
 struct RevokedNames {
     users: BTreeSet<String>,
+    /// The users who keep their access, and the same for a search by login.
+    staying: BTreeSet<UserName>,
+    logins: NameIndex,
     /// Whether the user of a revoked device is unknown.
     has_unknown: bool,
 }
@@ -59,19 +60,12 @@ const fn key(client: &VpnConnection) -> ConnectionKey {
     (client.id, client.since)
 }
 
-/// Splits the common name of a device, such as `alice.4f3c2a10`.
-fn user_and_suffix(name: &str) -> Option<(&str, u32)> {
-    let (user, suffix) = name.rsplit_once('.')?;
-    if suffix.len() != 8 {
-        return None;
-    }
-    Some((user, u32::from_str_radix(suffix, 16).ok()?))
-}
-
 impl RevokedNames {
-    fn new(desired: &DesiredState) -> Self {
-        let users = desired.users.iter().map(|user| user.as_str().to_owned()).collect();
-        Self { users, has_unknown: desired.has_unknown_users }
+    fn add(&mut self, desired: &DesiredState) {
+        self.users.extend(desired.users.iter().map(|user| user.as_str().to_owned()));
+        self.staying.extend(desired.users.difference(&desired.shut_out).cloned());
+        self.logins = NameIndex::of_names(&self.staying);
+        self.has_unknown |= desired.has_unknown_users;
     }
 
     /// Returns `true` if the client with this name may be a revoked device. Among many serial
@@ -83,13 +77,13 @@ impl RevokedNames {
             return suffix.is_some_and(|suffix| suffixes.contains(&suffix));
         }
 
-        let is_exact = naming.doubt(listed).is_none();
-        if self.users.contains(text)
-            || (!is_exact && self.users.iter().any(|user| naming.is_user(listed, user)))
+        let mut by_login = naming.logins(listed).into_iter().flat_map(|one| self.logins.find(one));
+        if (naming.is_exact(listed) && self.users.contains(text))
+            || by_login.any(|found| names_a_tunnel(found.relation))
         {
             return true;
         }
-        let Some((user, suffix)) = user_and_suffix(text) else { return false };
+        let Some((user, suffix)) = TunnelNames::user_and_suffix(text) else { return false };
         suffixes.contains(&suffix) && (self.has_unknown || self.users.contains(user))
     }
 }
@@ -106,18 +100,21 @@ impl Tunnels {
     ) -> Result<Option<String>, ManagementError> {
         self.naming = TunnelNames::new(server);
         let mut doubt = None;
-        let names = RevokedNames::new(desired);
+        let mut names = RevokedNames::default();
+        names.add(desired);
         let mut revoked = Vec::new();
         let mut has_unidentified = false;
         for client in self.clients(management)? {
             match &client.name {
                 Some(name) if names.matches(self.naming, name, suffixes) => revoked.push(client),
-                Some(_) if self.closing.contains(&key(&client)) => {}
+                Some(_) if !client.is_admitted || self.closing.contains(&key(&client)) => {}
                 Some(name) => {
                     doubt = doubt.or_else(|| self.naming.doubt(name));
                     let name = self.naming.split(name).text;
-                    has_unidentified |= desired.crl.is_none() || user_and_suffix(name).is_none();
+                    has_unidentified |=
+                        desired.crl.is_none() || TunnelNames::user_and_suffix(name).is_none();
                 }
+                None if client.is_admitted => doubt = Some(UNNAMED),
                 None => {
                     self.unnamed.insert(key(&client));
                 }
@@ -128,8 +125,7 @@ impl Tunnels {
             self.record(Disconnection { position: desired.position, tunnels: 0, is_partial: true });
         }
         if !self.unnamed.is_empty() {
-            self.revoked_since_unnamed.users.extend(names.users);
-            self.revoked_since_unnamed.has_unknown |= names.has_unknown;
+            self.revoked_since_unnamed.add(desired);
         }
         self.close(management, &revoked, desired.position)?;
 
@@ -177,10 +173,10 @@ impl Tunnels {
                 Some(name) if self.revoked_since_unnamed.matches(self.naming, name, suffixes) => {
                     revoked.push(client);
                 }
-                Some(_) => {}
-                None => {
+                None if !client.is_admitted => {
                     still_unnamed.insert(key(&client));
                 }
+                Some(_) | None => {}
             }
         }
 
@@ -207,7 +203,8 @@ impl Tunnels {
         position: RevocationPosition,
     ) -> Result<(), ManagementError> {
         for client in clients {
-            if management.disconnect(client.id)? && self.closing.insert(key(client)) {
+            let is_new = management.disconnect(client.id)? && self.closing.insert(key(client));
+            if is_new && client.is_admitted {
                 self.record(Disconnection { position, tunnels: 1, is_partial: false });
             }
         }
@@ -230,75 +227,14 @@ impl Tunnels {
     }
 }
 
-/// Explains an `error` of the management interface. Returns a remark if the server has no usable
-/// interface, and otherwise a fault. `is_running` says whether the server's process was found.
-pub(super) fn explain(
-    error: &ManagementError,
-    server: &VpnServer,
-    revoked_by: RevokedBy,
-    is_running: bool,
-) -> Result<String, ServerFault> {
-    let remark = |remedy: &str| {
-        let lifetime = tunnel_lifetime(server, revoked_by);
-        Ok(format!("a tunnel that is up can last {lifetime}: {error}; {remedy}"))
-    };
-    let fault = |remedy: &str| {
-        let cause = format!("it refuses new connections, but no client was disconnected: {error}");
-        Err(ServerFault::new(ServerFaultKind::Passing, &cause, remedy))
-    };
-
-    let is_from_settings =
-        server.management.as_ref().is_some_and(|line| line.value.is_from_settings);
-    match error {
-        ManagementError::Missing if server.mounted_at.is_some() => remark(SOCKET_IN_CONTAINER),
-        ManagementError::InContainer => remark(SOCKET_IN_CONTAINER),
-        ManagementError::Reserved => {
-            remark(&format!("a restart of the server closes the tunnel; {PASS_THROUGH}"))
-        }
-        ManagementError::NotRunning if is_from_settings => fault(
-            "start the program whose socket `openvpn.management` names, or correct that setting",
-        ),
-        ManagementError::Missing => {
-            let name = server.file.file_stem().unwrap_or_default().display();
-            remark(&format!(
-                "add `management /run/openvpn-server/{name}.sock unix`, and restart the server"
-            ))
-        }
-        ManagementError::Unusable(_) | ManagementError::Unattributed(_) => {
-            remark("a restart of the server closes the tunnel")
-        }
-        ManagementError::NotRunning if is_running => remark("restart the server"),
-        ManagementError::NotRunning => remark("if the server runs, restart it"),
-        ManagementError::Busy => fault(&format!(
-            "close that program; jeton then disconnects the clients; {PASS_THROUGH}"
-        )),
-        ManagementError::Denied => fault(AS_ROOT),
-        ManagementError::Password => fault("put the password there again, or restart the server"),
-        ManagementError::Answer(_) | ManagementError::Io(_) => fault("see the log of the server"),
-    }
-}
-
-/// Returns how long the tunnel of a revoked device can last. The server checks the certificate at
-/// each renegotiation, but asks the gate only once.
-fn tunnel_lifetime(server: &VpnServer, revoked_by: RevokedBy) -> String {
-    if revoked_by != RevokedBy::Certificate || server.reneg_seconds == 0 {
-        return "until its client connects again".to_owned();
-    }
-    let seconds = u64::from(server.reneg_seconds) + u64::from(server.transition_seconds);
-    match seconds {
-        0..7_200 => counted(seconds.div_ceil(60), "minute"),
-        7_200.. => counted(seconds.div_ceil(3_600), "hour"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::io;
 
-    use jeton_core::token::UserName;
     use jeton_openvpn::management::scripted;
 
     use super::*;
+    use crate::base::api::enforcement::RevokedBy;
 
     fn status(names: &[&str]) -> String {
         let rows =
@@ -309,7 +245,7 @@ mod tests {
 
     #[test]
     fn finds_a_device_by_its_name_with_a_serial_number() {
-        let names = RevokedNames { users: ["alice".to_owned()].into(), has_unknown: false };
+        let names = RevokedNames { users: ["alice".to_owned()].into(), ..RevokedNames::default() };
         for (listed, expected) in [
             ("alice_0x5F3C2A1000", true),
             ("alice.4f3c2a10_0x4F3C2A1000", true),
@@ -323,6 +259,23 @@ mod tests {
     }
 
     #[test]
+    fn leaves_the_logins_of_a_blocked_user_to_the_node() {
+        let [ines, mira] = ["ines", "mira"].map(|name| UserName::new(name).unwrap());
+        let (users, shut_out) = ([ines, mira.clone()].into(), [mira].into());
+        let mut names = RevokedNames::default();
+        names.add(&DesiredState { users, shut_out, ..DesiredState::default() });
+        for (naming, listed, expected) in [
+            (TunnelNames::Login, "CORP\\INES", true),
+            (TunnelNames::Login, "ines-laptop", false),
+            (TunnelNames::Login, "mira", false),
+            (TunnelNames::CommonName, "mira", true),
+            (TunnelNames::CommonName, "Ines", false),
+        ] {
+            assert_eq!(names.matches(naming, listed, &BTreeSet::new()), expected, "{listed}");
+        }
+    }
+
+    #[test]
     fn disconnects_a_revoked_device_even_if_it_was_in_its_handshake() {
         let desired = DesiredState {
             version: String::new(),
@@ -332,6 +285,7 @@ mod tests {
             crl_error: None,
             rules: String::new(),
             users: [UserName::new("alice").unwrap()].into(),
+            shut_out: BTreeSet::new(),
             has_unknown_users: false,
         };
         let before =

@@ -41,6 +41,7 @@ impl People {
             pki_dirs: read.map(|pki| pki.dir.clone()).collect(),
             pki_doubts: pkis.iter().filter_map(|pki| pki.doubt.clone()).collect(),
             odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
+            unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
             has_plain_names: evidence.has_plain_names,
             persons,
@@ -118,13 +119,13 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     for pki in evidence.pkis {
         let dir = Arc::<Path>::from(pki.dir.as_path());
         for client in &pki.clients {
-            if known.insert((client.certificate.serial, &client.certificate.user)) {
-                devices.push(Device {
-                    revoked_at: client.revoked_at,
-                    pki_dir: Some(Arc::clone(&dir)),
-                    ..pki_device(&client.certificate, evidence.state)
-                });
-            }
+            // Two PKIs may have given the same serial number to the same name.
+            known.insert((client.certificate.serial, &client.certificate.user));
+            devices.push(Device {
+                revoked_at: client.revoked_at,
+                pki_dir: Some(Arc::clone(&dir)),
+                ..pki_device(&client.certificate, evidence.state)
+            });
         }
     }
 

@@ -9,6 +9,7 @@
 //! sightings        when a user or a device was last connected
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
+//! verdict          whether a user or a device is out
 //! to_api           the rows as JSON
 //! binding          why an account at the sign-in provider cannot have a name
 //! renewal, staff   the plans of `jeton device renew` and `jeton user sync`
@@ -25,10 +26,11 @@ pub(crate) mod staff;
 #[cfg(test)]
 pub(crate) mod tests;
 mod to_api;
+pub(crate) mod verdict;
 mod view;
 
 pub(crate) use device::{Device, Sighting};
 pub(crate) use evidence::{ClientNames, Evidence, PkiClient, PkiIndex, ViewScope};
-pub(crate) use person::Person;
+pub(crate) use person::{Person, must_be_out};
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};

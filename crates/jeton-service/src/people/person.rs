@@ -1,7 +1,7 @@
 //! A user, with links, devices and settings.
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, TokenState, TokenUse, UserSettings};
+use jeton_ledger::{DeviceId, LastDayState, State, TokenState, TokenUse, UserSettings};
 
 use super::device::{Device, Sighting};
 use crate::base::api::people::DeviceSource;
@@ -40,6 +40,15 @@ impl UserLink {
     }
 }
 
+/// Returns `true` if `user` is blocked, or if the user's last day has taken effect.
+pub(crate) fn must_be_out(state: &State, user: &UserName) -> bool {
+    state.access().blocked().contains(user) || state.registry().user(user).is_some_and(has_ended)
+}
+
+fn has_ended(settings: &UserSettings) -> bool {
+    settings.last_day.is_some_and(|day| day.state == LastDayState::Enforced)
+}
+
 impl Person {
     pub(super) fn new(name: UserName) -> Self {
         Self {
@@ -63,6 +72,11 @@ impl Person {
     /// Returns `true` if the user is not blocked, and not past the last day `at` this time.
     pub(crate) fn has_access(&self, at: UnixSeconds) -> bool {
         !self.is_blocked && self.until().is_none_or(|until| at < until)
+    }
+
+    /// Returns `true` if the user is blocked, or if the last day has taken effect.
+    pub(crate) fn must_be_out(&self) -> bool {
+        self.is_blocked || has_ended(&self.settings)
     }
 
     /// Returns `true` if an account at the sign-in provider has this name.

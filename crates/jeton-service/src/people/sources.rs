@@ -143,6 +143,7 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
                 index
                     .clients
                     .retain(|client| !from_root.others.contains(&client.certificate.serial));
+                index.unindexed = std::mem::take(&mut from_root.unindexed);
                 index.other_names.append(&mut from_root.other_names);
                 *from_root = index;
             }

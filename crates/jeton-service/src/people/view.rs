@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiSerial;
+use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
 use super::binding::AdoptionError;
@@ -29,6 +30,8 @@ pub(crate) struct People {
     pub(crate) pki_doubts: Vec<String>,
     /// The valid client certificates that belong to no user, by their common names.
     pub(crate) odd_names: Vec<String>,
+    /// The client certificates that a PKI has as files, although its index lacks them.
+    pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub(crate) serves_any_user: bool,
     pub(super) has_plain_names: bool,
@@ -118,6 +121,9 @@ impl People {
         // A name such as `ada` may be a serial number, too.
         let owner = UserName::new(text).ok().and_then(|name| self.user(&name));
         found.extend(owner.into_iter().flat_map(|owner| self.devices_named_after(owner)));
+
+        // What two PKIs list under one name and serial number is revoked in both.
+        found.dedup_by_key(|device| (device.id, &device.user));
 
         match found.as_slice() {
             [only] => Ok(only),

@@ -1,11 +1,14 @@
 //! `jeton device revoke`: revokes one device, from jeton or from the PKI.
 
+use std::collections::BTreeSet;
+
 use jeton_core::failure::Failure;
-use jeton_service::base::api::ways_in::UserAccess;
+use jeton_service::base::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
+use jeton_service::people::verdict::Subject;
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::Shutout;
+use crate::cli::shutout::{Recorded, RecordedChange, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::{self, AdminClient};
@@ -18,8 +21,8 @@ Examples:
 jeton revokes a certificate from your PKI only with `revoke_in_pki = true` under [openvpn].
 Otherwise it prints the command for you to run.
 
-Exit codes: 0 the device can no longer connect; 1 the device can still connect, or the
-revocation failed.";
+Exit codes: 0 the device is out, or jeton lists what it could not check; 1 the device can
+still connect, or the revocation failed.";
 
 /// Revoke one device, such as a lost phone, and disconnect it
 ///
@@ -48,28 +51,22 @@ pub(super) fn run(
     let recorded = client::access::revoke_device(node, &args.name)?;
 
     // Root must not revoke several certificates on the word of the service.
-    if recorded.open_ways.iter().filter_map(|way| way.serial).count() > 1 {
+    let serials: BTreeSet<_> = recorded.open_ways.iter().filter_map(|way| way.serial).collect();
+    if serials.len() > 1 {
         let cause = "the service has named several certificates for one device";
         return Err(Failure::say(cause, "the PKI is unchanged; see the log of the service"));
     }
-    let access = UserAccess {
-        user: recorded.user.clone(),
+    let change = RecordedChange {
+        subject: Subject::Device(recorded.device.clone()),
+        owner: Some(recorded.user.clone()),
         open_ways: recorded.open_ways.clone(),
-        doubts: recorded.doubts.clone(),
-        pki_certificate: None,
     };
-    let positions: Vec<_> = recorded.since.into_iter().chain(recorded.position).collect();
-    let result = shutout.finish(vec![access], &positions)?;
-
-    let what = format!("the device {}", recorded.device);
-    let mut lines = vec![match result.open_users() {
-        Some(_) => {
-            format!("{what} can STILL connect: its revocation is recorded, but not in effect")
-        }
-        None => format!("revoked {what} of {}", recorded.user),
-    }];
-    lines.extend(result.lines(&what));
-    let json = result.users.first().map(|access| result.to_json(&recorded, access));
-    output::show_change(args.format, lines.join("\n"), &json)?;
+    let result = shutout.finish(Recorded {
+        query: VerdictQuery { device: Some(recorded.device.clone()), ..VerdictQuery::default() },
+        changes: vec![change],
+        positions: recorded.since.into_iter().chain(recorded.position).collect(),
+    })?;
+    let json = result.to_json([&recorded]).pop();
+    output::show_change(args.format, result.text().trim_end().to_owned(), &json)?;
     result.conclude()
 }

@@ -9,7 +9,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use tokio_util::sync::CancellationToken;
 
-use crate::cli::shutout::{obstacle_warnings, revoked_line, revoked_users};
+use crate::cli::shutout::{obstacle_warnings, revoked_users};
 use crate::cli::terminal::{output, question};
 use crate::client::enforcement::EnforcementClient;
 use crate::setup::local_pki::{self, LocalPki};
@@ -53,8 +53,8 @@ pub(super) fn follow(config: &Config, node: &EnforcementClient, stop: &Cancellat
 }
 
 fn print(outcome: &PkiOutcome) {
-    for target in &outcome.revoked {
-        output::remark(&revoked_line(target));
+    for PkiTarget { serial, user } in &outcome.revoked {
+        output::remark(&format!("the PKI has revoked the certificate {serial} of {user}"));
     }
     obstacle_warnings(outcome).iter().for_each(output::report);
 }

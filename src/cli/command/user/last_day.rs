@@ -2,10 +2,13 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
+use jeton_service::base::api::verdict::VerdictQuery;
+use jeton_service::base::api::ways_in::UserAccess;
 use jeton_service::node::config::Config;
+use jeton_service::people::verdict::{JudgedUser, Subject};
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::Shutout;
+use crate::cli::shutout::{Recorded, RecordedChange, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
@@ -53,20 +56,15 @@ pub(super) fn run(
         args.users.iter().find(|name| users.iter().all(|access| access.user != **name));
 
     if !users.is_empty() {
-        let result = shutout.finish(users, &positions)?;
-        let names: Vec<_> = result.users.iter().map(|access| access.user.to_string()).collect();
-        let what = format!("the devices of {}", names.join(", "));
-        let mut lines = vec![match result.open_users() {
-            Some(open) => format!("{open} can STILL connect: a way in stays open"),
-            None => format!("revoked {what}"),
-        }];
-        lines.extend(result.lines(&what));
-
+        let names = users.iter().map(|access| access.user.clone()).collect();
+        let query = VerdictQuery { users: names, ..VerdictQuery::default() };
+        let changes = users.iter().map(change).collect();
+        let result = shutout.finish(Recorded { query, changes, positions })?;
         match args.format {
-            ChangeFormat::Text => output::show(&(lines.join("\n") + "\n"))?,
+            ChangeFormat::Text => output::show(&result.text())?,
             ChangeFormat::Json => {
-                for access in &result.users {
-                    output::show(&table::to_json(&result.to_json(access, access))?)?;
+                for line in result.to_json(&users) {
+                    output::show(&table::to_json(&line)?)?;
                 }
             }
         }
@@ -79,4 +77,10 @@ pub(super) fn run(
         "`jeton status` lists the users whose last day needs confirming; to revoke a user's \
          access now, run `jeton user block NAME`",
     ))
+}
+
+fn change(UserAccess { user, open_ways, .. }: &UserAccess) -> RecordedChange {
+    let judged = JudgedUser { is_past_last_day: true, ..JudgedUser::new(user.clone()) };
+    let (owner, open_ways) = (Some(user.clone()), open_ways.clone());
+    RecordedChange { subject: Subject::User(judged), owner, open_ways }
 }

@@ -92,15 +92,16 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
     warn(&plan);
 
     let leavers: Vec<_> = plan.block.iter().map(|leaver| leaver.user.clone()).collect();
-    if args.yes && plan.refusal.is_none() && !leavers.is_empty() {
-        let outcome = block_users(&leavers, args.wait, node, config)?;
+    let has_work = !leavers.is_empty() || !plan.unfinished.is_empty();
+    if args.yes && plan.refusal.is_none() && has_work {
+        let outcome = block_users(&leavers, &plan.unfinished, args.wait, node, config)?;
         output::show(&match args.format {
-            CheckFormat::Text => format!("\n{}\n", outcome.text().trim_end()),
+            CheckFormat::Text => format!("\n{}", outcome.result.text()),
             CheckFormat::Json => {
                 table::to_json(&SyncReport { plan: &plan, blocked: outcome.to_json() })?
             }
         })?;
-        return outcome.conclude();
+        return outcome.result.conclude();
     }
 
     if args.format == CheckFormat::Json {
@@ -155,6 +156,9 @@ fn describe(plan: &StaffPlan) -> String {
         let reason = if leaver.disabled { "disabled in the list" } else { "not in the list" };
         let devices = counted(leaver.devices, "device");
         lines.push(format!("  block {}: {reason}; {devices}", leaver.user));
+    }
+    for user in &plan.unfinished {
+        lines.push(format!("  finish {user}: blocked before, but not known to be out"));
     }
     for spared in plan.spared.iter().filter(|spared| spared.reason == SparingReason::Kept) {
         lines.push(format!("  keep {}: matches --keep", spared.user));

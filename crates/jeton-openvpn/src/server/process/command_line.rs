@@ -17,6 +17,18 @@ pub(super) struct OpenVpnCommand {
     pub(super) after: Vec<Vec<String>>,
 }
 
+/// Returns each option of a command line: its name, and then its arguments.
+pub(super) fn options(arguments: &[String]) -> Option<Vec<Vec<String>>> {
+    let mut options: Vec<Vec<String>> = Vec::new();
+    for word in arguments {
+        match word.strip_prefix("--") {
+            Some(name) => options.push(vec![name.to_owned()]),
+            None => options.last_mut()?.push(word.clone()),
+        }
+    }
+    Some(options)
+}
+
 impl OpenVpnCommand {
     pub(super) fn parse(arguments: &[String]) -> Option<Self> {
         if let [only] = arguments
@@ -25,16 +37,8 @@ impl OpenVpnCommand {
             return Some(Self { config: only.into(), ..Self::default() });
         }
 
-        let mut options: Vec<Vec<String>> = Vec::new();
-        for word in arguments {
-            match word.strip_prefix("--") {
-                Some(name) => options.push(vec![name.to_owned()]),
-                None => options.last_mut()?.push(word.clone()),
-            }
-        }
-
         let mut command = Self::default();
-        let mut options = options.into_iter();
+        let mut options = options(arguments)?.into_iter();
         while let Some(option) = options.next() {
             match option.as_slice() {
                 [name, file] if name == "config" => {

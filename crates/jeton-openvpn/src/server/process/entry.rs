@@ -59,7 +59,7 @@ impl ServerProcess {
         found
     }
 
-    fn open(pid: u32) -> Option<Self> {
+    pub(super) fn open(pid: u32) -> Option<Self> {
         let entry = PathBuf::from(format!("/proc/{pid}"));
         let stat = read(&entry, "stat");
         // The name in parentheses may contain spaces. The state, which is field 3, follows it.
@@ -80,7 +80,7 @@ impl ServerProcess {
 
     /// Returns `false` for another program that was started through a link with this name, as any
     /// user can do with a setuid program.
-    fn executes(&self, program: &str) -> bool {
+    pub(super) fn executes(&self, program: &str) -> bool {
         let Ok(file) = fs::read_link(self.entry.join("exe")) else { return true };
         file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(program))
     }
@@ -90,7 +90,7 @@ impl ServerProcess {
     }
 
     /// Returns the words of the command line, without the program.
-    pub(super) fn arguments(&self) -> Vec<String> {
+    pub(crate) fn arguments(&self) -> Vec<String> {
         read(&self.entry, "cmdline").split_terminator('\0').skip(1).map(str::to_owned).collect()
     }
 
@@ -119,6 +119,16 @@ impl ServerProcess {
     pub(crate) fn has_own_namespace(&self, kind: &str) -> bool {
         let namespace = |entry: &Path| fs::read_link(entry.join("ns").join(kind)).ok();
         namespace(&self.entry).is_some_and(|its| Some(its) != namespace(Path::new(OWN_ENTRY)))
+    }
+
+    /// Returns `true` if the process or one of its ancestors is in the network of this process. That
+    /// holds for all processes, unless jeton was started in a network of its own, as if on another
+    /// machine. The sandbox of a service is no such network.
+    pub(super) fn is_on_this_machine(&self) -> bool {
+        let mut ancestors =
+            std::iter::successors(Self::open(self.id.pid), |one| Self::open(one.parent));
+        std::os::unix::process::parent_id() == 1
+            || ancestors.any(|process| !process.has_own_namespace("net"))
     }
 
     /// Returns a path that leads to what the process sees at the absolute `path`. A symbolic link

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::profile::server::option_list::StartOptions;
 use rustix::process::geteuid;
 
-use super::command_line::OpenVpnCommand;
+use super::command_line::{OpenVpnCommand, options};
 use super::entry::{ServerProcess, read};
 use super::view::{FileView, path_in_container};
 
@@ -47,7 +47,8 @@ impl ServerLaunch {
         launches.min_by_key(|launch| !launch.is_trusted)
     }
 
-    fn examine(process: ServerProcess, wanted: &WantedServer<'_>) -> Option<Self> {
+    /// Returns how `process` was started, if that was with the file of `wanted`.
+    pub(crate) fn examine(process: ServerProcess, wanted: &WantedServer<'_>) -> Option<Self> {
         let command = OpenVpnCommand::parse(&process.arguments())?;
         // After `chroot`, the process no longer shows the mounts that it started with.
         let view = if wanted.has_chroot { None } else { FileView::new(&process, wanted.file) };
@@ -139,6 +140,62 @@ fn is_trusted(process: &ServerProcess, wanted: &WantedServer<'_>) -> bool {
         || process.user().is_some_and(|user| {
             administrators.contains(&user) || user == NOBODY || Some(user) == wanted.user
         })
+}
+
+/// Where an OpenVPN process has its options.
+pub(crate) enum OptionSource {
+    /// In this file of this machine, and on its command line.
+    File(PathBuf),
+    /// Only on its command line.
+    CommandLine(StartOptions),
+}
+
+impl ServerProcess {
+    /// Returns the OpenVPN process with this number.
+    pub(crate) fn with_pid(pid: u32) -> Option<Self> {
+        Self::open(pid).filter(|process| process.executes(PROGRAM))
+    }
+
+    /// Returns the OpenVPN processes that only root or one of the `administrators` can have
+    /// configured, the newest first.
+    pub(crate) fn configured_by(administrators: &[u32]) -> Vec<(Self, OptionSource)> {
+        let is_vouched_for = |(process, source): &(Self, OptionSource)| {
+            let owner = match source {
+                OptionSource::File(file) => file.metadata().ok().map(|file| file.uid()),
+                OptionSource::CommandLine(_) => None,
+            };
+            let is_from_root = !process.has_own_namespace("user")
+                && (process.has_own_namespace("pid") || matches!(process.user(), Some(0 | NOBODY)));
+            is_from_root || owner.is_some_and(|owner| owner == 0 || administrators.contains(&owner))
+        };
+        let processes = Self::all(PROGRAM).into_iter().filter(Self::is_on_this_machine);
+        let found = processes.filter_map(|process| option_source(&process).map(|it| (process, it)));
+        found.filter(is_vouched_for).collect()
+    }
+}
+
+fn option_source(process: &ServerProcess) -> Option<OptionSource> {
+    let arguments = process.arguments();
+    let current = fs::read_link(process.entry.join("cwd")).ok();
+    let Some(command) = OpenVpnCommand::parse(&arguments) else {
+        let (changes, after): (Vec<_>, _) =
+            options(&arguments)?.into_iter().partition(|words| words.first() == Some(&"cd".into()));
+        let named = changes.last().and_then(|words| words.get(1)).map(PathBuf::from);
+        let directory = named.filter(|dir| dir.is_absolute()).or(current)?;
+        return Some(OptionSource::CommandLine(StartOptions {
+            directory,
+            before: Vec::new(),
+            after,
+        }));
+    };
+
+    // After `chroot`, the process is at or below the place where it started.
+    let mut directories = start_directories(process, &command);
+    directories.extend(current.iter().flat_map(|dir| dir.ancestors().take(2)).map(Path::to_owned));
+    let view = FileView::new(process, Path::new("/"));
+    let inside = directories.iter().map(|dir| dir.join(&command.config));
+    let mut files = inside.flat_map(|file| [locate(view.as_ref(), &file), file]);
+    files.find(|file| file.is_file()).map(OptionSource::File)
 }
 
 /// The configuration of an OpenVPN process in a container.

@@ -11,5 +11,5 @@ mod network;
 mod view;
 
 pub(crate) use entry::{ProcessId, ServerProcess};
-pub(crate) use launch::{ServerLaunch, WantedServer, container_configs};
+pub(crate) use launch::{OptionSource, ServerLaunch, WantedServer, container_configs};
 pub(crate) use view::{FileView, path_in_container};

@@ -30,7 +30,6 @@ pub use audit_log::AuditLoss;
 pub use event::{Event, EventKind, TokenSeen};
 pub use filter::EventFilter;
 pub use last_seen::LastSeen;
-pub(crate) use last_seen::client_names;
 pub use line::{EventLine, EventName, UnknownEvent};
 pub use reason::Reason;
 

@@ -62,6 +62,9 @@ pub(crate) struct DesiredState {
     pub(crate) rules: String,
     /// The users of the devices that were revoked after `disconnected_until`.
     pub(crate) users: BTreeSet<UserName>,
+    /// Those of `users` who are blocked, or whose last day has taken effect.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) shut_out: BTreeSet<UserName>,
     /// Whether the ledger does not know the user of one of these devices.
     pub(crate) has_unknown_users: bool,
 }
@@ -90,17 +93,6 @@ impl AdoptionRequest {
         }
         Some(Self { crls: crls.to_vec(), rules: rules.map(str::to_owned), now })
     }
-}
-
-/// Who is connected to one server. The answer is `true` if the node wants a fresh list.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-pub(crate) struct ConnectionReport {
-    /// The name of the server's configuration file.
-    pub(crate) server: String,
-    /// The common name of each client; `None` if there is no new list.
-    pub(crate) clients: Option<Vec<String>>,
-    /// Whether this report answers the node's request for a fresh list.
-    pub(crate) is_answer: bool,
 }
 
 /// What is in effect at one server.

@@ -7,6 +7,7 @@
 pub(crate) mod access;
 pub(crate) mod access_limits;
 pub(crate) mod cluster;
+pub(crate) mod connections;
 pub(crate) mod downloads;
 pub(crate) mod enforcement;
 pub(crate) mod error;
@@ -23,3 +24,4 @@ pub(crate) mod sign_in;
 pub(crate) mod staff;
 pub(crate) mod tokens;
 pub(crate) mod users;
+pub(crate) mod verdict;

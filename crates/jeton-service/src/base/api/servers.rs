@@ -42,7 +42,7 @@ pub(crate) struct ServerInfo {
     pub(crate) state: ServerState,
     #[serde(default)]
     pub(crate) proof: Proof,
-    /// Why no handshake was possible, if the state is `confirmed` and the proof is `none`.
+    /// Why there is no handshake, although the server's files have the revocation.
     #[serde(default, deserialize_with = "plain")]
     pub(crate) no_proof: Option<String>,
     /// Why it is not confirmed; `null` if it is.

@@ -46,6 +46,9 @@ pub(crate) struct StaffPlan {
     pub(crate) spared: Vec<SparedUser>,
     /// The blocked users whom the list names as staff. They stay blocked.
     pub(crate) listed_but_blocked: Vec<UserName>,
+    /// The blocked users who are not on the staff, and whose block has left something to do.
+    #[serde(default)]
+    pub(crate) unfinished: Vec<UserName>,
     /// The patterns of `keep` that match no user.
     pub(crate) unused_patterns: Vec<UserName>,
     /// Why users of the PKI may be missing.

@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 
 use super::people::DeviceInfo;
 use super::tokens::TokenInfo;
+use super::verdict::Verdict;
 use crate::base::api::ways_in::WayIn;
 
 /// All users.
@@ -161,6 +162,13 @@ pub(crate) struct BlockInfo {
     /// Which devices could not be revoked, because a restore has lost them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unendable: Option<String>,
+    /// For a block: whether the user is out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Verdict, required = false)]
+    pub(crate) verdict: Option<Verdict>,
+    /// With `verdict`: the same for people.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub(crate) summary: Option<String>,
     /// How the blocked user can still connect.
     #[serde(default)]
     pub(crate) open_ways: Vec<WayIn>,
@@ -191,6 +199,8 @@ impl BlockInfo {
             position: None,
             since: None,
             unendable: None,
+            verdict: None,
+            summary: None,
             open_ways: Vec::new(),
             doubts: Vec::new(),
             pki_certificate: None,

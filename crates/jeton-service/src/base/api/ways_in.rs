@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::servers::{ServerInfo, ServerState};
+use super::verdict::{AccessVerdict, Verdict};
 
 /// The most users in one request. Their names then fit into its body, even with escapes.
 pub(crate) const USERS_MAX: usize = 60;
 
 /// The remedy for devices that a restore has lost.
-pub(crate) const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audit log: \
+const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audit log: \
                                           `jeton revoke --downloads ID/1`. Then, or if there are \
                                           none: `jeton ledger acknowledge-loss`";
 
@@ -39,6 +40,8 @@ pub(crate) struct WayIn {
 /// restore has lost. `former_ca`: a device from a former CA of jeton. `pki_certificate`: a
 /// certificate of the server's PKI. `profile`: another certificate, in the user's profile.
 /// `fingerprint`: a line of `peer-fingerprint`. `password`: a login without a certificate.
+/// `other_user`: the name is unknown, and a user with a related name has access. `unnamed_server`:
+/// a running server that no setting names.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = WayInType)]
@@ -50,6 +53,8 @@ pub(crate) enum WayInKind {
     Profile,
     Fingerprint,
     Password,
+    OtherUser,
+    UnnamedServer,
 }
 
 impl WayIn {
@@ -60,12 +65,18 @@ impl WayIn {
     ) -> Self {
         Self { kind, cause: cause.into(), remedy: remedy.into(), serial: None, closing: false }
     }
+
+    /// Returns the way in by devices that a restore has lost, which `cause` describes.
+    pub(crate) fn unlisted(cause: &str) -> Self {
+        Self::new(WayInKind::Unlisted, cause, REVOKE_UNLISTED)
+    }
 }
 
 impl ServerInfo {
-    /// Returns the way in that revoked devices have while this server has not confirmed.
+    /// Returns the way in that revoked devices have while this server lacks the revocation.
     pub(crate) fn open_way(&self) -> Option<WayIn> {
-        if self.state == ServerState::Confirmed {
+        let is_probing = self.state == ServerState::Pending && self.no_proof.is_some();
+        if self.state == ServerState::Confirmed || is_probing {
             return None;
         }
         let why = self.cause.as_deref().unwrap_or_default();
@@ -86,6 +97,33 @@ pub(crate) struct UserAccess {
     /// Whether the PKI has a valid certificate of the user; `null` if that is not known.
     #[schema(required = true)]
     pub(crate) pki_certificate: Option<bool>,
+    /// For a last day: whether the user is out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Verdict, required = false)]
+    pub(crate) verdict: Option<Verdict>,
+    /// With `verdict`: the same for people.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub(crate) summary: Option<String>,
+}
+
+impl UserAccess {
+    /// Returns the access of a user of whom nothing is known.
+    pub(crate) const fn new(user: UserName) -> Self {
+        Self {
+            user,
+            open_ways: Vec::new(),
+            doubts: Vec::new(),
+            pki_certificate: None,
+            verdict: None,
+            summary: None,
+        }
+    }
+
+    pub(crate) fn judged(user: UserName, judged: AccessVerdict) -> Self {
+        let AccessVerdict { verdict, summary, open_ways, doubts, pki_certificate, .. } = judged;
+        let (verdict, summary) = (Some(verdict), Some(summary));
+        Self { user, open_ways, doubts, pki_certificate, verdict, summary }
+    }
 }
 
 /// The ways in of some users.
@@ -138,7 +176,7 @@ pub(crate) struct DeviceRevocation {
     #[serde(deserialize_with = "plain")]
     pub(crate) device: String,
     pub(crate) user: UserName,
-    /// For a device from jeton: the position that VPN servers have to confirm.
+    /// The position that VPN servers have to confirm.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) position: Option<u64>,
     /// With `position`: the `since` from which its tunnels are counted.
@@ -149,6 +187,14 @@ pub(crate) struct DeviceRevocation {
     /// What jeton cannot see.
     #[serde(deserialize_with = "plain")]
     pub(crate) doubts: Vec<String>,
+    /// Whether the device is out.
+    #[serde(default)]
+    #[schema(value_type = Verdict)]
+    pub(crate) verdict: Option<Verdict>,
+    /// The same for people.
+    #[serde(default, deserialize_with = "plain")]
+    #[schema(value_type = String)]
+    pub(crate) summary: Option<String>,
 }
 
 /// Asks which certificates root is to revoke in the PKI. It is no part of the admin API.

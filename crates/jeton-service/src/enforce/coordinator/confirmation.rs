@@ -223,7 +223,10 @@ fn judge(
         }
         ServerVerdict::Probing => {
             let cause = "its files are written, but the test handshake has not finished yet";
-            unconfirmed(name, ServerState::Pending, cause, "wait a few seconds")
+            ServerInfo {
+                no_proof: Some("the test handshake has not finished yet".to_owned()),
+                ..unconfirmed(name, ServerState::Pending, cause, "wait a few seconds")
+            }
         }
         ServerVerdict::Written { reason, remedy } => ServerInfo {
             no_proof: Some(reason),

@@ -1,5 +1,6 @@
 //! Says what a VPN server has to refuse, and adopts the revocations that only the server still has.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use super::state::{Coordinator, LastDigest};
 use crate::base::api::enforcement::{AdoptionRequest, DesiredState, DesiredStateQuery, RevokedBy};
 use crate::base::api::servers::MachineName;
 use crate::certificates::issuing::{self, IssuingError};
+use crate::people::must_be_out;
 
 /// What a desired state is needed for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -63,6 +65,9 @@ impl Coordinator {
         } else {
             RevocationPosition::default()
         };
+        let users: BTreeSet<_> =
+            revocations.users_since(since).map(|(user, _)| user.clone()).collect();
+        let shut_out = users.iter().filter(|user| must_be_out(&state, user)).cloned().collect();
         Ok(Some(DesiredState {
             version,
             position,
@@ -70,7 +75,8 @@ impl Coordinator {
             crl: crl.as_deref().map(str::to_owned),
             crl_error,
             rules: state.download_rules().to_string(),
-            users: revocations.users_since(since).map(|(user, _)| user.clone()).collect(),
+            users,
+            shut_out,
             has_unknown_users: revocations.has_unknown_since(since),
         }))
     }

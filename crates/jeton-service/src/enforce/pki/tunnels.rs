@@ -16,7 +16,8 @@ use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer};
 const PATIENCE: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// Disconnects the clients with the names of `users`. Returns the servers at which that failed.
+/// Disconnects the clients whose common name is that of one of the `users`. Returns the servers at
+/// which that failed. Only the node can tell whose a login is.
 pub(crate) fn disconnect_users(
     server_files: &[PathBuf],
     management: &ManagementSettings,
@@ -36,44 +37,26 @@ fn disconnect(server: &VpnServer, names: &BTreeSet<&str>) -> Result<(), Manageme
     let deadline = Instant::now() + PATIENCE;
     loop {
         match disconnect_once(server, names) {
-            Ok(RemainingClients { unnamed: 1.., .. }) | Err(ManagementError::Busy)
-                if Instant::now() < deadline =>
-            {
+            Ok(1..) | Err(ManagementError::Busy) if Instant::now() < deadline => {
                 thread::sleep(LOOK_EVERY);
-            }
-            Ok(RemainingClients { doubt: Some(doubt), .. }) => {
-                return Err(ManagementError::Unattributed(doubt));
             }
             result => return result.map(drop),
         }
     }
 }
 
-/// The clients that may be among the users, and were not disconnected.
-struct RemainingClients {
-    /// How many clients have no name yet. The server may have checked them with the old CRL.
-    unnamed: usize,
-    /// Why the name of a client does not show its user.
-    doubt: Option<&'static str>,
-}
-
-fn disconnect_once(
-    server: &VpnServer,
-    names: &BTreeSet<&str>,
-) -> Result<RemainingClients, ManagementError> {
+/// Returns how many clients are in their handshake. The server may have checked them with the old CRL.
+fn disconnect_once(server: &VpnServer, names: &BTreeSet<&str>) -> Result<usize, ManagementError> {
     let mut management = Management::open(server)?;
     let clients = management.clients()?;
     let naming = TunnelNames::new(server);
-    let mut doubt = None;
     for client in &clients {
-        let Some(listed) = &client.name else { continue };
-        if names.iter().any(|user| naming.is_user(listed, user)) {
+        if let Some(listed) = &client.name
+            && naming.is_exact(listed)
+            && names.contains(naming.split(listed).text)
+        {
             management.disconnect(client.id)?;
-        } else {
-            doubt = doubt.or_else(|| naming.doubt(listed));
         }
     }
-
-    let unnamed = clients.iter().filter(|client| client.name.is_none()).count();
-    Ok(RemainingClients { unnamed, doubt })
+    Ok(clients.iter().filter(|client| client.name.is_none() && !client.is_admitted).count())
 }

@@ -7,8 +7,9 @@ use jeton_core::os::input;
 use jeton_ledger::RevocationPosition;
 use serde::de::DeserializeOwned;
 
+use crate::base::api::connections::{ConnectionOrders, ConnectionReport};
 use crate::base::api::enforcement::{
-    ConnectionReport, DesiredState, ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
+    DesiredState, ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
 };
 use crate::base::api::probe::ProbeJob;
 use crate::base::api::servers::MachineName;
@@ -24,8 +25,8 @@ use crate::listeners::admin::request_fault::RequestFault;
 /// The most bytes of a question or a report.
 const REQUEST_LEN_MAX: usize = 16 * 1024;
 
-/// The most bytes of a list of clients: 100,000 names of the greatest length.
-const CLIENTS_LEN_MAX: usize = 8 << 20;
+/// The most bytes of a list of clients: 100,000 with names and logins of the greatest length.
+const CLIENTS_LEN_MAX: usize = 32 << 20;
 
 /// Marks the application that serves the Unix socket, which only root and the node's user can open.
 #[derive(Clone, Copy, Debug)]
@@ -136,7 +137,7 @@ async fn connections(
     request: HttpRequest,
     listener: Data<AdminListener>,
     payload: Payload,
-) -> Result<Json<bool>, AdminError> {
+) -> Result<Json<ConnectionOrders>, AdminError> {
     let machine = admit(&request, &listener)?;
     let mut report: ConnectionReport = read(payload, CLIENTS_LEN_MAX).await?;
     if let Some(machine) = machine {

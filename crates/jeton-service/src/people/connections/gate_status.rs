@@ -9,6 +9,7 @@ use std::{fs, io};
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::Ledger;
+use jeton_openvpn::server::admitted_clients;
 use tokio::time::{Instant, sleep};
 
 use crate::base::activity::Activity;
@@ -44,12 +45,14 @@ pub(crate) async fn watch(
             // The server may have stopped, so an unchanged file shows no new connection.
             Ok((_, written_at)) if noted == Some(written_at) => is_failing = false,
             Ok((text, written_at)) => {
-                activity.last_seen.note(&text, written_at);
+                let clients = admitted_clients(&text).into_iter().flatten();
+                let names: Vec<_> = clients.filter_map(|client| client.name).collect();
+                activity.last_seen.note(&names, written_at);
                 if has_plain_names {
                     let activity = Arc::clone(activity);
                     let state = ledger.copy().state;
                     let note = move || {
-                        activity.last_seen.note_users(&text, written_at, state.downloads().iter());
+                        activity.last_seen.note_users(&names, written_at, state.downloads().iter());
                     };
                     // It fails only if the node stops.
                     let _ = tokio::task::spawn_blocking(note).await;

@@ -1,9 +1,10 @@
-//! Reads the clients of one server, and reports them.
+//! Reports the tunnels of one server, and closes those that the node names.
 //!
 //! The status file costs the server nothing, so it is read whenever it changes. The server logs each
 //! use of its management socket. So the socket is asked when an administrator looks at a list, and
 //! otherwise once a minute, if there is no status file.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -12,12 +13,16 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::input;
 use jeton_openvpn::management::{Management, ManagementError};
-use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer};
+use jeton_openvpn::server::process::ServerProcess;
+use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer, admitted_clients};
 use tokio_util::sync::CancellationToken;
 
+use super::obstacle::explain;
 use super::table::CURRENT_FOR;
-use crate::base::activity::client_names;
-use crate::base::api::enforcement::ConnectionReport;
+use crate::base::api::connections::{
+    Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel, TunnelKey,
+};
+use crate::base::api::enforcement::RevokedBy;
 
 /// How often to ask the node whether it wants a fresh list.
 const POLL_EVERY: Duration = Duration::from_millis(250);
@@ -45,6 +50,8 @@ pub(crate) struct ConnectionReporter {
     /// When to ask the management socket next, unless the status file changes before.
     ask_at: Instant,
     has_socket_worked: bool,
+    /// The tunnels that were closed, and that the server still lists.
+    closed: BTreeSet<TunnelKey>,
 }
 
 impl ConnectionReporter {
@@ -73,24 +80,31 @@ impl ConnectionReporter {
             status_stamp: None,
             ask_at: Instant::now() + ASK_EVERY,
             has_socket_worked: false,
+            closed: BTreeSet::new(),
         }
     }
 
-    /// Reports until `stop` is canceled. `deliver` returns whether the node wants a fresh list, or
-    /// `None` if the node has not taken the report.
+    /// Reports until `stop` is canceled. `deliver` returns what the node wants, or `None`
+    /// if the node has not taken the report.
     pub(crate) fn run(
         mut self,
         stop: &CancellationToken,
-        deliver: impl Fn(ConnectionReport) -> Option<bool>,
+        deliver: impl Fn(ConnectionReport) -> Option<ConnectionOrders>,
     ) {
         let mut next_report = Instant::now();
         let mut is_heard = false;
         while !stop.is_cancelled() {
             if next_report <= Instant::now() {
-                let mut answer = deliver(self.report(false));
-                // A node that has just begun to answer has no list yet.
-                if answer.is_some_and(|is_wanted| is_wanted || !is_heard) {
-                    answer = deliver(self.report(true));
+                let mut answer = deliver(self.report(None));
+                match &answer {
+                    Some(ConnectionOrders::Close(tunnels)) => {
+                        answer = deliver(self.report(Some(tunnels)));
+                    }
+                    // A node that has just begun to answer has no list yet.
+                    Some(ConnectionOrders::List(is_wanted)) if *is_wanted || !is_heard => {
+                        answer = deliver(self.report(Some(&[])));
+                    }
+                    Some(ConnectionOrders::List(_)) | None => {}
                 }
                 is_heard = answer.is_some();
                 if !is_heard {
@@ -103,25 +117,38 @@ impl ConnectionReporter {
         }
     }
 
-    fn report(&mut self, is_answer: bool) -> ConnectionReport {
+    /// Returns the next report. It answers the node if there are `orders`, even empty ones.
+    fn report(&mut self, orders: Option<&[Closing]>) -> ConnectionReport {
         self.follow_configuration();
-        let mut clients = self.read_changed_status();
-        if clients.is_some() {
+        let mut tunnels = self.read_changed_status();
+        if tunnels.is_some() {
             self.ask_at = Instant::now() + 2 * ASK_EVERY;
         }
-        if is_answer || self.ask_at <= Instant::now() {
+        let mut socket = None;
+        if orders.is_some() || self.ask_at <= Instant::now() {
             self.ask_at = self.ask_at.max(Instant::now() + ASK_EVERY);
-            clients = self.ask_socket().or(clients);
+            socket = Some(match self.ask_socket(orders.unwrap_or_default()) {
+                Ok(listed) => {
+                    tunnels = Some(listed);
+                    SocketState::Answered
+                }
+                Err(obstacle) => obstacle,
+            });
         }
 
         let naming = self.server.as_ref().map(TunnelNames::new).unwrap_or_default();
-        for name in clients.iter_mut().flatten() {
+        for name in tunnels.iter_mut().flatten().filter_map(|tunnel| tunnel.name.as_mut()) {
             let without_serial = naming.split(name).text.to_owned();
             if !without_serial.is_empty() {
                 *name = without_serial;
             }
         }
-        ConnectionReport { server: self.name.clone(), clients, is_answer }
+        let clients = tunnels.as_ref().map(|tunnels| {
+            let up = tunnels.iter().filter(|tunnel| !tunnel.is_closed);
+            up.filter_map(|tunnel| tunnel.name.clone()).collect()
+        });
+        let (server, is_answer) = (self.name.clone(), orders.is_some());
+        ConnectionReport { server, clients, is_answer, tunnels, naming, socket }
     }
 
     fn follow_configuration(&mut self) {
@@ -141,7 +168,7 @@ impl ConnectionReporter {
     }
 
     /// Returns the clients in the status file, if the server has written it since the last call.
-    fn read_changed_status(&mut self) -> Option<Vec<String>> {
+    fn read_changed_status(&mut self) -> Option<Vec<Tunnel>> {
         let file = self.status_file.as_ref()?;
         let previous = self.status_stamp.as_ref().filter(|stamp| stamp.path == *file);
         if previous.is_some_and(FileStamp::is_current) {
@@ -156,20 +183,81 @@ impl ConnectionReporter {
         if is_live { read_status(file) } else { None }
     }
 
-    fn ask_socket(&mut self) -> Option<Vec<String>> {
-        match Management::open(self.server.as_ref()?).and_then(|mut socket| socket.clients()) {
-            Ok(clients) => {
+    /// Carries out the `orders`, and returns the tunnels, or why the socket gives no list.
+    fn ask_socket(&mut self, orders: &[Closing]) -> Result<Vec<Tunnel>, SocketState> {
+        let Some(server) = &self.server else {
+            let why = "a tunnel may remain, because jeton cannot read the server's configuration";
+            return Err(SocketState::Unusable(why.to_owned()));
+        };
+        let error = match list_and_close(server, orders, &mut self.closed) {
+            Ok(tunnels) => {
                 self.has_socket_worked = true;
-                Some(clients.into_iter().filter_map(|client| client.name).collect())
+                return Ok(tunnels);
             }
-            // A socket that has never worked may only be waiting for the server's restart.
-            Err(ManagementError::NotRunning) if self.has_socket_worked => Some(Vec::new()),
-            Err(_) => None,
+            Err(error) => error,
+        };
+
+        // A socket that has never worked may be waiting for the restart of a server that this user
+        // cannot see.
+        let is_running = ServerProcess::find(server).is_some();
+        if matches!(error, ManagementError::NotRunning) && self.has_socket_worked && !is_running {
+            return Ok(Vec::new());
         }
+        let checks_certificates = !server.login.ignores_certificates && !server.asks_gate();
+        let revoked_by =
+            if checks_certificates { RevokedBy::Certificate } else { RevokedBy::TlsKey };
+        Err(match explain(&error, server, revoked_by, is_running) {
+            Ok(remark) => SocketState::Unusable(remark),
+            Err(fault) if matches!(error, ManagementError::Busy) => {
+                SocketState::Held { cause: error.to_string(), remedy: fault.remedy }
+            }
+            Err(fault) => {
+                SocketState::Unusable(format!("a tunnel may remain: {error}; {}", fault.remedy))
+            }
+        })
     }
 }
 
-fn read_status(file: &Path) -> Option<Vec<String>> {
+/// Closes the tunnels in `orders`, adds them to `closed`, and returns all tunnels.
+fn list_and_close(
+    server: &VpnServer,
+    orders: &[Closing],
+    closed: &mut BTreeSet<TunnelKey>,
+) -> Result<Vec<Tunnel>, ManagementError> {
+    let mut socket = Management::open(server)?;
+    let mut tunnels = Vec::new();
+    let mut listed = BTreeSet::new();
+    for client in socket.clients()?.into_iter().filter(|client| client.is_admitted) {
+        let key = TunnelKey { id: client.id.number(), since: client.since };
+        if let Some(order) = orders.iter().find(|order| order.tunnel == key) {
+            if order.is_final {
+                socket.halt(client.id)?;
+            } else {
+                socket.disconnect(client.id)?;
+            }
+            closed.insert(key);
+        }
+        listed.insert(key);
+        tunnels.push(Tunnel {
+            name: client.name,
+            login: client.login,
+            since: Some(key.since),
+            id: Some(key.id),
+            is_closed: closed.contains(&key),
+        });
+    }
+    closed.retain(|key| listed.contains(key));
+    Ok(tunnels)
+}
+
+fn read_status(file: &Path) -> Option<Vec<Tunnel>> {
     let bytes = input::regular_or_linked(file, input::LIST_MAX).ok()?;
-    client_names(&String::from_utf8_lossy(&bytes))
+    let clients = admitted_clients(&String::from_utf8_lossy(&bytes))?.into_iter();
+    let tunnels = clients.map(|client| Tunnel {
+        name: client.name,
+        login: client.login,
+        since: client.since,
+        ..Tunnel::default()
+    });
+    Some(tunnels.collect())
 }

@@ -1,14 +1,18 @@
 //! The reports of connections that a node keeps in memory.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::SERVERS_MAX;
+use jeton_openvpn::server::TunnelNames;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::base::api::enforcement::ConnectionReport;
+use crate::base::api::connections::{
+    Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel,
+};
 use crate::people::ClientNames;
 
 /// The name under which the file in the setting of this name is reported.
@@ -37,6 +41,8 @@ pub(crate) struct ConnectionTable(Mutex<Inner>);
 struct Inner {
     servers: BTreeMap<String, ReportingServer>,
     last_listed: HashMap<String, UnixSeconds>,
+    /// How many lists have arrived.
+    lists: u64,
 }
 
 #[derive(Debug)]
@@ -44,53 +50,147 @@ struct ReportingServer {
     heard_at: Instant,
     /// Whether a request waits for a fresh list.
     is_wanted: bool,
+    /// The tunnels to close before that list is made.
+    orders: Vec<Closing>,
     /// The latest list, and when it arrived.
-    clients: Option<(Vec<String>, Instant)>,
+    tunnels: Option<(Arc<[Tunnel]>, Instant)>,
+    naming: TunnelNames,
+    /// What the management socket last did, and when.
+    socket: Option<(SocketState, Instant)>,
+}
+
+/// What is known of the tunnels of one server.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ServerTunnels {
+    pub(crate) server: String,
+    pub(crate) naming: TunnelNames,
+    /// `None` without a current list.
+    pub(crate) tunnels: Option<Arc<[Tunnel]>>,
+    pub(crate) socket: Option<SocketState>,
 }
 
 impl ReportingServer {
-    fn current_clients(&self) -> Option<&Vec<String>> {
-        let (clients, arrived_at) = self.clients.as_ref()?;
-        (arrived_at.elapsed() < CURRENT_FOR).then_some(clients)
+    fn new() -> Self {
+        Self {
+            heard_at: Instant::now(),
+            is_wanted: false,
+            orders: Vec::new(),
+            tunnels: None,
+            naming: TunnelNames::default(),
+            socket: None,
+        }
+    }
+
+    fn current_tunnels(&self) -> Option<&Arc<[Tunnel]>> {
+        let (tunnels, arrived_at) = self.tunnels.as_ref()?;
+        (arrived_at.elapsed() < CURRENT_FOR).then_some(tunnels)
+    }
+
+    fn current_clients(&self) -> Option<impl Iterator<Item = &Tunnel>> {
+        Some(self.current_tunnels()?.iter().filter(|tunnel| !tunnel.is_closed))
     }
 }
 
+/// Returns the tunnels in a report, without those of `jeton doctor`.
+fn reported_tunnels(report: &mut ConnectionReport) -> Option<Vec<Tunnel>> {
+    let by_name = |name| Tunnel { name: Some(name), ..Tunnel::default() };
+    let only_names = report.clients.take().map(|names| names.into_iter().map(by_name).collect());
+    let mut tunnels: Vec<_> = report.tunnels.take().or(only_names)?;
+
+    let doctor = UserName::doctor();
+    tunnels.retain(|tunnel| {
+        let mut names = tunnel.name.iter().chain(&tunnel.login);
+        names.all(|name| name.len() <= NAME_LEN_MAX)
+            && !tunnel.name.as_ref().is_some_and(|name| name.starts_with(doctor.as_str()))
+    });
+    tunnels.truncate(NAMES_MAX);
+    Some(tunnels)
+}
+
 impl ConnectionTable {
-    /// Stores a report. Returns `true` if a request waits for a fresh list of that server.
-    pub(crate) fn store(&self, report: ConnectionReport, now: UnixSeconds) -> bool {
-        let Inner { servers, last_listed } = &mut *self.0.lock();
+    /// Stores a report, and returns what the node wants of that server.
+    pub(crate) fn store(&self, mut report: ConnectionReport, now: UnixSeconds) -> ConnectionOrders {
+        let tunnels = reported_tunnels(&mut report);
+        let Inner { servers, last_listed, lists } = &mut *self.0.lock();
         servers.retain(|_, server| server.heard_at.elapsed() < CURRENT_FOR);
         let has_room = servers.len() < SERVERS_MAX || servers.contains_key(&report.server);
         if !has_room || report.server.len() > NAME_LEN_MAX {
-            return false;
+            return ConnectionOrders::List(false);
         }
 
         let heard_at = Instant::now();
-        let new = ReportingServer { heard_at, is_wanted: false, clients: None };
-        let server = servers.entry(report.server).or_insert(new);
+        let server = servers.entry(report.server).or_insert_with(ReportingServer::new);
         server.heard_at = heard_at;
-        server.is_wanted &= !report.is_answer;
+        server.naming = report.naming;
+        server.is_wanted &= !report.is_answer || !server.orders.is_empty();
+        if let Some(socket) = report.socket {
+            server.socket = Some((socket, heard_at));
+        }
 
-        if let Some(mut clients) = report.clients {
-            let doctor = UserName::doctor();
-            clients.retain(|name| name.len() <= NAME_LEN_MAX && !name.starts_with(doctor.as_str()));
-            clients.truncate(NAMES_MAX);
-            if last_listed.len() + clients.len() > NAMES_MAX {
+        if let Some(tunnels) = tunnels {
+            if last_listed.len() + tunnels.len() > NAMES_MAX {
                 last_listed.clear();
             }
-            last_listed.extend(clients.iter().map(|name| (name.clone(), now)));
-            server.clients = Some((clients, heard_at));
+            let names = tunnels.iter().filter_map(|tunnel| tunnel.name.clone());
+            last_listed.extend(names.map(|name| (name, now)));
+            server.tunnels = Some((tunnels.into(), heard_at));
+            *lists += 1;
         }
-        server.is_wanted
+        if server.orders.is_empty() || report.is_answer {
+            return ConnectionOrders::List(server.is_wanted);
+        }
+        ConnectionOrders::Close(std::mem::take(&mut server.orders))
+    }
+
+    /// Has the reporter of `server` close a tunnel.
+    pub(crate) fn close(&self, server: &str, closing: Closing) {
+        if let Some(server) = self.0.lock().servers.get_mut(server)
+            && !server.orders.contains(&closing)
+        {
+            server.orders.push(closing);
+        }
+    }
+
+    /// Returns a number that changes with each list that arrives.
+    pub(crate) fn version(&self) -> u64 {
+        self.0.lock().lists
+    }
+
+    /// Returns the tunnels of each server. What a socket did before `asked_at` does not count.
+    pub(crate) fn tunnels(&self, asked_at: Option<Instant>) -> Vec<ServerTunnels> {
+        let inner = self.0.lock();
+        let has_list = |(name, server): (&String, &ReportingServer)| {
+            name != GATE_STATUS && server.current_tunnels().is_some()
+        };
+        let needs_file = !inner.servers.iter().any(has_list);
+
+        let mut all = Vec::new();
+        for (name, server) in &inner.servers {
+            let socket = server.socket.as_ref().filter(|(_, at)| asked_at <= Some(*at));
+            if server.heard_at.elapsed() < CURRENT_FOR && (name != GATE_STATUS || needs_file) {
+                all.push(ServerTunnels {
+                    server: name.clone(),
+                    naming: server.naming,
+                    tunnels: server.current_tunnels().cloned(),
+                    socket: socket.map(|(state, _)| state.clone()),
+                });
+            }
+        }
+        all
     }
 
     /// Asks the reporters for fresh lists, and waits at most a second for them.
     pub(crate) async fn refresh(&self) {
+        self.refresh_within(ANSWER_WITHIN).await;
+    }
+
+    /// Asks the reporters for fresh lists, and waits at most `time` for them.
+    pub(crate) async fn refresh_within(&self, time: Duration) {
         for server in self.0.lock().servers.values_mut() {
             server.is_wanted = server.heard_at.elapsed() < 2 * ANSWER_WITHIN;
         }
         let is_waiting = || self.0.lock().servers.values().any(|server| server.is_wanted);
-        let deadline = Instant::now() + ANSWER_WITHIN;
+        let deadline = Instant::now() + time;
         while is_waiting() && Instant::now() < deadline {
             sleep(CHECK_EVERY).await;
         }
@@ -100,7 +200,8 @@ impl ConnectionTable {
         let inner = self.0.lock();
         let mut names = ClientNames { connected: None, last_listed: inner.last_listed.clone() };
         for clients in inner.servers.values().filter_map(ReportingServer::current_clients) {
-            names.connected.get_or_insert_default().extend(clients.iter().cloned());
+            let listed = clients.filter_map(|tunnel| tunnel.name.clone());
+            names.connected.get_or_insert_default().extend(listed);
         }
         names
     }
@@ -109,7 +210,7 @@ impl ConnectionTable {
     pub(crate) fn counts(&self) -> BTreeMap<String, Option<usize>> {
         let mut counts = BTreeMap::new();
         for (name, server) in &self.0.lock().servers {
-            counts.insert(name.clone(), server.current_clients().map(Vec::len));
+            counts.insert(name.clone(), server.current_clients().map(Iterator::count));
         }
         // The file in `gate.status` belongs to one of the servers.
         if counts.iter().any(|(name, count)| name != GATE_STATUS && count.is_some()) {
@@ -130,7 +231,8 @@ mod tests {
 
     fn store(table: &ConnectionTable, server: &str, clients: Option<&[&str]>, at: u64) {
         let clients = clients.map(|names| names.iter().map(ToString::to_string).collect());
-        let report = ConnectionReport { server: server.to_owned(), clients, is_answer: false };
+        let report =
+            ConnectionReport { server: server.to_owned(), clients, ..ConnectionReport::default() };
         table.store(report, UnixSeconds::new(at));
     }
 
@@ -147,6 +249,26 @@ mod tests {
         store(&table, "udp.conf", Some(&[]), 4);
         assert_eq!(table.total(), Some(0));
         assert_eq!(table.names().last_listed["alice"], UnixSeconds::new(2));
+    }
+
+    #[test]
+    fn hands_an_order_out_once_and_waits_for_the_list_after_it() {
+        let table = ConnectionTable::default();
+        let report = |is_answer| {
+            let server = "udp.conf".to_owned();
+            let report = ConnectionReport { server, is_answer, ..ConnectionReport::default() };
+            table.store(report, UnixSeconds::new(1))
+        };
+        assert_eq!(report(false), ConnectionOrders::List(false));
+
+        let tunnel = crate::base::api::connections::TunnelKey { id: 1, since: 2 };
+        let closing = Closing { tunnel, is_final: true };
+        table.close("udp.conf", closing);
+        table.close("udp.conf", closing);
+        table.0.lock().servers.get_mut("udp.conf").unwrap().is_wanted = true;
+        assert_eq!(report(true), ConnectionOrders::List(true));
+        assert_eq!(report(false), ConnectionOrders::Close(vec![closing]));
+        assert_eq!(report(true), ConnectionOrders::List(false));
     }
 
     #[test]

@@ -3,5 +3,6 @@
 mod devices;
 mod office;
 mod sightings;
+mod verdict;
 
 pub(crate) use office::{Office, day, user};

@@ -6,17 +6,25 @@
 
 use jeton_core::text::counted;
 use jeton_core::text::shell;
-use jeton_ledger::PkiSerial;
+use jeton_core::token::UserName;
+use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_openvpn::findings::UnnamedServer;
+use jeton_openvpn::pki::UnindexedCertificate;
 
 use super::facts::{
     AccessFacts, FormerCa, HeldCertificate, HeldDevice, HeldProfile, Holdings, ServerAdmission,
 };
 use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
 
+/// The remedy for a running server that no setting names.
+pub(crate) const NAME_IT: &str =
+    "add its file to `config` under [openvpn] in jeton.toml and restart jeton, or stop that server";
+
 impl AccessFacts {
     /// Returns how the user with `holdings` can connect although the user is blocked.
     pub(crate) fn judge(&self, holdings: &Holdings) -> UserAccess {
         let mut open_ways = self.certificate_ways(holdings, |_| true);
+        open_ways.extend(holdings.unindexed.iter().filter_map(|file| self.file_way(file)));
         open_ways.extend(self.profile_way(holdings));
         for server in &self.servers {
             open_ways.extend(fingerprint_ways(server, holdings));
@@ -25,10 +33,10 @@ impl AccessFacts {
 
         let has_valid = holdings.certificates.iter().any(|certificate| !certificate.is_revoked);
         UserAccess {
-            user: holdings.user.clone(),
             open_ways,
             doubts: self.doubts(holdings),
             pki_certificate: (has_valid || self.knows_pki).then_some(has_valid),
+            ..UserAccess::new(holdings.user.clone())
         }
     }
 
@@ -43,7 +51,45 @@ impl AccessFacts {
         certificates
             .filter_map(|certificate| self.pki_way(holdings, certificate))
             .chain(devices.filter_map(|device| self.former_ca_way(device)))
+            .chain(self.unnamed.iter().filter_map(|server| unnamed_way(server, holdings, &wanted)))
             .collect()
+    }
+
+    /// Returns what jeton cannot check about any certificate, because it does not know a server.
+    pub(crate) fn unnamed_doubts(&self) -> impl Iterator<Item = String> {
+        self.unnamed.iter().map(|server| {
+            format!("jeton neither checks nor disconnects at {}; {NAME_IT}", server.label())
+        })
+    }
+
+    /// Returns why a server may accept a certificate of the PKI although its CRL lists it.
+    pub(crate) fn pki_doubts(&self) -> impl Iterator<Item = String> {
+        self.blind_spots.iter().cloned().chain(self.servers.iter().filter_map(restart_doubt))
+    }
+
+    /// Returns why the user may log in with the profile of a colleague.
+    pub(crate) fn shared_profile_doubt(&self, holdings: &Holdings) -> Option<String> {
+        let line = self.servers.iter().find_map(|server| server.sharing_line.as_ref())?;
+        (!holdings.is_password_closed).then(|| {
+            format!(
+                "{} may log in with a profile that several people use, because of {line}; {}",
+                holdings.user,
+                self.password_remedy(&holdings.user)
+            )
+        })
+    }
+
+    /// Judges a certificate that the PKI has only as a file. Root revokes no such certificate, so the
+    /// way has no serial number.
+    fn file_way(&self, unindexed: &UnindexedCertificate) -> Option<WayIn> {
+        let PkiDevice { serial, user, .. } = &unindexed.certificate;
+        if !self.servers.is_empty() && self.servers_admitting(*serial).is_empty() {
+            return None;
+        }
+        let file = unindexed.file.display();
+        let cause =
+            format!("{file} is a valid certificate of {user} ({serial}) that the index lacks");
+        Some(WayIn::new(WayInKind::Profile, cause, self.index_remedy(unindexed)))
     }
 
     fn pki_way(&self, holdings: &Holdings, certificate: &HeldCertificate) -> Option<WayIn> {
@@ -138,11 +184,14 @@ impl AccessFacts {
             ),
             None => return None,
         };
-        let remedy = format!(
+        Some(WayIn::new(WayInKind::Password, cause, self.password_remedy(user)))
+    }
+
+    fn password_remedy(&self, user: &UserName) -> String {
+        format!(
             "disable the account where its password is checked, and then run `{}`",
             self.command("user set --closed-elsewhere", &shell::operand(user.as_str()))
-        );
-        Some(WayIn::new(WayInKind::Password, cause, remedy))
+        )
     }
 
     fn doubts(&self, holdings: &Holdings) -> Vec<String> {
@@ -150,6 +199,8 @@ impl AccessFacts {
         for server in &self.servers {
             doubts.extend(self.server_doubts(server));
         }
+        doubts.extend(self.unnamed_doubts());
+        doubts.extend(self.shared_profile_doubt(holdings));
 
         if matches!(holdings.profile, Some(HeldProfile::Opaque)) && !holdings.is_password_closed {
             doubts.push(format!("jeton finds no certificate in the profile of {}", holdings.user));
@@ -183,11 +234,11 @@ impl AccessFacts {
 
     fn server_doubts(&self, server: &ServerAdmission) -> Vec<String> {
         let name = &server.name;
-        let mut doubts = Vec::new();
-        if server.needs_restart {
+        let mut doubts = Vec::from_iter(restart_doubt(server));
+        if let Some(line) = &server.token_line {
             doubts.push(format!(
-                "{name} has changed since the server started, so the server may admit more than \
-                 the file says until it is restarted"
+                "a session token can outlive the password, because of {line}; jeton closes such a \
+                 connection when it sees it"
             ));
         }
         if server.files.unverified_fingerprints > 0 {
@@ -214,10 +265,35 @@ impl AccessFacts {
     }
 }
 
+fn restart_doubt(server: &ServerAdmission) -> Option<String> {
+    server.needs_restart.then(|| {
+        format!(
+            "{} has changed since the server started, so the server may admit more than the file \
+             says until it is restarted",
+            server.name
+        )
+    })
+}
+
 /// Returns what replaces a user's fingerprint. The line has to stay: OpenVPN does not start without
 /// any fingerprint, and an installer deletes whichever line follows the user's name.
 pub(super) fn blank_fingerprint() -> String {
     ["00"; 32].join(":")
+}
+
+/// Returns the way in at a `server` that lacks the revocation of a `wanted` certificate.
+fn unnamed_way(
+    server: &UnnamedServer,
+    holdings: &Holdings,
+    wanted: impl Fn(PkiSerial) -> bool,
+) -> Option<WayIn> {
+    let refused = server.refuses_only.as_ref()?;
+    let devices = holdings.devices.iter().map(|held| held.serial);
+    let mut serials = devices.chain(holdings.certificates.iter().map(|held| held.serial));
+    serials.any(|serial| wanted(serial) && !refused.contains(&serial)).then(|| {
+        let cause = format!("{} trusts the same CA, and lacks the revocation", server.label());
+        WayIn::new(WayInKind::UnnamedServer, cause, NAME_IT)
+    })
 }
 
 fn fingerprint_ways(server: &ServerAdmission, holdings: &Holdings) -> Vec<WayIn> {

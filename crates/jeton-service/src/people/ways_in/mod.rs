@@ -20,3 +20,4 @@ pub(crate) use facts::{
     AccessFacts, AccessFiles, FormerCa, HeldCertificate, HeldDevice, HeldProfile, Holdings,
     PkiRevoking, ServerAdmission,
 };
+pub(crate) use judge::NAME_IT;

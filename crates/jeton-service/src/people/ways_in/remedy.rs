@@ -1,6 +1,8 @@
 //! The commands that revoke a certificate of the PKI. They work on this machine as printed. Pure.
 
 use jeton_core::text::shell;
+use jeton_ledger::PkiDevice;
+use jeton_openvpn::pki::UnindexedCertificate;
 
 use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking, ServerAdmission};
 use crate::base::api::ways_in::{WayIn, WayInKind};
@@ -15,6 +17,22 @@ impl AccessFacts {
             Some(file) => format!("jeton {subcommand} --config {} {operands}", shell::path(file)),
             None => format!("jeton {subcommand} {operands}"),
         }
+    }
+
+    /// Returns how to put a certificate into the index as revoked. The block then signs the CRL, or
+    /// prints the command for that.
+    pub(super) fn index_remedy(&self, unindexed: &UnindexedCertificate) -> String {
+        let PkiDevice { serial, user, not_after } = &unindexed.certificate;
+        // The index has years before 2050 in two digits. Source: RFC 5280, section 4.1.2.5.
+        let digits = not_after.minus(1).to_string().replace(|c: char| !c.is_ascii_digit(), "");
+        let expiry = digits.get(if digits.as_str() < "2050" { 2 } else { 0 }..).unwrap_or_default();
+        format!(
+            "as root, run `printf 'R\\t{expiry}Z\\t%s\\t{serial}\\tunknown\\t/CN=%s\\n' \
+             \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {} && {}`",
+            shell::word(user.as_str()),
+            shell::path(&unindexed.pki.join("index.txt")),
+            self.command("user block", &shell::operand(user.as_str()))
+        )
     }
 
     /// Returns the way in by a `certificate` that the `admitting` servers do not refuse.

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::PkiSerial;
+use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_openvpn::findings::UnnamedServer;
+use jeton_openvpn::pki::UnindexedCertificate;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -170,6 +172,7 @@ impl Site {
             user: UserName::new("mira").unwrap(),
             devices,
             certificates,
+            unindexed: Vec::new(),
             profile: in_profile
                 .map(|(serial, _)| HeldProfile::Certificate { serial, fingerprint: String::new() }),
             is_password_closed: self.is_password_closed,
@@ -311,4 +314,51 @@ fn chooses_the_command_that_can_revoke_the_certificate() {
         assert_eq!(way.remedy, format!("as root, run `{command}`"));
         assert_eq!(way.closing, closing, "{command}");
     }
+}
+
+#[test]
+fn counts_a_server_that_no_setting_names() {
+    for (origin, refuses_only, ways) in [
+        (Origin::PresentCa, Some(BTreeSet::new()), 1),
+        (Origin::Pki, Some(BTreeSet::new()), 1),
+        (Origin::PresentCa, Some([serial(0)].into()), 0),
+        (Origin::PresentCa, None, 0),
+    ] {
+        let site = Site::single(origin, &[], true);
+        let unnamed = vec![UnnamedServer { refuses_only, ..UnnamedServer::default() }];
+        let access = AccessFacts { unnamed, ..site.facts() }.judge(&site.holdings());
+        assert_eq!((access.open_ways.len(), access.doubts.len()), (ways, 1), "{access:?}");
+    }
+}
+
+#[test]
+fn doubts_a_shared_profile_until_the_password_is_closed() {
+    for (is_closed, doubts) in [(false, 1), (true, 0)] {
+        let site = Site::single(Origin::PresentCa, &[], is_closed);
+        let mut facts = site.facts();
+        facts.servers[0].sharing_line = Some("line 9".to_owned());
+        let access = facts.judge(&site.holdings());
+        assert_eq!((access.open_ways.len(), access.doubts.len()), (0, doubts), "{access:?}");
+    }
+}
+
+#[test]
+fn leaves_a_certificate_without_an_entry_to_the_administrator() {
+    let site = Site::single(Origin::PresentCa, &[], true);
+    let mut holdings = site.holdings();
+    for (not_after, expiry) in
+        [(1_800_000_001, "270115080000Z"), (2_524_608_001, "20500101000000Z")]
+    {
+        let (user, not_after) = (holdings.user.clone(), UnixSeconds::new(not_after));
+        let certificate = PkiDevice { serial: serial(7), user, not_after };
+        holdings.unindexed =
+            vec![UnindexedCertificate { certificate, pki: pki_dir(), file: "/pki/08.pem".into() }];
+        let way = site.facts().judge(&holdings).open_ways.remove(0);
+        assert_eq!((way.serial, way.closing), (None, false));
+        assert!(way.remedy.contains(&format!(r"'R\t{expiry}\t%s\t08\t")), "{way:?}");
+    }
+
+    let mut facts = site.facts();
+    facts.servers[0].revoked.insert(serial(7));
+    assert_eq!(facts.judge(&holdings).open_ways, []);
 }

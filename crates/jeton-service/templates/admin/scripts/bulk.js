@@ -86,9 +86,7 @@ function showStaffPlan(opener, plan) {
     details,
     action: `Block ${count}`,
     send: () => blockAll(users),
-    report: (results) => {
-      reportRevocation(opener, { name: users.length === 1 ? users[0] : "Some of these users", done: `Blocked ${count}` }, results);
-    },
+    report: (results) => reportRevocation(opener, { users }, results),
   });
 }
 

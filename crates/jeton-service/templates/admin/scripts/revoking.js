@@ -50,26 +50,24 @@ export function revokeBatch(button) {
 }
 
 export function revokeDevice(button) {
-  const { id, label, shown, pki } = subject(button);
+  const { id, label, shown } = subject(button);
   ask(button, {
     title: `Revoke this device of ${shown}?`,
     text: `jeton asks the VPN servers to refuse and disconnect ${label ? `${id} (${label})` : id}. Other devices and the links of ${shown} keep working. This cannot be undone.`,
     action: "Revoke",
     send: () => api("POST", "devices/revocations", { device: id }),
-    report: (result) =>
-      reportRevocation(button, { name: id, done: `Revoked ${id}`, hasPkiDevices: pki === "true" }, [result]),
+    report: (result) => reportRevocation(button, { device: result.device }, [result]),
   });
 }
 
 export function block(button) {
-  const { user, shown, pki } = subject(button);
+  const { user, shown } = subject(button);
   ask(button, {
     title: `Block ${shown}?`,
     text: `jeton refuses all links of ${shown}, and revokes the devices. Unblocking does not bring the devices back. You will see next whether ${shown} can still connect in any way.`,
     action: "Block",
     send: () => api("PUT", userPath(user, "blocked"), { blocked: true }),
-    report: (result) =>
-      reportRevocation(button, { name: shown, done: `Blocked ${shown}`, hasPkiDevices: pki === "true" }, [result]),
+    report: (result) => reportRevocation(button, { users: [user] }, [result]),
   });
 }
 
@@ -89,15 +87,12 @@ export function unblock(button) {
 }
 
 export function confirmLastDay(button) {
-  const { user, shown, pki } = subject(button);
+  const { user, shown } = subject(button);
   ask(button, {
     title: `Has the last day of ${shown} really passed?`,
     text: `The clock of the server jumped past this date. If you confirm, jeton revokes the devices of ${shown}. This cannot be undone.`,
     action: "Revoke the devices",
     send: () => api("POST", "last-days/confirmations", { users: [user] }),
-    report: ({ users: [access], position, since }) =>
-      reportRevocation(button, { name: shown, done: `Revoked the devices of ${shown}`, hasPkiDevices: pki === "true" }, [
-        { ...access, position, since },
-      ]),
+    report: ({ users: [access], since }) => (access ? reportRevocation(button, { users: [user] }, [{ ...access, since }]) : swap()),
   });
 }

@@ -41,7 +41,6 @@ pub(super) struct UserRow {
     /// The number of devices that are neither expired nor revoked.
     pub(super) devices: usize,
     pub(super) last_connection: LastConnection,
-    pub(super) has_pki_devices: bool,
     pub(super) may_autologin: bool,
     pub(super) is_blocked: bool,
     /// Whether a new link would deliver a profile.
@@ -63,7 +62,6 @@ pub(super) struct DeviceRow {
     pub(super) created: Option<Moment>,
     pub(super) expires: Moment,
     pub(super) last_connection: LastConnection,
-    pub(super) is_from_pki: bool,
     pub(super) is_working: bool,
     pub(super) can_renew: bool,
     /// Whether the device's user has added a device by signing in.
@@ -101,7 +99,8 @@ impl UserRow {
         let infos = users.iter().map(|person| person.to_api(people, false)).collect();
         let infos = listener.with_readiness(infos).await;
         let rows = users.iter().zip(infos).map(|(person, info)| {
-            let has_way_in = faults.iter().any(|(user, _)| *user == person.name);
+            let has_way_in =
+                faults.iter().any(|(user, it)| *user == person.name && it.level == Level::Fault);
             Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame)
         });
         rows.collect()
@@ -118,7 +117,6 @@ impl UserRow {
             profile_expires: ready.expires_at.map(|at| frame.moment(&at)),
             devices: person.working_devices().count(),
             last_connection: LastConnection::new(person.is_connected, person.last_seen, frame),
-            has_pki_devices: person.working_devices().any(is_from_pki),
             may_autologin: person.may_autologin,
             is_blocked: person.is_blocked,
             can_download: has_profile && person.has_access(frame.now),
@@ -179,7 +177,6 @@ impl DeviceRow {
             created: device.created_at.map(|at| frame.moment(&at)),
             expires: frame.moment(&device.expires_at),
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
-            is_from_pki: is_from_pki(device),
             is_working: device.is_working(),
             can_renew: is_renewable && person.has_profile && person.has_access(frame.now),
             has_self_service_user: person.is_self_service(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::base::api::enforcement::ConnectionReport;
+use crate::base::api::connections::ConnectionReport;
 use crate::listeners::admin::listener::Exposed;
 use crate::people::sources::PeopleSummary;
 
@@ -23,7 +23,11 @@ async fn metrics_are_open_documented_and_free_of_personal_data() {
     world.permit("alice", true).await;
     let sources = &world.listener.people_sources;
     let clients = Some(vec!["alice".to_owned()]);
-    let report = ConnectionReport { server: "server.conf".to_owned(), clients, is_answer: false };
+    let report = ConnectionReport {
+        server: "server.conf".to_owned(),
+        clients,
+        ..ConnectionReport::default()
+    };
     sources.connections.store(report, UnixSeconds::new(NOW));
     sources
         .summary

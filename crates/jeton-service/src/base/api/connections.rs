@@ -1,0 +1,103 @@
+//! The connections of a VPN server, as `jeton enforce` reports them and a node has them closed.
+//! `docs/node-protocol.md` specifies it; it is no part of the admin API.
+
+use jeton_core::text::plain_fields::plain;
+use jeton_openvpn::server::TunnelNames;
+use serde::{Deserialize, Serialize};
+
+/// Who is connected to one server.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub(crate) struct ConnectionReport {
+    /// The name of the server's configuration file.
+    pub(crate) server: String,
+    /// The common name of each client; `None` if there is no new list.
+    pub(crate) clients: Option<Vec<String>>,
+    /// Whether this report answers the node's request for a fresh list.
+    pub(crate) is_answer: bool,
+    /// The same list with more facts. jeton 0.3.0 sends only `clients`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) tunnels: Option<Vec<Tunnel>>,
+    #[serde(default)]
+    pub(crate) naming: TunnelNames,
+    /// `None` if the management socket was not asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) socket: Option<SocketState>,
+}
+
+/// A connection that the server has admitted.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Tunnel {
+    /// The common name, without a serial number.
+    pub(crate) name: Option<String>,
+    pub(crate) login: Option<String>,
+    /// When it began, in Unix time by the server's clock.
+    pub(crate) since: Option<u64>,
+    /// Its number at the management socket; `None` in a list from a status file.
+    pub(crate) id: Option<u64>,
+    /// Whether jeton has closed it. The server lists it for five more seconds.
+    pub(crate) is_closed: bool,
+}
+
+impl Tunnel {
+    pub(crate) fn key(&self) -> Option<TunnelKey> {
+        Some(TunnelKey { id: self.id?, since: self.since? })
+    }
+}
+
+/// Identifies a connection of one server, also across its restarts.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(crate) struct TunnelKey {
+    pub(crate) id: u64,
+    pub(crate) since: u64,
+}
+
+/// Whether jeton can list and close the tunnels of a server.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum SocketState {
+    /// The list is from the management socket, or the server does not run.
+    Answered,
+    /// Another program holds the socket.
+    Held {
+        #[serde(deserialize_with = "plain")]
+        cause: String,
+        #[serde(deserialize_with = "plain")]
+        remedy: String,
+    },
+    /// Why no tunnel can be closed, and what to do about it.
+    Unusable(#[serde(deserialize_with = "plain")] String),
+}
+
+/// The answer to a report.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(untagged)]
+pub(crate) enum ConnectionOrders {
+    /// Whether the node wants a fresh list.
+    List(bool),
+    /// The node wants these tunnels closed, and then a fresh list. Only a sender of `tunnels` gets it.
+    Close(Vec<Closing>),
+}
+
+/// A tunnel to close.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Closing {
+    pub(crate) tunnel: TunnelKey,
+    /// Whether the client is told to stop. Otherwise it connects again.
+    pub(crate) is_final: bool,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn understands_release_0_3_0() {
+        let old = r#"{"server":"server.conf","clients":["alice"],"is_answer":true}"#;
+        let report: ConnectionReport = serde_json::from_str(old).unwrap();
+        assert_eq!((report.tunnels, report.socket), (None, None));
+
+        assert_eq!(serde_json::to_string(&ConnectionOrders::List(true)).unwrap(), "true");
+        let orders: ConnectionOrders = serde_json::from_str("false").unwrap();
+        assert_eq!(orders, ConnectionOrders::List(false));
+    }
+}

@@ -1,0 +1,74 @@
+//! Whether a user or a device is out.
+
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::UserName;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::revocations::NewRevocation;
+use super::servers::ServerConfirmation;
+use crate::base::api::ways_in::WayIn;
+
+/// `out`: each way in is closed, the running servers were seen to refuse, and no tunnel is left.
+/// `unchecked`: no way is known to be open, but see `doubts`. `open`: see
+/// `open_ways`.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Verdict {
+    Open,
+    Unchecked,
+    Out,
+}
+
+/// Whether a user, a device, or the devices of a revocation can still connect.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+pub(crate) struct AccessVerdict {
+    pub(crate) verdict: Verdict,
+    /// The verdict for people, in one line without a final period.
+    #[serde(deserialize_with = "plain")]
+    #[schema(example = "alice is out: 2 devices revoked, 1 connection closed")]
+    pub(crate) summary: String,
+    pub(crate) open_ways: Vec<WayIn>,
+    /// What jeton could not check, and why a tunnel may be left.
+    #[serde(deserialize_with = "plain")]
+    pub(crate) doubts: Vec<String>,
+    /// Why a tunnel that is up may last; `null` if no tunnel is left.
+    #[serde(deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub(crate) tunnels_left: Option<String>,
+    /// For a user: whether the PKI has a valid certificate; `null` if that is not known.
+    #[schema(required = true)]
+    pub(crate) pki_certificate: Option<bool>,
+}
+
+/// What to judge. Each list may be missing.
+#[derive(Clone, Debug, Default, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct VerdictQuery {
+    /// Users who are blocked, or past their last day.
+    #[schema(max_items = 60, required = false)]
+    pub(crate) users: Vec<UserName>,
+    /// A revoked device: its listed name or its serial number.
+    #[schema(example = "alice.4f3c2a10")]
+    pub(crate) device: Option<String>,
+    /// Revocations with their devices, as they were sent.
+    #[schema(min_items = 1, max_items = 60, required = false)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) revocations: Vec<NewRevocation>,
+    /// The `since` in the answer to the revocation, to count the tunnels that it has closed.
+    #[schema(maximum = 9_007_199_254_740_991_u64)]
+    pub(crate) since: Option<u64>,
+    /// How many seconds to wait for what jeton is about to close or to check; the default is 5.
+    #[schema(value_type = Option<u32>, minimum = 0, maximum = 30)]
+    pub(crate) wait: u32,
+}
+
+/// Verdicts, and what the VPN servers have confirmed.
+#[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
+pub(crate) struct VerdictList {
+    /// For the users, the device and the revocations, in the order of the request.
+    pub(crate) verdicts: Vec<AccessVerdict>,
+    pub(crate) confirmation: ServerConfirmation,
+    /// Whether waiting will close no further way in.
+    pub(crate) is_settled: bool,
+}

@@ -1,0 +1,170 @@
+//! What a node remembers of the connections of users who must be out. Pure.
+
+use std::collections::BTreeMap;
+
+use jeton_core::token::{UnixSeconds, UserName};
+use serde::{Deserialize, Serialize};
+
+use crate::base::api::connections::{Tunnel, TunnelKey};
+
+/// For how many seconds a connection that began after the block stays a fault.
+const REPORTED_FOR_S: u64 = 86_400;
+
+/// For how many seconds a closed tunnel is counted in the answer to a block.
+const COUNTED_FOR_S: u64 = 3_600;
+
+/// The users who must be out.
+#[derive(Debug, Default)]
+pub(crate) struct Intrusions(BTreeMap<UserName, WatchedUser>);
+
+#[derive(Debug, Default)]
+struct WatchedUser {
+    /// Since when no way in is known to be open.
+    in_effect_since: Option<UnixSeconds>,
+    /// The connection that began last.
+    latest: Option<Intrusion>,
+    /// When each closed tunnel was first seen closed.
+    closed: BTreeMap<(String, TunnelKey), UnixSeconds>,
+}
+
+/// A connection of a user who must be out.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Intrusion {
+    server: String,
+    began_at: UnixSeconds,
+    seen_at: UnixSeconds,
+}
+
+impl Intrusion {
+    pub(crate) fn describe(&self, user: &UserName) -> String {
+        let Self { server, began_at, .. } = self;
+        format!("{user} connected to {server} at {began_at}, although the block was in effect")
+    }
+}
+
+impl Intrusions {
+    /// Returns when a new connection of any of the users was last seen.
+    pub(crate) fn last_seen_at(&self) -> Option<UnixSeconds> {
+        self.0.values().filter_map(|watched| Some(watched.latest.as_ref()?.seen_at)).max()
+    }
+
+    /// Forgets the users who have access again.
+    pub(crate) fn retain(&mut self, must_be_out: impl Fn(&UserName) -> bool) {
+        self.0.retain(|user, _| must_be_out(user));
+    }
+
+    /// Notes that the block of `user` is in effect `since` then, unless that is known.
+    pub(crate) fn note_in_effect(&mut self, user: &UserName, since: UnixSeconds) {
+        let watched = self.0.entry(user.clone()).or_default();
+        // A tunnel of the same second that is known already has begun before.
+        let is_taken = watched.latest.as_ref().is_some_and(|latest| latest.began_at == since);
+        watched.in_effect_since.get_or_insert(since.plus(is_taken.into()));
+    }
+
+    pub(crate) fn is_in_effect(&self, user: &UserName) -> bool {
+        self.0.get(user).is_some_and(|watched| watched.in_effect_since.is_some())
+    }
+
+    /// Notes a tunnel of `user`. Returns `true` if it is new, and began while the block was in effect.
+    pub(crate) fn note(
+        &mut self,
+        user: &UserName,
+        server: &str,
+        tunnel: &Tunnel,
+        now: UnixSeconds,
+    ) -> bool {
+        let watched = self.0.entry(user.clone()).or_default();
+        if let Some(key) = tunnel.key().filter(|_| tunnel.is_closed) {
+            watched.closed.retain(|_, closed_at| now < closed_at.plus(COUNTED_FOR_S));
+            watched.closed.entry((server.to_owned(), key)).or_insert(now);
+        }
+
+        let Some(began_at) = tunnel.since.map(UnixSeconds::new) else { return false };
+        if watched.latest.as_ref().is_some_and(|latest| began_at <= latest.began_at) {
+            return false;
+        }
+        watched.latest = Some(Intrusion { server: server.to_owned(), began_at, seen_at: now });
+        self.after_block(user, now).is_some()
+    }
+
+    /// Returns the last connection that `user` began while the block was in effect, for a day.
+    pub(crate) fn after_block(&self, user: &UserName, now: UnixSeconds) -> Option<&Intrusion> {
+        let watched = self.0.get(user)?;
+        let since = watched.in_effect_since?;
+        let latest = watched.latest.as_ref()?;
+        (since <= latest.began_at && now < latest.seen_at.plus(REPORTED_FOR_S)).then_some(latest)
+    }
+
+    /// Returns the connections that are faults at `now` as JSON, for [`restore`](Self::restore).
+    pub(crate) fn save(&self, now: UnixSeconds) -> Vec<u8> {
+        let faults = self.0.keys().filter_map(|user| Some((user, self.after_block(user, now)?)));
+        serde_json::to_vec(&faults.collect::<Vec<_>>()).unwrap_or_default()
+    }
+
+    /// Adds the connections that were `saved`. Any other text adds nothing.
+    pub(crate) fn restore(&mut self, saved: &[u8]) {
+        let faults: Vec<(UserName, Intrusion)> = serde_json::from_slice(saved).unwrap_or_default();
+        for (user, intrusion) in faults {
+            let watched = self.0.entry(user).or_default();
+            watched.in_effect_since = Some(intrusion.began_at);
+            watched.latest.get_or_insert(intrusion);
+        }
+    }
+
+    /// Returns how many tunnels of `user` were closed `since` then.
+    pub(crate) fn closed_since(&self, user: &UserName, since: UnixSeconds) -> usize {
+        let times = self.0.get(user).into_iter().flat_map(|watched| watched.closed.values());
+        times.filter(|closed_at| since <= **closed_at).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: UnixSeconds = UnixSeconds::new(1_000);
+
+    fn tunnel(since: u64) -> Tunnel {
+        Tunnel { since: Some(since), id: Some(since), is_closed: true, ..Tunnel::default() }
+    }
+
+    #[test]
+    fn reports_for_a_day_only_what_began_while_the_block_was_in_effect() {
+        let mira = UserName::new("mira").unwrap();
+        for (in_effect_since, began_at, later_s, is_reported) in [
+            (Some(900), 901, 0, true),
+            (Some(900), 900, 0, false),
+            (Some(900), 950, REPORTED_FOR_S - 1, true),
+            (Some(900), 950, REPORTED_FOR_S, false),
+            (Some(900), 899, 0, false),
+            (None, 950, 0, false),
+        ] {
+            let mut intrusions = Intrusions::default();
+            intrusions.note(&mira, "server.conf", &tunnel(began_at), NOW);
+            if let Some(since) = in_effect_since {
+                intrusions.note_in_effect(&mira, UnixSeconds::new(since));
+            }
+            // A repeated block does not hide it.
+            let later = NOW.plus(later_s);
+            intrusions.note_in_effect(&mira, later);
+            assert_eq!(intrusions.after_block(&mira, later).is_some(), is_reported, "{began_at}");
+
+            let mut restarted = Intrusions::default();
+            restarted.restore(b"damaged");
+            restarted.restore(&intrusions.save(later));
+            assert_eq!(restarted.after_block(&mira, later), intrusions.after_block(&mira, later));
+
+            intrusions.retain(|_| false);
+            assert_eq!(intrusions.after_block(&mira, NOW), None);
+        }
+    }
+
+    #[test]
+    fn counts_a_tunnel_once_while_the_server_still_lists_it() {
+        let (mira, mut intrusions) = (UserName::new("mira").unwrap(), Intrusions::default());
+        intrusions.note_in_effect(&mira, UnixSeconds::new(900));
+        let news = [0, 3].map(|s| intrusions.note(&mira, "a.conf", &tunnel(950), NOW.plus(s)));
+        assert_eq!(news, [true, false]);
+        assert_eq!([0, 1].map(|s| intrusions.closed_since(&mira, NOW.plus(s))), [1, 0]);
+    }
+}
