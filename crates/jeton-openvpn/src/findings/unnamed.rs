@@ -15,13 +15,13 @@ use crate::server::{CrlVerify, VpnServer};
 
 /// A server for which jeton writes nothing, and at which it closes no tunnel.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct UnnamedServer {
+pub struct UnnamedServer {
     /// Its configuration.
-    pub(crate) file: PathBuf,
-    pub(crate) pid: u32,
+    pub file: PathBuf,
+    pub pid: u32,
     /// The only certificates that it refuses. It is `None` if jeton cannot tell, or if the server
     /// reads the files of a named server.
-    pub(crate) refuses_only: Option<BTreeSet<PkiSerial>>,
+    pub refuses_only: Option<BTreeSet<PkiSerial>>,
 }
 
 impl UnnamedServer {
@@ -49,7 +49,7 @@ impl UnnamedServer {
     }
 
     /// Returns what a message calls the server.
-    pub(crate) fn label(&self) -> String {
+    pub fn label(&self) -> String {
         format!("the OpenVPN server of {} (process {})", self.file.display(), self.pid)
     }
 }

@@ -33,11 +33,11 @@ const FILES_MAX: usize = 200_000;
 
 /// A certificate of a user that the index lacks.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct UnindexedCertificate {
-    pub(crate) certificate: PkiDevice,
+pub struct UnindexedCertificate {
+    pub certificate: PkiDevice,
     /// The directory of the PKI.
-    pub(crate) pki: PathBuf,
-    pub(crate) file: PathBuf,
+    pub pki: PathBuf,
+    pub file: PathBuf,
 }
 
 /// Looks at the certificate files of PKIs, and opens each only once.

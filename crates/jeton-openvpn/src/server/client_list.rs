@@ -15,20 +15,20 @@ const NO_NAME: &str = "UNDEF";
 
 /// One row of the list.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct ListedClient {
+pub struct ListedClient {
     /// The common name; `None` if the server has seen neither a certificate nor a login for it.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
     /// The name with which the client has logged in. Version 1 lacks it.
-    pub(crate) login: Option<String>,
+    pub login: Option<String>,
     /// When the connection began, in Unix time. Version 1 lacks it.
-    pub(crate) since: Option<u64>,
+    pub since: Option<u64>,
     /// The number of the connection, if no name has shifted the columns.
-    pub(crate) id: Option<u64>,
-    pub(crate) is_admitted: bool,
+    pub id: Option<u64>,
+    pub is_admitted: bool,
 }
 
 /// Returns the admitted clients in a status file; `None` if the file is not complete.
-pub(crate) fn admitted_clients(file: &str) -> Option<Vec<ListedClient>> {
+pub fn admitted_clients(file: &str) -> Option<Vec<ListedClient>> {
     // The server overwrites the file in place, so its end may be left of an older list.
     let (status, _rest) = file.split_once("\nGLOBAL")?;
     let mut clients = listed_clients(&status.lines().collect::<Vec<_>>())?;

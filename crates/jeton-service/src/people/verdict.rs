@@ -22,7 +22,7 @@ const NAMES_MAX: usize = 8;
 
 /// What is judged.
 #[derive(Clone, Debug)]
-pub(crate) enum Subject {
+pub enum Subject {
     /// A user who is to be out, with all ways in.
     User(JudgedUser),
     /// The certificate of the PKI with this name in lists.
@@ -34,21 +34,21 @@ pub(crate) enum Subject {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct JudgedUser {
-    pub(crate) name: UserName,
+pub struct JudgedUser {
+    pub name: UserName,
     /// Whether the user's last day has taken effect, and there is no block.
-    pub(crate) is_past_last_day: bool,
+    pub is_past_last_day: bool,
     /// Whether anything but the block has this name.
-    pub(crate) is_known: bool,
+    pub is_known: bool,
     /// The users with access who may be the same person.
-    pub(crate) related: Vec<UserName>,
+    pub related: Vec<UserName>,
     /// The users whom an unknown name may have meant.
-    pub(crate) near: Vec<UserName>,
+    pub near: Vec<UserName>,
 }
 
 impl JudgedUser {
     /// Returns a known user who is blocked, and has no other name.
-    pub(crate) const fn new(name: UserName) -> Self {
+    pub const fn new(name: UserName) -> Self {
         Self {
             name,
             is_past_last_day: false,
@@ -61,29 +61,29 @@ impl JudgedUser {
 
 /// What one server's list of connections says about the subject.
 #[derive(Clone, Debug)]
-pub(crate) struct TunnelCheck {
-    pub(crate) server: String,
+pub struct TunnelCheck {
+    pub server: String,
     /// `None` if the server has not answered.
-    pub(crate) socket: Option<SocketState>,
+    pub socket: Option<SocketState>,
     /// The tunnels that are or may be the subject's and are still up, each as a sentence.
-    pub(crate) left: Vec<String>,
+    pub left: Vec<String>,
 }
 
 /// All that decides.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct VerdictFacts<'a> {
+pub struct VerdictFacts<'a> {
     /// What follows from the files of the PKI and of the servers.
-    pub(crate) open_ways: Vec<WayIn>,
-    pub(crate) doubts: Vec<String>,
-    pub(crate) pki_certificate: Option<bool>,
+    pub open_ways: Vec<WayIn>,
+    pub doubts: Vec<String>,
+    pub pki_certificate: Option<bool>,
     /// What the servers have confirmed; `None` to leave that out of the question.
-    pub(crate) confirmation: Option<&'a ServerConfirmation>,
+    pub confirmation: Option<&'a ServerConfirmation>,
     /// The servers of this machine.
-    pub(crate) local: &'a [ServerAdmission],
+    pub local: &'a [ServerAdmission],
     /// For a server without a check, its own report says whether a tunnel is left.
-    pub(crate) tunnels: Vec<TunnelCheck>,
-    pub(crate) devices_revoked: usize,
-    pub(crate) connections_closed: usize,
+    pub tunnels: Vec<TunnelCheck>,
+    pub devices_revoked: usize,
+    pub connections_closed: usize,
 }
 
 impl From<UserAccess> for VerdictFacts<'_> {
@@ -94,7 +94,7 @@ impl From<UserAccess> for VerdictFacts<'_> {
 }
 
 /// Returns the verdict about `subject`.
-pub(crate) fn decide(subject: &Subject, facts: VerdictFacts<'_>) -> AccessVerdict {
+pub fn decide(subject: &Subject, facts: VerdictFacts<'_>) -> AccessVerdict {
     let mut reasons =
         Reasons { open_ways: facts.open_ways, doubts: facts.doubts, tunnels: Vec::new() };
     if let Subject::User(user) = subject {

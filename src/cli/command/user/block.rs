@@ -102,11 +102,11 @@ pub(super) fn block_users(
     let mut seen = BTreeSet::new();
     let mut users: Vec<_> = users.iter().filter(|user| seen.insert(*user)).cloned().collect();
     let shutout = Shutout::begin(node, config, wait);
-    let mut blocks = client::access::block(node, &users)?;
+    let mut blocks = client::blocks::block(node, &users)?;
     let last_second = blocks.last().and_then(|info| info.issued_until);
     let positions = blocks.iter().flat_map(|info| [info.since, info.position]).flatten().collect();
 
-    for access in client::access::ways_in(node, blocked_before, Instant::now())? {
+    for access in client::blocks::ways_in(node, blocked_before, Instant::now())? {
         let before = BlockInfo::unblocked(access.user, true);
         let open_ways = access.open_ways;
         blocks.push(BlockInfo { blocked: true, known: Some(true), open_ways, ..before });

@@ -7,35 +7,35 @@ use serde::{Deserialize, Serialize};
 
 /// Who is connected to one server.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct ConnectionReport {
+pub struct ConnectionReport {
     /// The name of the server's configuration file.
-    pub(crate) server: String,
+    pub server: String,
     /// The common name of each client; `None` if there is no new list.
-    pub(crate) clients: Option<Vec<String>>,
+    pub clients: Option<Vec<String>>,
     /// Whether this report answers the node's request for a fresh list.
-    pub(crate) is_answer: bool,
+    pub is_answer: bool,
     /// The same list with more facts. jeton 0.3.0 sends only `clients`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) tunnels: Option<Vec<Tunnel>>,
+    pub tunnels: Option<Vec<Tunnel>>,
     #[serde(default)]
-    pub(crate) naming: TunnelNames,
+    pub naming: TunnelNames,
     /// `None` if the management socket was not asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) socket: Option<SocketState>,
+    pub socket: Option<SocketState>,
 }
 
 /// A connection that the server has admitted.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Tunnel {
+pub struct Tunnel {
     /// The common name, without a serial number.
-    pub(crate) name: Option<String>,
-    pub(crate) login: Option<String>,
+    pub name: Option<String>,
+    pub login: Option<String>,
     /// When it began, in Unix time by the server's clock.
-    pub(crate) since: Option<u64>,
+    pub since: Option<u64>,
     /// Its number at the management socket; `None` in a list from a status file.
-    pub(crate) id: Option<u64>,
+    pub id: Option<u64>,
     /// Whether jeton has closed it. The server lists it for five more seconds.
-    pub(crate) is_closed: bool,
+    pub is_closed: bool,
 }
 
 impl Tunnel {
@@ -46,15 +46,15 @@ impl Tunnel {
 
 /// Identifies a connection of one server, also across its restarts.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
-pub(crate) struct TunnelKey {
-    pub(crate) id: u64,
-    pub(crate) since: u64,
+pub struct TunnelKey {
+    pub id: u64,
+    pub since: u64,
 }
 
 /// Whether jeton can list and close the tunnels of a server.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum SocketState {
+pub enum SocketState {
     /// The list is from the management socket, or the server does not run.
     Answered,
     /// Another program holds the socket.
@@ -71,7 +71,7 @@ pub(crate) enum SocketState {
 /// The answer to a report.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(untagged)]
-pub(crate) enum ConnectionOrders {
+pub enum ConnectionOrders {
     /// Whether the node wants a fresh list.
     List(bool),
     /// The node wants these tunnels closed, and then a fresh list. Only a sender of `tunnels` gets it.
@@ -80,10 +80,10 @@ pub(crate) enum ConnectionOrders {
 
 /// A tunnel to close.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Closing {
-    pub(crate) tunnel: TunnelKey,
+pub struct Closing {
+    pub tunnel: TunnelKey,
     /// Whether the client is told to stop. Otherwise it connects again.
-    pub(crate) is_final: bool,
+    pub is_final: bool,
 }
 
 #[cfg(test)]

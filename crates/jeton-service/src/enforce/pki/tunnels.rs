@@ -18,7 +18,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Disconnects the clients whose common name is that of one of the `users`. Returns the servers at
 /// which that failed. Only the node can tell whose a login is.
-pub(crate) fn disconnect_users(
+pub fn disconnect_users(
     server_files: &[PathBuf],
     management: &ManagementSettings,
     users: &BTreeSet<UserName>,

@@ -6,6 +6,7 @@
 //! A `survey` finds the `owners` of all tunnels. The node has the reporters close those of users who
 //! must be out, and remembers them as `intrusions`. `obstacle` says why a tunnel cannot be closed.
 
+pub(crate) mod gate_status;
 mod intrusions;
 mod obstacle;
 mod owners;
@@ -16,6 +17,6 @@ mod table;
 pub(crate) use intrusions::Intrusions;
 pub(crate) use obstacle::{AS_ROOT, explain, tunnel_lifetime};
 pub(crate) use owners::{TunnelClaim, names_a_tunnel};
-pub(crate) use reporter::ConnectionReporter;
+pub use reporter::ConnectionReporter;
 pub(crate) use survey::TunnelSurvey;
 pub(crate) use table::{ConnectionTable, GATE_STATUS, ServerTunnels};

@@ -38,7 +38,7 @@ const SEARCH_EVERY: Duration = Duration::from_secs(5);
 
 /// Reports the connections of one server.
 #[derive(Debug)]
-pub(crate) struct ConnectionReporter {
+pub struct ConnectionReporter {
     name: String,
     config: Option<PathBuf>,
     management: ManagementSettings,
@@ -56,11 +56,7 @@ pub(crate) struct ConnectionReporter {
 
 impl ConnectionReporter {
     /// Creates the reporter of the server with the configuration file `config`.
-    pub(crate) fn for_server(
-        name: String,
-        config: PathBuf,
-        management: ManagementSettings,
-    ) -> Self {
+    pub fn for_server(name: String, config: PathBuf, management: ManagementSettings) -> Self {
         Self { config: Some(config), management, ..Self::new(name) }
     }
 
@@ -86,7 +82,7 @@ impl ConnectionReporter {
 
     /// Reports until `stop` is canceled. `deliver` returns what the node wants, or `None`
     /// if the node has not taken the report.
-    pub(crate) fn run(
+    pub fn run(
         mut self,
         stop: &CancellationToken,
         deliver: impl Fn(ConnectionReport) -> Option<ConnectionOrders>,

@@ -35,7 +35,7 @@ const NAME_LEN_MAX: usize = 256;
 
 /// The clients of the servers that report to this node.
 #[derive(Debug, Default)]
-pub(crate) struct ConnectionTable(Mutex<Inner>);
+pub struct ConnectionTable(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -109,7 +109,7 @@ fn reported_tunnels(report: &mut ConnectionReport) -> Option<Vec<Tunnel>> {
 
 impl ConnectionTable {
     /// Stores a report, and returns what the node wants of that server.
-    pub(crate) fn store(&self, mut report: ConnectionReport, now: UnixSeconds) -> ConnectionOrders {
+    pub fn store(&self, mut report: ConnectionReport, now: UnixSeconds) -> ConnectionOrders {
         let tunnels = reported_tunnels(&mut report);
         let Inner { servers, last_listed, lists } = &mut *self.0.lock();
         servers.retain(|_, server| server.heard_at.elapsed() < CURRENT_FOR);
@@ -180,7 +180,7 @@ impl ConnectionTable {
     }
 
     /// Asks the reporters for fresh lists, and waits at most a second for them.
-    pub(crate) async fn refresh(&self) {
+    pub async fn refresh(&self) {
         self.refresh_within(ANSWER_WITHIN).await;
     }
 
@@ -196,7 +196,7 @@ impl ConnectionTable {
         }
     }
 
-    pub(crate) fn names(&self) -> ClientNames {
+    pub fn names(&self) -> ClientNames {
         let inner = self.0.lock();
         let mut names = ClientNames { connected: None, last_listed: inner.last_listed.clone() };
         for clients in inner.servers.values().filter_map(ReportingServer::current_clients) {
