@@ -3,16 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use jeton_core::profile::Passwords;
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::PkiSerial;
 use jeton_core::x509::{Certificate, Crl};
+use rustix::process::geteuid;
 
 use super::access_files::AccessFiles;
 use super::authority::{first_in, is_from_former_ca, replaced_certificates};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::loading::LoadedServers;
 use super::pair::Calendar;
+use super::published;
+use super::unnamed::UnnamedServer;
 use crate::server::CrlVerify;
 
 /// For how many seconds after the date of its last CRL a CA may have signed certificates. A CRL is
@@ -24,6 +28,8 @@ const CRL_LAG_S: u64 = 180;
 pub struct Admissions {
     /// The servers whose configuration could be read.
     pub servers: Vec<ServerAdmission>,
+    /// The running servers that trust the same CA, and that no setting names.
+    pub unnamed: Vec<UnnamedServer>,
     /// The servers that jeton cannot see, each as a sentence.
     pub blind_spots: Vec<String>,
     /// The start of the oldest certificate of jeton's present CA.
@@ -34,6 +40,11 @@ pub struct Admissions {
 #[derive(Clone, Debug, Default)]
 pub struct ServerAdmission {
     pub name: String,
+    pub file: PathBuf,
+    /// Whether a process runs with that file, and with no option that jeton has not read.
+    pub is_running: bool,
+    /// Whether the server asks for no certificate at all.
+    pub ignores_certificates: bool,
     /// Whether the server checks certificates against a CA.
     pub has_ca: bool,
     /// The PKI that the server trusts, if jeton has found it near the server.
@@ -49,6 +60,10 @@ pub struct ServerAdmission {
     pub fingerprints: BTreeMap<String, PathBuf>,
     /// The line that lets clients connect without a certificate.
     pub password_line: Option<String>,
+    /// The line that lets several people use one profile, each with a password.
+    pub sharing_line: Option<String>,
+    /// The line by which a client without a certificate gets a session token.
+    pub token_line: Option<String>,
     /// Whether the running server is older than its configuration.
     pub needs_restart: bool,
     pub files: AccessFiles,
@@ -90,6 +105,11 @@ pub fn read_admission(
     }
     facts.blind_spots.extend(loaded.findings.iter().map(ToString::to_string));
 
+    // The service may not see the processes of other users.
+    let published = publication.filter(|_| !geteuid().is_root()).and_then(published::unnamed_servers);
+    let named: Vec<_> = loaded.inspections.iter().collect();
+    facts.unnamed = published.unwrap_or_else(|| UnnamedServer::find_all(&named, &mut Vec::new()));
+
     if let Some((ca, file)) = ca.as_ref().zip(ca_file) {
         let replaced = replaced_certificates(file);
         let with_same_key = replaced.iter().filter(|old| old.has_same_key(ca));
@@ -108,9 +128,18 @@ fn admission(
     let pki_ca = Certificate::decode(inspection.pki_ca.as_slice()).unwrap_or_default().pop();
     let revoked = refused_serials(inspection, &crls, pki_ca.as_ref(), now);
     let former_crls = crls.iter().filter(|crl| is_from_former_ca(crl, own_ca));
+    let login = &server.login;
+    let sharing = server.duplicate_cn.as_ref().or(login.username_as_common_name.as_ref());
+    let sharing = sharing.filter(|_| server.passwords() == Passwords::AskedWithCertificate);
+    let tokens = login.certificate_optional.as_ref().and(login.generates_tokens.as_ref());
 
     let mut admission = ServerAdmission {
         name: server.name(),
+        file: server.file.clone(),
+        is_running: inspection.started_at.is_some() && !inspection.has_other_options,
+        ignores_certificates: login.ignores_certificates,
+        sharing_line: sharing.map(ToString::to_string),
+        token_line: tokens.map(ToString::to_string),
         has_ca: !server.trusts_only_fingerprints() && !server.login.ignores_certificates,
         pki: inspection.pki.clone(),
         crl_prerequisite: crl_prerequisite(inspection),

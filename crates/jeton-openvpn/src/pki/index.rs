@@ -6,6 +6,8 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{PkiDevice, PkiSerial};
 use serde::{Deserialize, Serialize};
 
+use super::unindexed::UnindexedCertificate;
+
 /// The certificates in the `index.txt` of a PKI.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct PkiIndex {
@@ -18,6 +20,9 @@ pub struct PkiIndex {
     pub other_names: Vec<String>,
     /// The common names of valid client certificates that are not possible as user names.
     pub odd_names: Vec<String>,
+    /// The unexpired client certificates that the PKI has only as files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unindexed: Vec<UnindexedCertificate>,
     /// Why `clients` may be incomplete or out of date.
     pub doubt: Option<String>,
 }

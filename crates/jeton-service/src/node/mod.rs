@@ -322,7 +322,7 @@ impl Runner {
             tracing::error!(target: LOG_TARGET, error = failure.reason(), "the pages have no logo");
             self.config.share.without_logo()
         }));
-        let listener = listener.with_sign_in(Arc::clone(&self.service.sign_in));
+        let listener = listener.with_accounts(Arc::clone(&self.service));
         let limits = PublicLimits { connections, ..self.config.limits.public };
         let mut tls = tls.transpose().map_err(io::Error::other)?;
         self.acme.iter().zip(&mut tls).for_each(|(acme, tls)| acme.attach(tls));

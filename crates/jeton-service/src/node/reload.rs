@@ -38,6 +38,7 @@ impl Runner {
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let enforcing = Box::pin(self.enforce());
         let ending_access = Box::pin(self.service.enforce_last_days());
+        let watching_intruders = Box::pin(self.service.watch_intruders(&config.ledger.dir));
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
             let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
             gate_status::watch(path, is_plain, &service.activity, &**ledger, &config.ledger.dir)
@@ -65,6 +66,7 @@ impl Runner {
             enforcing,
             ending_access,
             watching_clients,
+            watching_intruders,
             watching_people,
             wiping,
             counting,

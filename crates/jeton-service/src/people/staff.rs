@@ -51,14 +51,17 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
         if entry == StaffEntry::Doubtful(SparingReason::LetterCase) && person.is_bound() {
             entry = lower_case_index.find(&name);
         }
+        let is_kept = patterns.iter().any(|pattern| matches(pattern, &name));
         if person.is_blocked {
             if entry == StaffEntry::Enabled {
                 plan.listed_but_blocked.push(person.name.clone());
+            } else if !is_kept && !matches!(entry, StaffEntry::Doubtful(_)) {
+                // The service keeps only those who are not out.
+                plan.unfinished.push(person.name.clone());
             }
             continue;
         }
 
-        let is_kept = patterns.iter().any(|pattern| matches(pattern, &name));
         let is_protected = !list.include_pki && has_only_pki_certificates(person);
         let is_listed = entry != StaffEntry::Missing;
         if !is_kept && (is_listed || !is_protected) {

@@ -81,7 +81,7 @@ impl Service {
         Ok(())
     }
 
-    fn record_own_action(&self, did: String) {
+    pub(super) fn record_own_action(&self, did: String) {
         let Ok(operator) = UserName::new("jeton") else { return };
         let role = AdminRole::Admin;
         tracing::info!(target: "jeton::audit", operator = ?operator.as_str(), %role, did);

@@ -6,7 +6,7 @@
 //! questions
 //!   people, roster        the view of users, and the profiles that each can have
 //!   lists                 pages of the lists of links and devices
-//!   ways_in               how a user can still connect
+//!   ways_in               blocks, their verdicts, and the net under them
 //!   revocation_matches    what a revocation covers
 //!   overview              the problems, and the state of the service on one screen
 //!   node_facts            the state of this node

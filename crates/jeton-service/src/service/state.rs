@@ -8,6 +8,7 @@ use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 
+use super::ways_in::net::Net;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
@@ -38,6 +39,7 @@ pub struct Service {
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
     pub(crate) access_sources: Arc<AccessSources>,
+    pub(super) net: Net,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) coordinator: Arc<Coordinator>,
@@ -95,6 +97,7 @@ impl Service {
             activity: Arc::clone(&activity),
         }));
         Self {
+            net: Net::new(ledger.now()),
             redeemer,
             keys,
             profiles,

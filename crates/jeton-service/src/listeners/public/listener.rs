@@ -27,7 +27,10 @@ use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
+use crate::base::api::verdict::Verdict;
+use crate::service::Service;
 use crate::sign_in::SignIn;
+use jeton_core::token::UserName;
 
 /// The state of the public listener.
 #[derive(Debug)]
@@ -38,7 +41,7 @@ pub struct PublicListener {
     ledger: Arc<dyn Ledger>,
     public_url: PublicUrl,
     pub(super) sender: Sender,
-    sign_in: Option<Arc<SignIn>>,
+    service: Option<Arc<Service>>,
     unserved: UnservedLog,
     pub(super) proxies: TrustedProxies,
     pub(super) qr_codes: QrCodes,
@@ -73,7 +76,7 @@ impl PublicListener {
             ledger,
             public_url,
             sender: Sender::default(),
-            sign_in: None,
+            service: None,
             unserved: UnservedLog::default(),
             proxies,
             qr_codes: QrCodes::new(),
@@ -89,13 +92,18 @@ impl PublicListener {
         Self { sender, ..self }
     }
 
-    pub(crate) fn with_sign_in(self, sign_in: Arc<SignIn>) -> Self {
-        Self { sign_in: Some(sign_in), ..self }
+    pub(crate) fn with_accounts(self, service: Arc<Service>) -> Self {
+        Self { service: Some(service), ..self }
+    }
+
+    /// Returns the verdict about the device with this `name`, if it is one of `user`.
+    pub(super) async fn device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
+        self.service.as_ref()?.own_device_verdict(user, name).await
     }
 
     /// Returns what signs users in, while the configuration has `[sign_in]`.
     pub(super) fn sign_in(&self) -> Option<&Arc<SignIn>> {
-        self.sign_in.as_ref().filter(|sign_in| sign_in.settings().is_some())
+        Some(&self.service.as_ref()?.sign_in).filter(|sign_in| sign_in.settings().is_some())
     }
 
     /// Returns the public path of `route`, which passes on a name for the next device.

@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiSerial;
-use jeton_openvpn::findings::ServerAdmission;
+use jeton_openvpn::findings::{ServerAdmission, UnnamedServer};
+use jeton_openvpn::pki::UnindexedCertificate;
 
 use crate::base::api::ways_in::PkiObstacle;
 
@@ -13,6 +14,8 @@ use crate::base::api::ways_in::PkiObstacle;
 pub(crate) struct AccessFacts {
     /// The servers of this machine whose configuration could be read.
     pub(crate) servers: Vec<ServerAdmission>,
+    /// The running servers that trust the same CA, and that no setting names.
+    pub(crate) unnamed: Vec<UnnamedServer>,
     /// The servers and PKIs that jeton cannot see, each as a sentence.
     pub(crate) blind_spots: Vec<String>,
     /// Whether jeton has read the index of a PKI, and failed to read none.
@@ -61,6 +64,8 @@ pub(crate) struct Holdings {
     pub(crate) devices: Vec<HeldDevice>,
     /// The unexpired certificates of the PKI, revoked or not.
     pub(crate) certificates: Vec<HeldCertificate>,
+    /// The unexpired certificates that a PKI has only as files.
+    pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// What all downloads of the user have, unless each gets its own certificate.
     pub(crate) profile: Option<HeldProfile>,
     /// Whether an administrator has said that the user's password no longer works.

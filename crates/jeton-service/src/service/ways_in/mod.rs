@@ -1,11 +1,19 @@
-//! Says which ways in stay open.
+//! Shuts users out, and says whether they are.
 //!
 //! ```text
 //! sources    where the facts come from, and what `jeton enforce` has said about the PKI
 //! view       the users together with what the servers admit
-//! review     the ways in for an answer of the API, and as faults
+//! changes    blocks, the revocation of one device, and the confirmation of a last day
+//! cases      what the files say about each subject of a verdict
+//! verdicts   waits for the servers, looks at their tunnels, and has `people::verdict` decide
+//! net        closes each connection of a user who must be out
+//! review     the same facts as problems, for `jeton status` and the pages
 //! ```
 
+mod cases;
+pub(crate) mod changes;
+pub(super) mod net;
 mod review;
 pub(crate) mod sources;
+pub(crate) mod verdicts;
 pub(crate) mod view;

@@ -1,115 +1,157 @@
-//! The open ways in: for an answer of the API, and as faults for `jeton status` and the pages.
+//! The ways in and the connections of users who must be out, as problems for `jeton status` and the
+//! pages.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jeton_core::problem::Problem;
-use jeton_core::text::shell;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
-use jeton_ledger::{LastDay, LastDayState, RevocationPosition};
-use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
+use jeton_ledger::{LastDay, LastDayState};
+use tokio::time::Instant;
 
-use super::view::{AccessView, read_profile};
-use crate::base::api::servers::ServerInfo;
-use crate::base::api::ways_in::{UserAccess, WayIn};
+use super::net::{is_recent, revocation_times};
+use super::view::{AccessView, OtherNames};
+use crate::base::api::connections::SocketState;
+use crate::base::api::ways_in::WayIn;
+use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
+use crate::people::verdict::{JudgedUser, Subject, VerdictFacts, decide};
+use crate::people::ways_in::NAME_IT;
 use crate::people::{Device, People, Person};
 use crate::service::Service;
-use crate::service::ServiceError;
 
-/// How often to look again while root is about to close a way in.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// How long a list of problems waits for the closing of a tunnel.
+const CLOSED_WITHIN: Duration = Duration::from_secs(2);
+
+/// The most warnings about blocks that could not be checked.
+const DOUBTS_MAX: usize = 20;
+
+/// The names under which the troubleshooting guide explains the problems.
+const WAY_IN_OPEN: &str = "way-in-open";
+const CONNECTED: &str = "blocked-user-connected";
+const UNCHECKED: &str = "block-unchecked";
+const NOT_NAMED: &str = "server-not-named";
+const LAST_DAY_HELD: &str = "last-day-held";
+
+fn named(name: &'static str, problem: Problem, remedy: impl Into<String>) -> Problem {
+    Problem { name: Some(name), ..problem.with_remedy(remedy) }
+}
 
 impl Service {
-    /// Reads what the servers admit, and the profiles of `users`.
-    async fn access_view<'a>(
-        &self,
-        people: &'a People,
-        users: Vec<UserName>,
-    ) -> Result<AccessView<'a>, ServiceError> {
-        let sources = Arc::clone(&self.access_sources);
-        let store = Arc::clone(&self.profiles);
-        let now = people.now;
-        let (mut facts, profiles) = spawn_blocking(move || {
-            let with_profile = |user| read_profile(&store, &user).map(|profile| (user, profile));
-            (sources.read(now), users.into_iter().filter_map(with_profile).collect())
-        })
-        .await?;
-
-        facts.assign_pkis(&people.pki_dirs);
-        facts.can_revoke_downloads = self.profiles.has_download_keys();
-        facts.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
-        facts.blind_spots.extend(people.pki_doubts.iter().cloned());
-        for name in self.coordinator.servers_elsewhere() {
-            facts.blind_spots.push(format!(
-                "{name} is on another machine, where jeton sees neither the PKI's CRL nor how \
-                 clients log in"
-            ));
-        }
-        Ok(AccessView { people, facts, profiles })
-    }
-
-    /// Returns what `judge` says of each user, once no way in is about to close, or at `deadline`.
-    pub(crate) async fn settled_access(
-        &self,
-        users: &[UserName],
-        deadline: Instant,
-        judge: impl Fn(&AccessView<'_>, &UserName) -> UserAccess,
-    ) -> Result<Vec<UserAccess>, ServiceError> {
-        loop {
-            let people = self.people().await?;
-            let view = self.access_view(&people, users.to_vec()).await?;
-            let judged: Vec<_> = users.iter().map(|user| judge(&view, user)).collect();
-
-            let is_closing = judged.iter().flat_map(|user| &user.open_ways).any(|way| way.closing);
-            if !is_closing || Instant::now() >= deadline {
-                return Ok(judged);
-            }
-            sleep(LOOK_EVERY).await;
-        }
-    }
-
-    /// Returns a way in for each server that has not confirmed `position` by `deadline`.
-    pub(crate) async fn unconfirmed_ways(
-        &self,
-        position: Option<u64>,
-        deadline: Instant,
-    ) -> Vec<WayIn> {
-        let Some(position) = position.map(RevocationPosition) else { return Vec::new() };
-        let wait = deadline.saturating_duration_since(Instant::now());
-        let confirmation = self.coordinator.confirmation_within(Some((position, position)), wait);
-        confirmation.await.all().filter_map(ServerInfo::open_way).collect()
-    }
-
-    /// Returns the open ways in of users who must be out and of revoked devices, and the last days
-    /// that wait for a confirmation. These faults affect neither `healthcheck` nor downloads.
-    pub(crate) async fn access_faults(&self, people: &People) -> Vec<(UserName, Problem)> {
-        let is_concerned = |person: &&Person| {
-            !person.has_access(people.now) || revoked_devices(person).next().is_some()
-        };
-        let concerned: Vec<_> = people.users().filter(is_concerned).collect();
-        if concerned.is_empty() {
-            return Vec::new();
-        }
-
-        let shut_out = concerned.iter().filter(|person| must_be_out(person));
-        let names = shut_out.map(|person| person.name.clone()).collect();
+    /// Returns what is wrong with the access of users who must be out and of revoked devices, each
+    /// with its user, and the servers that no setting names. None of it affects downloads.
+    pub(crate) async fn access_faults(&self, people: &People) -> Vec<(Option<UserName>, Problem)> {
+        let shut_out: Vec<_> = people.users().filter(|person| person.must_be_out()).collect();
+        let names = shut_out.iter().map(|person| person.name.clone()).collect();
         // This fails only if the node is stopping.
         let Ok(view) = self.access_view(people, names).await else { return Vec::new() };
 
-        let mut faults = Vec::new();
-        for person in concerned {
-            let own =
-                open_way_faults(&view, person).into_iter().chain(held_last_day(&view, person));
-            faults.extend(own.map(|problem| (person.name.clone(), problem)));
+        let mut lists = self.people_sources.connections.tunnels(None);
+        if !shut_out.is_empty() && self.close_tunnels(people, &lists, None) > 0 {
+            self.tunnels_after_closing(&view, None, Some(Instant::now() + CLOSED_WITHIN)).await;
+            lists = self.people_sources.connections.tunnels(None);
         }
-        faults
+        let survey = TunnelSurvey::new(people, &lists);
+
+        let mut problems = Vec::new();
+        for person in people.users() {
+            let own = open_way_faults(&view, person).into_iter();
+            let own = own.chain(self.connection_fault(&survey, person));
+            let own = own.chain(held_last_day(&view, person));
+            problems.extend(own.map(|problem| (Some(person.name.clone()), problem)));
+        }
+        let doubts = self.doubt_warnings(&view, &survey, &shut_out);
+        let unnamed = view.facts.unnamed.iter().map(|server| {
+            let cause = format!("{} trusts the same CA, but no setting names it", server.label());
+            named(NOT_NAMED, Problem::warning(cause), NAME_IT)
+        });
+        problems.extend(doubts.into_iter().chain(unnamed).map(|problem| (None, problem)));
+        problems
+    }
+
+    fn connection_fault(&self, survey: &TunnelSurvey<'_>, person: &Person) -> Option<Problem> {
+        if !person.must_be_out() {
+            return None;
+        }
+        let user = &person.name;
+        let own = survey.claimed(user, TunnelClaim::Own);
+        if let Some(found) = own.iter().find(|found| !found.tunnel.is_closed) {
+            let list = survey.servers.iter().find(|list| list.server == found.server);
+            let cause = format!("{} is connected to {}", standing(person), found.server);
+            return Some(named(CONNECTED, Problem::fault(cause), closing_remedy(list)));
+        }
+
+        let cause = self.net.intrusions.lock().after_block(user, self.now())?.describe(user);
+        let remedy = "the server's log has the certificate or the login that it admitted; revoke or \
+                      disable that. This fault ends after a day";
+        Some(named(CONNECTED, Problem::fault(cause), remedy))
+    }
+
+    /// Returns what the verdicts of recent blocks could not check. A password that may work with a
+    /// shared profile stays a warning until the administrator has closed it.
+    fn doubt_warnings(
+        &self,
+        view: &AccessView<'_>,
+        survey: &TunnelSurvey<'_>,
+        shut_out: &[&Person],
+    ) -> Vec<Problem> {
+        let revoked_at = revocation_times(&self.ledger.copy().state);
+        let names = OtherNames::new(view.people);
+        let mut users_by_doubt = BTreeMap::<String, Vec<&UserName>>::new();
+        for user in shut_out.iter().map(|person| &person.name) {
+            let doubts = if is_recent(revoked_at.get(user), view.people.now) {
+                recent_doubts(view, survey, JudgedUser { is_known: true, ..names.judged_user(user) })
+            } else {
+                Vec::from_iter(view.shared_profile_doubt(user))
+            };
+            for doubt in doubts {
+                users_by_doubt.entry(doubt).or_default().push(user);
+            }
+        }
+
+        // These have problems of their own.
+        for doubt in view.facts.unnamed_doubts().chain(view.people.pki_doubts.iter().cloned()) {
+            users_by_doubt.remove(&doubt);
+        }
+        let warning = |(doubt, users): (String, Vec<&UserName>)| {
+            let whose = match users.as_slice() {
+                [only] => only.to_string(),
+                several => counted(several.len(), "user"),
+            };
+            let cause = format!("jeton could not check that the block of {whose} holds: {doubt}");
+            named(UNCHECKED, Problem::warning(cause), "`jeton user block NAME` checks again")
+        };
+        users_by_doubt.into_iter().take(DOUBTS_MAX).map(warning).collect()
     }
 }
 
-fn must_be_out(person: &Person) -> bool {
-    person.is_blocked
-        || person.settings.last_day.is_some_and(|day| day.state == LastDayState::Enforced)
+/// Returns the doubts of a verdict about `user`. What the servers confirm has problems of its own.
+fn recent_doubts(view: &AccessView<'_>, survey: &TunnelSurvey<'_>, user: JudgedUser) -> Vec<String> {
+    let own = survey.claimed(&user.name, TunnelClaim::Own);
+    let mut tunnels = survey.checks(&user.name, |it| own.iter().all(|own| own.tunnel != it));
+    for (check, list) in tunnels.iter_mut().zip(survey.servers) {
+        // A current list shows whether the user is connected, even if it is from a status file.
+        if list.tunnels.is_some() {
+            check.socket = Some(SocketState::Answered);
+        }
+    }
+    let facts = VerdictFacts { tunnels, ..VerdictFacts::from(view.judge(&user.name)) };
+    decide(&Subject::User(user), facts).doubts
+}
+
+fn closing_remedy(list: Option<&ServerTunnels>) -> String {
+    match list.and_then(|list| list.socket.as_ref()) {
+        Some(SocketState::Unusable(why)) => why.clone(),
+        Some(SocketState::Held { cause, remedy }) => format!("{cause}: {remedy}"),
+        Some(SocketState::Answered) | None => {
+            "if jeton does not close the connection within a minute, restart the server".to_owned()
+        }
+    }
+}
+
+fn standing(person: &Person) -> String {
+    let state = if person.is_blocked { "blocked" } else { "past the last day of access" };
+    format!("{} is {state}, but", person.name)
 }
 
 /// Returns the devices that were revoked through jeton. A finding covers what only the PKI revoked.
@@ -122,22 +164,18 @@ fn revoked_devices(person: &Person) -> impl Iterator<Item = &Device> {
 
 fn open_way_faults(view: &AccessView<'_>, person: &Person) -> Vec<Problem> {
     let user = &person.name;
-    let ways = if must_be_out(person) {
+    let mut ways = if person.must_be_out() {
         view.judge(user).open_ways
     } else {
         revoked_devices(person).flat_map(|device| view.judge_device(user, device.id)).collect()
     };
-    let subject = if person.is_blocked {
-        format!("{user} is blocked, but")
-    } else if must_be_out(person) {
-        format!("{user} is past the last day of access, but")
-    } else {
-        format!("a revoked device of {user}")
-    };
+    ways.dedup();
 
     let fault = |way: WayIn| {
-        let problem = Problem::fault(format!("{subject} can still connect: {}", way.cause));
-        Problem { name: Some("way-in-open"), ..problem.with_remedy(way.remedy) }
+        let subject =
+            if person.must_be_out() { standing(person) } else { format!("a revoked device of {user}") };
+        let cause = format!("{subject} can still connect: {}", way.cause);
+        named(WAY_IN_OPEN, Problem::fault(cause), way.remedy)
     };
     ways.into_iter().map(fault).collect()
 }
@@ -159,5 +197,5 @@ fn held_last_day(view: &AccessView<'_>, person: &Person) -> Option<Problem> {
         "if the clock is right, run `{}`; otherwise correct the clock, and set the date again",
         view.facts.command("user confirm-last-day", &shell::operand(user.as_str()))
     );
-    Some(Problem { name: Some("last-day-held"), ..problem.with_remedy(remedy) })
+    Some(named(LAST_DAY_HELD, problem, remedy))
 }

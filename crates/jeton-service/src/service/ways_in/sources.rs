@@ -9,6 +9,8 @@ use jeton_openvpn::findings::{published_path, read_admission};
 use parking_lot::Mutex;
 
 use crate::base::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
+use crate::enforce::instance_names;
+use crate::people::verdict::NO_SERVER;
 use crate::people::ways_in::{AccessFacts, PkiRevoking};
 
 /// `jeton enforce` counts as stopped once it has not asked for this long.
@@ -44,13 +46,20 @@ impl AccessSources {
         let read = read_admission(&servers, publication.as_deref(), ca_cert.as_deref(), now);
         let mut facts = AccessFacts {
             servers: read.servers,
-            blind_spots: read.blind_spots,
+            unnamed: read.unnamed,
+blind_spots: read.blind_spots,
             ca_since: read.ca_since,
             ..AccessFacts::default()
         };
         if servers.is_empty() {
-            let doubt = "`openvpn.config` names no VPN server, so jeton cannot see who can connect";
-            facts.blind_spots.push(doubt.to_owned());
+            facts.blind_spots.push(NO_SERVER.to_owned());
+        }
+        // The servers report under these names, which differ even if their files have the same name.
+        for (name, file) in instance_names(&servers).into_iter().zip(&servers) {
+            let file = std::path::absolute(file).unwrap_or_else(|_| file.clone());
+            if let Some(server) = facts.servers.iter_mut().find(|server| server.file == file) {
+                server.name = name;
+            }
         }
 
         facts.config_file = config_file.and_then(|file| std::path::absolute(file).ok());

@@ -1,21 +1,56 @@
 //! The users together with what the servers admit.
 
 use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
 
-use jeton_core::token::{ProfileKind, UserName, look_alike};
+use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
-use jeton_ledger::{DeviceId, PkiDevice, PkiSerial};
+use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, PkiSerial, UserSettings};
+use tokio::task::spawn_blocking;
 
 use crate::base::api::ways_in::{UserAccess, WayIn};
+use crate::people::names::NameIndex;
+use crate::people::verdict::JudgedUser;
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People, Person};
 use crate::redeem::ProfileStore;
+use crate::service::{Service, ServiceError};
 
 pub(crate) struct AccessView<'a> {
     pub(super) people: &'a People,
     pub(crate) facts: AccessFacts,
     /// The profiles of the users who were asked for.
     pub(super) profiles: BTreeMap<UserName, HeldProfile>,
+}
+
+impl Service {
+    /// Reads what the servers admit, and the profiles of `users`.
+    pub(super) async fn access_view<'a>(
+        &self,
+        people: &'a People,
+        users: Vec<UserName>,
+    ) -> Result<AccessView<'a>, ServiceError> {
+        let sources = Arc::clone(&self.access_sources);
+        let store = Arc::clone(&self.profiles);
+        let now = people.now;
+        let (mut facts, profiles) = spawn_blocking(move || {
+            let with_profile = |user| read_profile(&store, &user).map(|profile| (user, profile));
+            (sources.read(now), users.into_iter().filter_map(with_profile).collect())
+        })
+        .await?;
+
+        facts.assign_pkis(&people.pki_dirs);
+        facts.can_revoke_downloads = self.profiles.has_download_keys();
+        facts.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
+        facts.blind_spots.extend(people.pki_doubts.iter().cloned());
+        for name in self.coordinator.servers_elsewhere() {
+            facts.blind_spots.push(format!(
+                "{name} is on another machine, where jeton sees neither the PKI's CRL nor how \
+                 clients log in"
+            ));
+        }
+        Ok(AccessView { people, facts, profiles })
+    }
 }
 
 impl AccessView<'_> {
@@ -28,9 +63,27 @@ impl AccessView<'_> {
         self.facts.certificate_ways(&self.holdings(user), |held| Some(held) == serial(id))
     }
 
+    /// Returns how the revoked devices with these `records` can still connect.
+    pub(super) fn judge_downloads(&self, records: &[&DownloadRecord]) -> Vec<WayIn> {
+        let Some(first) = records.first() else { return Vec::new() };
+        let held = |record: &&DownloadRecord| {
+            let serial = serial(DeviceId::Jeton(record.id))?;
+            Some(HeldDevice { name: record.common_name(), serial, created_at: record.made_at })
+        };
+        let devices = records.iter().filter_map(held).collect();
+        let holdings = Holdings { devices, certificates: Vec::new(), ..self.holdings(&first.user) };
+        self.facts.certificate_ways(&holdings, |_| true)
+    }
+
+    pub(super) fn shared_profile_doubt(&self, user: &UserName) -> Option<String> {
+        self.facts.shared_profile_doubt(&self.holdings(user))
+    }
+
     fn holdings(&self, user: &UserName) -> Holdings {
         let person = self.people.user(user);
+        let unindexed = self.people.unindexed.iter().filter(|it| it.certificate.user == *user);
         let mut holdings = Holdings {
+            unindexed: unindexed.cloned().collect(),
             user: user.clone(),
             devices: Vec::new(),
             certificates: Vec::new(),
@@ -73,30 +126,63 @@ pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevic
     unexpired_devices(people, user).into_iter().filter_map(Device::pki_certificate).collect()
 }
 
-/// Returns the user with access whose name is like that of `user`, unless `user` ever had access.
-pub(crate) fn meant_instead(
-    people: &People,
-    user: &UserName,
-    serves_any_user: bool,
-) -> Option<UserName> {
-    let has_own_profile = |person: &Person| person.has_profile && !serves_any_user;
-    if let Some(person) = people.user(user)
-        && (has_own_profile(person) || person.is_bound() || !person.devices.is_empty())
-    {
-        return None;
+/// Finds the other users who may be the same person as a blocked user.
+pub(super) struct OtherNames<'a> {
+    people: &'a People,
+    index: OnceLock<NameIndex>,
+}
+
+impl<'a> OtherNames<'a> {
+    pub(super) const fn new(people: &'a People) -> Self {
+        Self { people, index: OnceLock::new() }
     }
 
-    let lower_case = user.as_str().to_lowercase();
-    let is_similar = |name: &UserName| {
-        name != user && (name.as_str().to_lowercase() == lower_case || look_alike(name, user))
-    };
-    let can_connect = |person: &Person| {
-        let can_download =
-            has_own_profile(person) || person.is_bound() || person.live_links().next().is_some();
-        person.working_devices().next().is_some() || (can_download && person.has_access(people.now))
-    };
-    let meant = people.users().find(|person| is_similar(&person.name) && can_connect(person));
-    meant.map(|person| person.name.clone())
+    pub(super) fn judged_user(&self, user: &UserName) -> JudgedUser {
+        let index = self.index.get_or_init(|| {
+            let users = self.people.users().map(|it| (&it.name, it.settings.email.as_ref()));
+            let files = self.people.unindexed.iter().map(|it| (&it.certificate.user, None));
+            NameIndex::new(users.chain(files))
+        });
+        let related = index.related(user.as_str()).into_iter().map(|other| other.user);
+        let person = self.people.user(user);
+        let mut judged = JudgedUser {
+            is_past_last_day: person.is_some_and(|it| it.must_be_out() && !it.is_blocked),
+            is_known: self.has_file(user) || person.is_some_and(|person| self.is_known(person)),
+            related: related.filter(|other| self.can_connect(other)).cloned().collect(),
+            ..JudgedUser::new(user.clone())
+        };
+        if !judged.is_known {
+            judged.near = index.near(user.as_str()).into_iter().cloned().collect();
+        }
+        judged
+    }
+
+    fn has_file(&self, user: &UserName) -> bool {
+        self.people.unindexed.iter().any(|file| file.certificate.user == *user)
+    }
+
+    const fn has_own_profile(&self, person: &Person) -> bool {
+        person.has_profile && !self.people.serves_any_user
+    }
+
+    /// Returns `true` if jeton knows more of `person` than a block.
+    fn is_known(&self, person: &Person) -> bool {
+        self.has_own_profile(person)
+            || person.may_autologin
+            || !person.devices.is_empty()
+            || !person.links.is_empty()
+            || person.settings != UserSettings::default()
+    }
+
+    fn can_connect(&self, user: &UserName) -> bool {
+        let Some(person) = self.people.user(user) else { return self.has_file(user) };
+        let can_download = self.has_own_profile(person)
+            || person.is_bound()
+            || person.live_links().next().is_some();
+        person.working_devices().next().is_some()
+            || self.has_file(user)
+            || (can_download && person.has_access(self.people.now))
+    }
 }
 
 /// Returns what all downloads of `user` have in common. This blocks.

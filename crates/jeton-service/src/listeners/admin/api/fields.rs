@@ -188,6 +188,19 @@ impl Fields {
         })
     }
 
+    /// Takes the position of a revocation; `None` if it is missing or null.
+    pub(super) fn position(&mut self, name: &'static str) -> Result<Option<u64>, AdminError> {
+        let Some(value) = self.take_optional(name) else { return Ok(None) };
+        let text = match self.part {
+            // In JSON, `1.0` is an integer, too.
+            Part::Body => value.as_f64().map(|number| (number + 0.0).to_string()),
+            Part::Query => value.as_str().map(str::to_owned),
+        };
+        let number = text.filter(|text| !text.starts_with('+')).and_then(|text| text.parse().ok());
+        let number = number.filter(|number| *number < 1 << 53).map(Some);
+        number.ok_or_else(|| self.wrong(name, "must be the `position` of a revocation"))
+    }
+
     /// Takes the length of a page of a list; 100 if it is missing.
     pub(super) fn limit(&mut self) -> Result<usize, AdminError> {
         Ok(self.number("limit", 1..=LIMIT_MAX)?.unwrap_or(100) as usize)

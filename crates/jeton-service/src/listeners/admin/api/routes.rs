@@ -66,6 +66,7 @@ routes! {
     PUT "/api/v1/users/{user}/blocked" => blocks::set;
     POST "/api/v1/blocks" => blocks::add;
     POST "/api/v1/ways-in" => ways_in::list;
+    POST "/api/v1/verdicts" => ways_in::verdicts;
     POST "/api/v1/devices/revocations" => ways_in::revoke_device;
     POST "/api/v1/last-days/confirmations" => ways_in::confirm_last_days;
     GET "/api/v1/status" => status::show;

@@ -43,8 +43,8 @@ pub(super) async fn list(
 ) -> Result<Json<ServerConfirmation>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     let (last, first, wait) = Fields::from_query(&request)?.read(|fields| {
-        let last = position(fields, "position")?;
-        let first = position(fields, "since")?;
+        let last = fields.position("position")?.map(RevocationPosition);
+        let first = fields.position("since")?.map(RevocationPosition);
         Ok((last, first, fields.number("wait", 0..=WAIT_MAX_S)?))
     })?;
     let last = last.unwrap_or_else(|| listener.service.ledger.copy().state.access().position());
@@ -56,16 +56,6 @@ pub(super) async fn list(
             .confirmation_within(Some((first.unwrap_or(last), last)), wait)
             .await,
     ))
-}
-
-fn position(
-    fields: &mut Fields,
-    name: &'static str,
-) -> Result<Option<RevocationPosition>, AdminError> {
-    let Some(text) = fields.optional::<String>(name)? else { return Ok(None) };
-    let number = text.parse().ok().filter(|number| *number < 1 << 53 && !text.starts_with('+'));
-    let wrong = || fields.wrong(name, "must be the `position` of a revocation");
-    number.map(|number| Some(RevocationPosition(number))).ok_or_else(wrong)
 }
 
 /// Add another machine with VPN servers

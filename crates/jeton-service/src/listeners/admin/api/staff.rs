@@ -37,7 +37,9 @@ pub(super) async fn plan(
     let list = Fields::from_body(&request, &body)?.read(read)?;
 
     let people = listener.service.people().await?;
-    Ok(Json(web::block(move || staff::plan(&people, &list)).await?))
+    let mut plan = web::block(move || staff::plan(&people, &list)).await?;
+    plan.unfinished = listener.service.unfinished(plan.unfinished).await?;
+    Ok(Json(plan))
 }
 
 pub(super) fn read(fields: &mut Fields) -> Result<StaffList, AdminError> {

@@ -1,14 +1,11 @@
-//! The ways in of users, the revocation of one device, and the confirmation of a last day.
+//! Verdicts and ways in, the revocation of one device, and the confirmation of a last day.
 
-use std::slice;
 use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, UserName};
-use jeton_ledger::{
-    DeviceRef, DownloadRule, LastDay, LastDayState, RegistryChange, RevocationCause,
-};
+use jeton_ledger::DeviceRef;
 use tokio::time::Instant;
 
 use super::body::RequestBody;
@@ -16,17 +13,15 @@ use super::error_responses::AccessErrors;
 use super::fields::Fields;
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::servers::WAIT_MAX_S;
+use crate::base::api::verdict::{VerdictList, VerdictQuery};
 use crate::base::api::ways_in::{
-    DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccess,
+    DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX,
     UserAccessList, UserSelection,
 };
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::people::Device;
-use crate::service::ways_in::view::{AccessView, pki_certificates};
-
-/// How long a request waits for the ways in that are about to close, unless it says otherwise.
-pub(super) const DEFAULT_WAIT: Duration = Duration::from_secs(5);
+use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::service::ways_in::changes;
+use crate::service::ways_in::verdicts::{DEFAULT_WAIT, Judged};
 
 fn read_deadline(fields: &mut Fields) -> Result<Instant, AdminError> {
     let seconds = fields.number("wait", 0..=WAIT_MAX_S)?;
@@ -40,7 +35,7 @@ pub(super) fn read_selection(fields: &mut Fields) -> Result<(Vec<UserName>, Inst
 
 /// Show how users can connect besides their devices from jeton
 ///
-/// This changes nothing. `GET /api/v1/servers` says where jeton's own revocations are in effect.
+/// This changes nothing. `POST /api/v1/verdicts` says whether a user is out.
 /// Role: viewer.
 #[utoipa::path(
     post,
@@ -56,14 +51,53 @@ pub(super) async fn list(
 ) -> Result<Json<UserAccessList>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     let (users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
-    let users =
-        listener.service.settled_access(&users, deadline, |view, user| view.judge(user)).await?;
-    Ok(Json(UserAccessList { users }))
+    Ok(Json(UserAccessList { users: listener.service.ways_in(&users, deadline).await? }))
+}
+
+/// Judge whether users or devices are out
+///
+/// This records nothing, but closes the tunnels that are left. With `wait` 0 it asks no server for
+/// its tunnels, so no user is `out`. Role: operator.
+#[utoipa::path(
+    post,
+    path = "/api/v1/verdicts",
+    operation_id = "list_verdicts",
+    request_body = VerdictQuery,
+    responses((status = 200, description = "The verdicts", body = VerdictList), AccessErrors),
+)]
+pub(super) async fn verdicts(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    body: RequestBody,
+) -> Result<Json<VerdictList>, AdminError> {
+    listener.enter(&request, AdminRole::Operator)?;
+    let (query, deadline) = Fields::from_body(&request, &body)?.read(read_query)?;
+    let mut judged: Vec<_> = query.users.into_iter().map(Judged::User).collect();
+    if let Some(name) = &query.device {
+        let people = listener.service.people().await?;
+        let device = people.find_device(name)?;
+        judged.push(Judged::Device(device.user.clone(), device.id));
+    }
+    judged.extend(query.revocations.into_iter().map(Judged::Revocation));
+    Ok(Json(listener.service.verdicts(&judged, query.since, deadline).await?))
+}
+
+fn read_query(fields: &mut Fields) -> Result<(VerdictQuery, Instant), AdminError> {
+    let mut query = VerdictQuery {
+        users: fields.list_or_empty("users", USERS_MAX, "user names")?,
+        device: fields.optional("device")?,
+        since: fields.position("since")?,
+        ..VerdictQuery::default()
+    };
+    if fields.has("revocations") {
+        query.revocations = fields.objects("revocations", USERS_MAX, NewRevocation::read)?;
+    }
+    Ok((query, read_deadline(fields)?))
 }
 
 /// Revoke one device
 ///
-/// This cannot be undone. The device can still connect unless `open_ways` is empty. Role: operator;
+/// This cannot be undone. The `verdict` says whether the device is out. Role: operator;
 /// admin for a certificate of the PKI.
 #[utoipa::path(
     post,
@@ -83,67 +117,25 @@ pub(super) async fn revoke_device(
     let people = listener.service.people().await?;
     let device = people.find_device(&name)?;
 
-    let mut done = DeviceRevocation {
-        device: device.name(),
-        user: device.user.clone(),
-        since: None,
-        position: None,
-        open_ways: Vec::new(),
-        doubts: Vec::new(),
-    };
-    let since = listener.service.coordinator.next_position();
-    record_revocation(&listener, operator, device).await?;
-
-    let is_from_pki = device.pki_certificate().is_some();
-    if !is_from_pki {
-        done.since = since;
-        done.position = listener.service.coordinator.revoked_position().map(|position| position.0);
-        done.open_ways = listener.service.unconfirmed_ways(done.position, deadline).await;
-    }
-    let judge = |view: &AccessView<'_>, user: &UserName| UserAccess {
-        user: user.clone(),
-        open_ways: view.judge_device(user, device.id),
-        doubts: if is_from_pki { view.facts.blind_spots.clone() } else { Vec::new() },
-        pki_certificate: None,
-    };
-    for access in
-        listener.service.settled_access(slice::from_ref(&device.user), deadline, judge).await?
-    {
-        done.open_ways.extend(access.open_ways);
-        done.doubts = access.doubts;
-    }
-    Ok(Json(done))
-}
-
-async fn record_revocation(
-    listener: &AdminListener,
-    operator: Operator,
-    device: &Device,
-) -> Result<(), AdminError> {
     let role = operator.holder().role;
-    let what = format!("revoked the device {}", device.name());
-    match device.to_ref() {
+    let revoked = device.to_ref();
+    match revoked {
         DeviceRef::Pki(_) if role < AdminRole::Admin => {
-            Err(AdminError::AdminRole { has: role, needs: AdminRole::Admin })
-        }
-        DeviceRef::Pki(certificate) => {
-            let change =
-                RegistryChange::RevokeInPki { certificate, cause: RevocationCause::Device };
-            let record = |node: Changeable| async move { node.ledger.register(vec![change]).await };
-            listener.change(operator, what, record).await
+            return Err(AdminError::AdminRole { has: role, needs: AdminRole::Admin });
         }
         DeviceRef::Jeton(_) if !listener.service.profiles.has_download_keys() => {
-            Err(AdminError::SharedTlsKey)
+            return Err(AdminError::SharedTlsKey);
         }
-        DeviceRef::Jeton(id) => {
-            if role < AdminRole::Admin {
-                listener.check_revocation(&NewRevocation::user(device.user.clone())).await?;
-            }
-            let rule = DownloadRule::Download { token: id.token.nonce, number: id.number };
-            let revoke = |node: Changeable| async move { node.ledger.end_downloads(rule).await };
-            listener.change(operator, what, revoke).await
+        DeviceRef::Jeton(_) if role < AdminRole::Admin => {
+            listener.check_revocation(&NewRevocation::user(device.user.clone())).await?;
         }
+        DeviceRef::Pki(_) | DeviceRef::Jeton(_) => {}
     }
+
+    let since = listener.service.coordinator.next_position();
+    let revoke = |node: Changeable| async move { changes::revoke_device(&*node.ledger, revoked).await };
+    listener.change(operator, format!("revoked the device {}", device.name()), revoke).await?;
+    Ok(Json(listener.service.judge_revoked_device(device, since, deadline).await?))
 }
 
 /// Confirm last days of access that the clock has jumped past
@@ -163,29 +155,14 @@ pub(super) async fn confirm_last_days(
     body: RequestBody,
 ) -> Result<Json<LastDayConfirmation>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
-    let (mut users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
+    let (users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
     let people = listener.service.people().await?;
-    let last_day =
-        |user: &UserName| listener.service.ledger.copy().state.registry().user(user)?.last_day;
     let since = listener.service.coordinator.next_position();
-
     for user in &users {
-        let Some(LastDay { until, state: LastDayState::Held }) = last_day(user) else { continue };
-        let change = RegistryChange::EnforceLastDay {
-            user: user.clone(),
-            until,
-            is_confirmed: true,
-            certificates: pki_certificates(&people, user),
-        };
+        let Some(change) = listener.service.prepare_last_day(&people, user) else { continue };
         let confirm = |node: Changeable| async move { node.ledger.register(vec![change]).await };
-        listener
-            .change(operator.clone(), format!("confirmed the last day of {user}"), confirm)
-            .await?;
+        let what = format!("confirmed the last day of {user}");
+        listener.change(operator.clone(), what, confirm).await?;
     }
-
-    users.retain(|user| last_day(user).is_some_and(|day| day.state == LastDayState::Enforced));
-    let position = listener.service.coordinator.revoked_position().map(|position| position.0);
-    let users =
-        listener.service.settled_access(&users, deadline, |view, user| view.judge(user)).await?;
-    Ok(Json(LastDayConfirmation { users, position, since }))
+    Ok(Json(listener.service.judge_last_days(users, since, deadline).await?))
 }

@@ -94,14 +94,14 @@ impl UserRow {
         listener: &AdminListener,
         people: &People,
         users: &[&Person],
-        faults: &[(UserName, Problem)],
+        faults: &[(Option<UserName>, Problem)],
         frame: &Frame,
     ) -> Vec<Self> {
         let infos = users.iter().map(|person| person.to_api(people, false)).collect();
         let infos = listener.service.with_readiness(infos).await;
         let rows = users.iter().zip(infos).map(|(person, info)| {
             let has_way_in =
-                faults.iter().any(|(user, it)| *user == person.name && it.level == Level::Fault);
+                faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
             Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame)
         });
         rows.collect()

@@ -57,7 +57,7 @@ pub(super) async fn show(
     let person = people.find_user(&name).map_err(AdminError::from)?;
 
     let mut faults = listener.service.access_faults(&people).await;
-    faults.retain(|(user, _)| *user == name);
+    faults.retain(|(user, _)| user.as_ref() == Some(&name));
     let mut rows = UserRow::load(&listener, &people, &[person], &faults, &frame).await;
     let faults = faults.into_iter().map(|(_, fault)| ProblemRow::from(fault));
 

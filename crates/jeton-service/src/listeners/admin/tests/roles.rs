@@ -44,6 +44,7 @@ async fn each_role_may_do_what_the_table_says() {
     let operator = [
         (Method::GET, "/api/v1/renewals", Value::Null),
         (Method::POST, "/api/v1/renewals/reminders", json!({ "device": "0A", "send": false })),
+        (Method::POST, "/api/v1/verdicts", json!({ "users": ["mira"] })),
         (Method::POST, "/api/v1/records", json!({ "links": [{ "token": profile }] })),
         (Method::POST, "/api/v1/devices/labels", json!({ "name": "0A", "label": "phone" })),
         (Method::POST, "/api/v1/tokens", json!({ "user": "alice" })),

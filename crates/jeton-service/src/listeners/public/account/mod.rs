@@ -26,6 +26,8 @@ use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::route::Route;
 use super::{intent, response};
+use crate::base::api::verdict::Verdict;
+use jeton_core::text::percent;
 use crate::base::net::http_server::body::read_form;
 use crate::base::net::web_security::set_cookie;
 use crate::sign_in::{
@@ -42,6 +44,8 @@ struct AccountQuery {
     label: String,
     /// What the last form has done.
     done: Option<FormAction>,
+    /// The device that it has revoked.
+    device: String,
 }
 
 #[derive(Deserialize)]
@@ -108,7 +112,7 @@ fn admit(request: &HttpRequest, listener: &PublicListener) -> Result<IpAddr, Den
 
 impl AccountVisit<'_> {
     async fn show(&self) -> Result<HttpResponse, SignInRefusal> {
-        let AccountQuery { label, done } = self.query();
+        let AccountQuery { label, done, device } = self.query();
         let Some(session) = SessionText::find(self.request.headers()) else {
             let remark = (done == Some(FormAction::SignOut)).then_some("signed-out");
             return Ok(self.pages.welcome(StatusCode::OK, remark));
@@ -119,7 +123,14 @@ impl AccountVisit<'_> {
         };
         let remark = match done {
             Some(FormAction::Rename) => Some("device-renamed"),
-            Some(FormAction::Revoke) => Some("device-revoked"),
+            Some(FormAction::Revoke) => {
+                let verdict = self.listener.device_verdict(&view.user, &device).await;
+                verdict.map(|verdict| match verdict {
+                    Verdict::Out => "device-revoked",
+                    Verdict::Unchecked => "device-unchecked",
+                    Verdict::Open => "device-still-connects",
+                })
+            }
             Some(FormAction::Add | FormAction::Replace | FormAction::SignOut) | None => None,
         };
         let label = Note::new(label).unwrap_or_default();
@@ -176,13 +187,14 @@ impl AccountVisit<'_> {
         let Ok(label) = Note::new(form.label.trim()) else { return Ok(self.pages.bad_label()) };
 
         let device = form.device;
+        let revoked = format!("revoke&device={}", percent::encode(&device));
         let (change, done) = match form.action {
             FormAction::Add => (AccountChange::Add { label, replaces: None }, "add"),
             FormAction::Replace => {
                 (AccountChange::Add { label, replaces: Some(device) }, "replace")
             }
             FormAction::Rename => (AccountChange::Rename { device, label }, "rename"),
-            FormAction::Revoke => (AccountChange::Revoke { device }, "revoke"),
+            FormAction::Revoke => (AccountChange::Revoke { device }, revoked.as_str()),
             FormAction::SignOut => return Ok(self.sign_out(session).await),
         };
         match self.ask(AccountRequest::Change(session, change)).await? {

@@ -1,0 +1,115 @@
+//! What the ledger and the files say about each subject of a verdict.
+
+use jeton_core::text::shell;
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{DeviceId, DownloadRule, State};
+
+use super::verdicts::Judged;
+use super::view::{AccessView, OtherNames};
+use crate::base::api::revocations::NewRevocation;
+use crate::base::api::ways_in::{WayIn, WayInKind};
+use crate::people::verdict::{Subject, VerdictFacts};
+use crate::service::Service;
+
+/// A subject with all facts that need no answer of a running server.
+pub(super) struct Case {
+    pub(super) subject: Subject,
+    pub(super) facts: VerdictFacts<'static>,
+    /// The user under whose name the servers list the subject's tunnels. `None` for devices from
+    /// jeton, which the enforcement loop finds by itself.
+    pub(super) tunnels_of: Option<UserName>,
+}
+
+impl Service {
+    pub(super) async fn cases(&self, view: &AccessView<'_>, judged: &[Judged]) -> Vec<Case> {
+        let state = self.ledger.copy().state;
+        let names = OtherNames::new(view.people);
+        let mut cases = Vec::new();
+        for one in judged {
+            let (mut case, revocation) = match one {
+                Judged::User(user) => {
+                    let all = NewRevocation::user(user.clone()).with_downloads();
+                    (user_case(view, &names, user), Some(all))
+                }
+                Judged::Device(user, id) => (device_case(view, user, *id), None),
+                Judged::Revocation(new) => {
+                    (revocation_case(view, &state, new), Some(new.clone().with_downloads()))
+                }
+            };
+            if let Some(revocation) = revocation
+                && let Some(why) = self.unendable(&revocation).await
+            {
+                case.facts.open_ways.insert(0, WayIn::unlisted(&why));
+            }
+            cases.push(case);
+        }
+        cases
+    }
+}
+
+fn user_case(view: &AccessView<'_>, names: &OtherNames<'_>, user: &UserName) -> Case {
+    let mut facts = VerdictFacts::from(view.judge(user));
+    let person = view.people.user(user);
+    if !person.is_some_and(|person| person.must_be_out()) {
+        let command = view.facts.command("user block", &shell::operand(user.as_str()));
+        let way = WayIn::new(WayInKind::Device, format!("{user} is not blocked"), format!("run `{command}`"));
+        facts.open_ways.insert(0, way);
+    }
+    let devices = person.into_iter().flat_map(|person| &person.devices);
+    facts.devices_revoked = devices.filter(|device| view.people.now < device.expires_at).count();
+
+    let mut judged = names.judged_user(user);
+    // A fingerprint shows that the name is right, although no list has that user.
+    judged.is_known |= facts.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
+    Case { subject: Subject::User(judged), facts, tunnels_of: Some(user.clone()) }
+}
+
+fn device_case(view: &AccessView<'_>, user: &UserName, id: DeviceId) -> Case {
+    let mut devices = view.people.user(user).into_iter().flat_map(|person| &person.devices);
+    let device = devices.find(|device| device.id == id);
+    let name = device.map(|device| device.name()).unwrap_or_default();
+    let mut facts = VerdictFacts {
+        open_ways: view.judge_device(user, id),
+        doubts: view.facts.unnamed_doubts().collect(),
+        ..VerdictFacts::default()
+    };
+    if matches!(id, DeviceId::Pki(_)) {
+        facts.doubts.extend(view.facts.pki_doubts());
+        return Case { subject: Subject::PkiDevice(name), facts, tunnels_of: Some(user.clone()) };
+    }
+
+    if device.is_none_or(|device| device.revoked_at.is_none()) {
+        facts.open_ways.push(not_recorded());
+    }
+    Case { subject: Subject::Device(name), facts, tunnels_of: None }
+}
+
+fn revocation_case(view: &AccessView<'_>, state: &State, revocation: &NewRevocation) -> Case {
+    let rule = revocation.rule();
+    let records = state.downloads().named_by(&rule);
+    let records = records.filter(|one| one.ended_at.is_some() && view.people.now < one.not_after);
+    let records: Vec<_> = records.collect();
+
+    let subject = Subject::from(revocation);
+    let mut facts = VerdictFacts {
+        open_ways: view.judge_downloads(&records),
+        doubts: view.facts.unnamed_doubts().collect(),
+        devices_revoked: if matches!(subject, Subject::Device(_)) { 0 } else { records.len() },
+        ..VerdictFacts::default()
+    };
+    let recorded = if let DownloadRule::User { user, .. } = rule {
+        DownloadRule::User { user, made_until: UnixSeconds::default() }
+    } else {
+        rule
+    };
+    if !state.download_rules().has(&recorded) {
+        facts.open_ways.push(not_recorded());
+    }
+    Case { subject, facts, tunnels_of: None }
+}
+
+/// Another node may have recorded the revocation a moment ago, so it is worth waiting.
+fn not_recorded() -> WayIn {
+    let way = WayIn::new(WayInKind::Device, "no such revocation is recorded", "revoke it again");
+    WayIn { closing: true, ..way }
+}

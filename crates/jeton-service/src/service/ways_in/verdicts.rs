@@ -1,0 +1,209 @@
+//! Collects all facts of a verdict, in the order in which they come true: the files, the servers'
+//! confirmation, and then the tunnels.
+
+use std::time::Duration;
+
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{DeviceId, RevocationPosition};
+use tokio::time::{Instant, sleep};
+
+use super::cases::Case;
+use super::net::{Sweep, is_recent, revocation_times};
+use super::view::AccessView;
+use crate::base::api::revocations::NewRevocation;
+use crate::base::api::servers::ServerConfirmation;
+use crate::base::api::verdict::{AccessVerdict, Verdict, VerdictList};
+use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use crate::people::connections::TunnelSurvey;
+use crate::people::verdict::{Subject, VerdictFacts, decide};
+use crate::people::{People, ViewScope};
+use crate::service::{Service, ServiceError};
+
+/// How long a request waits for what is about to close, unless it says otherwise.
+pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(5);
+
+/// How often to look again while root is about to close a way in.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// How long the look at the tunnels may take even after the deadline.
+const TUNNELS_WITHIN: Duration = Duration::from_secs(3);
+
+/// What to judge.
+#[derive(Clone, Debug)]
+pub(crate) enum Judged {
+    User(UserName),
+    Device(UserName, DeviceId),
+    Revocation(NewRevocation),
+}
+
+fn is_closing(ways: &[WayIn]) -> bool {
+    ways.iter().any(|way| way.closing)
+}
+
+/// Returns `true` if the subject itself has a way in, and not only a user with a related name.
+pub(super) fn has_own_way(verdict: &AccessVerdict) -> bool {
+    verdict.open_ways.iter().any(|way| way.kind != WayInKind::OtherUser)
+}
+
+impl Service {
+    /// Returns the verdicts once waiting would not change them, or soon after `deadline`. If that has
+    /// passed, no server is asked for its tunnels. Closed tunnels count from the position `since` on.
+    pub(crate) async fn verdicts(
+        &self,
+        judged: &[Judged],
+        since: Option<u64>,
+        deadline: Instant,
+    ) -> Result<VerdictList, ServiceError> {
+        let may_look = Instant::now() < deadline;
+        let users: Vec<_> = judged.iter().filter_map(Judged::user).cloned().collect();
+        loop {
+            let (people, unreadable) = self.people_to_judge(!users.is_empty()).await?;
+            let view = self.access_view(&people, users.clone()).await?;
+            let mut cases = self.cases(&view, judged).await;
+            let is_settled = !cases.iter().any(|case| is_closing(&case.facts.open_ways));
+            if !is_settled && Instant::now() < deadline {
+                sleep(LOOK_EVERY).await;
+                continue;
+            }
+
+            for case in cases.iter_mut().filter(|case| matches!(case.subject, Subject::User(_))) {
+                case.facts.open_ways.extend(unreadable.clone());
+            }
+            let confirmation = self.confirmation_by(since, deadline).await;
+            let look_until = may_look.then(|| deadline.max(Instant::now() + TUNNELS_WITHIN));
+            let verdicts = self.decide_all(&view, cases, &confirmation, look_until).await;
+            let mut list = VerdictList { verdicts, is_settled, confirmation };
+            list.is_settled &= list.confirmation.is_settled();
+
+            // A fresh list of tunnels outweighs what a server remarked at the revocation.
+            if list.verdicts.iter().all(|verdict| verdict.tunnels_left.is_none()) {
+                list.confirmation.servers.iter_mut().for_each(|server| server.tunnels_left = None);
+            }
+            if list.is_settled {
+                self.note_blocks_in_effect(judged, &list.verdicts, may_look);
+            }
+            return Ok(list);
+        }
+    }
+
+    /// Returns the view, and a way in if the users' profiles cannot be read.
+    async fn people_to_judge(&self, has_users: bool) -> Result<(People, Option<WayIn>), ServiceError> {
+        let scope = if has_users { ViewScope::Everything } else { ViewScope::Devices };
+        match self.people_within(scope).await {
+            Err(ServiceError::Profiles(error)) => {
+                let cause = format!("jeton cannot check the user's other profiles: {error}");
+                let way = WayIn::new(WayInKind::Profile, cause, "run `jeton config check`");
+                Ok((self.people_within(ViewScope::Devices).await?, Some(way)))
+            }
+            result => Ok((result?, None)),
+        }
+    }
+
+    async fn confirmation_by(&self, since: Option<u64>, deadline: Instant) -> ServerConfirmation {
+        if !self.profiles.has_download_keys() {
+            return ServerConfirmation::default();
+        }
+        let last = self.ledger.copy().state.access().last_real_position();
+        let range = (since.map_or(last, RevocationPosition), last);
+        let wait = deadline.saturating_duration_since(Instant::now());
+        self.coordinator.confirmation_within(Some(range), wait).await
+    }
+
+    async fn decide_all(
+        &self,
+        view: &AccessView<'_>,
+        cases: Vec<Case>,
+        confirmation: &ServerConfirmation,
+        look_until: Option<Instant>,
+    ) -> Vec<AccessVerdict> {
+        let local = &view.facts.servers;
+        let now = self.now();
+        let mut sweep = cases.iter().find_map(|case| case.sweep(now));
+        let needs_lists = cases.iter().any(|case| case.tunnels_of.is_some());
+        let lists = self.tunnels_after_closing(view, sweep.as_mut(), look_until.filter(|_| needs_lists)).await;
+        let survey = TunnelSurvey::new(view.people, &lists);
+
+        let revoked_at = revocation_times(&self.ledger.copy().state);
+        // The servers count the tunnels of all subjects together.
+        let cut: u32 = confirmation.all().map(|server| server.tunnels_cut).sum();
+        let cut = if cases.len() == 1 { cut as usize } else { 0 };
+        let decide_one = |Case { subject, mut facts, tunnels_of }| {
+            let mut closed = 0;
+            if let (Subject::User(_), Some(user)) = (&subject, &tunnels_of) {
+                let intrusions = self.net.intrusions.lock();
+                let came_back = intrusions.after_block(user, now);
+                facts.doubts.extend(came_back.map(|intrusion| intrusion.describe(user)));
+                facts.tunnels = survey.checks(user, |_| true);
+                closed = intrusions.closed_since(user, revoked_at.get(user).copied().unwrap_or(now));
+            } else if let Some(sweep) = sweep.as_ref().filter(|_| tunnels_of.is_some()) {
+                facts.tunnels = survey.checks(&sweep.user, |tunnel| sweep.covers(tunnel));
+                closed = sweep.closed.len();
+            }
+            let (confirmation, connections_closed) = (Some(confirmation), closed.max(cut));
+            decide(&subject, VerdictFacts { confirmation, local, connections_closed, ..facts })
+        };
+        cases.into_iter().map(decide_one).collect()
+    }
+
+    /// Returns the verdict about the device with this `name`, if `user` has such a device.
+    pub(crate) async fn own_device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
+        let deadline = Instant::now() + DEFAULT_WAIT;
+        let Ok(people) = self.people_within(ViewScope::Devices).await else {
+            return Some(Verdict::Unchecked);
+        };
+        let mut devices = people.user(user)?.devices.iter();
+        // A user revokes no certificate of the PKI.
+        let device = devices.find(|one| one.name() == name && one.pki_certificate().is_none())?;
+        let list = self.verdicts(&[Judged::Device(user.clone(), device.id)], None, deadline).await;
+        let verdict = list.ok().and_then(|list| Some(list.verdicts.first()?.verdict));
+        Some(verdict.unwrap_or(Verdict::Unchecked))
+    }
+
+    /// Returns those of the blocked `users` who have a way in, or whose recent block is unchecked.
+    pub(crate) async fn unfinished(&self, users: Vec<UserName>) -> Result<Vec<UserName>, ServiceError> {
+        if users.is_empty() {
+            return Ok(users);
+        }
+        let judged: Vec<_> = users.iter().cloned().map(Judged::User).collect();
+        let list = self.verdicts(&judged, None, Instant::now() + TUNNELS_WITHIN).await?;
+        let revoked_at = revocation_times(&self.ledger.copy().state);
+        let is_unfinished = |(user, judged): &(UserName, AccessVerdict)| {
+            let is_recent = is_recent(revoked_at.get(user), self.now());
+            has_own_way(judged) || (judged.verdict == Verdict::Unchecked && is_recent)
+        };
+        let pairs = users.into_iter().zip(list.verdicts);
+        Ok(pairs.filter(is_unfinished).map(|(user, _)| user).collect())
+    }
+
+    /// Returns how `users` can connect besides their devices from jeton, once no way in is about to
+    /// close, or at `deadline`.
+    pub(crate) async fn ways_in(
+        &self,
+        users: &[UserName],
+        deadline: Instant,
+    ) -> Result<Vec<UserAccess>, ServiceError> {
+        loop {
+            let people = self.people().await?;
+            let view = self.access_view(&people, users.to_vec()).await?;
+            let judged: Vec<_> = users.iter().map(|user| view.judge(user)).collect();
+            if !judged.iter().any(|one| is_closing(&one.open_ways)) || Instant::now() >= deadline {
+                return Ok(judged);
+            }
+            sleep(LOOK_EVERY).await;
+        }
+    }
+}
+
+impl Judged {
+    pub(super) const fn user(&self) -> Option<&UserName> {
+        if let Self::User(user) = self { Some(user) } else { None }
+    }
+}
+
+impl Case {
+    /// Returns the tunnels to close for a certificate of the PKI that the servers refuse by `now`.
+    fn sweep(&self, now: UnixSeconds) -> Option<Sweep> {
+        let is_due = matches!(self.subject, Subject::PkiDevice(_)) && self.facts.open_ways.is_empty();
+        Some(Sweep::new(self.tunnels_of.clone().filter(|_| is_due)?, now))
+    }
+}
