@@ -118,15 +118,18 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     let mut known = HashSet::new();
     for pki in evidence.pkis {
         let dir = Arc::<Path>::from(pki.dir.as_path());
+        // Another PKI that counts its serial numbers may give the user the same number.
+        let mut listed = HashSet::new();
         for client in &pki.clients {
-            // Two PKIs may have given the same serial number to the same name.
-            known.insert((client.certificate.serial, &client.certificate.user));
-            devices.push(Device {
-                revoked_at: client.revoked_at,
-                pki_dir: Some(Arc::clone(&dir)),
-                ..pki_device(&client.certificate, evidence.state)
-            });
+            if listed.insert((client.certificate.serial, &client.certificate.user)) {
+                devices.push(Device {
+                    revoked_at: client.revoked_at,
+                    pki_dir: Some(Arc::clone(&dir)),
+                    ..pki_device(&client.certificate, evidence.state)
+                });
+            }
         }
+        known.extend(listed);
     }
 
     for record in evidence.state.registry().pki_devices() {
