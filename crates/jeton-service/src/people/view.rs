@@ -122,9 +122,6 @@ impl People {
         let owner = UserName::new(text).ok().and_then(|name| self.user(&name));
         found.extend(owner.into_iter().flat_map(|owner| self.devices_named_after(owner)));
 
-        // What two PKIs list under one name and serial number is revoked in both.
-        found.dedup_by_key(|device| (device.id, &device.user));
-
         match found.as_slice() {
             // Certificates of two PKIs with the same user and serial number are revoked together.
             [first, rest @ ..]
