@@ -4,6 +4,7 @@
 //! reading
 //!   inspection         a server's configuration, with the public content of the files that it names
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
+//!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   published          what root writes for a node that may not read those files
 //!   loading            chooses between the files and what root has published
 //!   access_files       whose the fingerprints are, and how easy-rsa revokes: only root can read that
@@ -56,6 +57,7 @@ mod tests;
 mod tmp_dir;
 mod transport;
 mod trust;
+mod unnamed;
 mod users;
 
 pub(crate) use access_files::AccessFiles;
@@ -74,3 +76,4 @@ pub use server_names::ServerNames;
 pub(crate) use stops::NameAdmission;
 pub use stops::Stops;
 pub use task_limit::{TASK_LIMIT_SETTING, is_task_limit_low};
+pub use unnamed::UnnamedServer;

@@ -7,6 +7,7 @@ use jeton_core::x509::{PkiDevice, PkiSerial};
 use serde::{Deserialize, Serialize};
 
 use super::renewed_root::RenewedRoot;
+use super::unindexed::UnindexedCertificate;
 
 /// The certificates in the `index.txt` of a PKI.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -23,6 +24,9 @@ pub struct PkiIndex {
     /// The root CA, if it was renewed after it had issued some of `clients`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renewed_root: Option<RenewedRoot>,
+    /// The unexpired client certificates that the PKI has only as files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unindexed: Vec<UnindexedCertificate>,
     /// Why `clients` may be incomplete or out of date.
     pub doubt: Option<String>,
 }

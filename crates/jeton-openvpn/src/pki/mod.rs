@@ -10,6 +10,7 @@ mod renewed_root;
 #[cfg(test)]
 mod tests;
 mod trusted;
+mod unindexed;
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -22,6 +23,7 @@ pub use self::index::{PkiClient, PkiIndex};
 pub use self::renewed_root::RenewedRoot;
 use self::trusted::TrustedCas;
 pub use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
+pub use self::unindexed::UnindexedCertificate;
 use crate::server::{Located, PemSource, VpnServer};
 use jeton_core::os::input;
 

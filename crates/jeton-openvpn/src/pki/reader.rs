@@ -21,6 +21,7 @@ use super::copies::have_same_ca;
 use super::find_copies;
 use super::renewed_root::RenewedRoot;
 use super::trusted::{certificates_at, read_certificates};
+use super::unindexed::{CertificateFiles, DIRECTORIES};
 use crate::pki::{PkiClient, PkiIndex};
 use crate::server::VpnServer;
 
@@ -55,6 +56,7 @@ pub struct PkiReader {
     purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
     /// For each PKI, the start date of each certificate that was opened.
     start_dates: HashMap<PathBuf, HashMap<PkiSerial, UnixSeconds>>,
+    files: CertificateFiles,
 }
 
 impl PkiReader {
@@ -80,7 +82,9 @@ impl PkiReader {
             let dir = fs::canonicalize(&dir).unwrap_or(dir);
             if indexes.iter().all(|index| index.dir != dir) {
                 // easy-rsa writes the index before it moves the certificate into place.
-                stamps.extend(["index.txt", "issued"].map(|name| FileStamp::new(&dir.join(name))));
+                let watched = DIRECTORIES.into_iter().filter(|name| !name.is_empty());
+                let watched = watched.chain(["index.txt"]);
+                stamps.extend(watched.map(|name| FileStamp::new(&dir.join(name))));
                 let index = self.read_index(&dir, &server_certificates);
                 indexes.push(without_repeats(index, &indexes));
             }
@@ -102,6 +106,12 @@ impl PkiReader {
         });
 
         let now = SystemClock.now();
+        if index.doubt.is_none() {
+            let indexed = entries.iter().filter_map(|entry| PkiSerial::from_bytes(&entry.serial));
+            index.unindexed = self.files.unindexed(dir, &indexed.collect());
+            index.unindexed.retain(|file| now < file.certificate.not_after);
+        }
+
         let purposes = self.purposes.entry(dir.to_owned()).or_default();
         let start_dates = self.start_dates.entry(dir.to_owned()).or_default();
         for IndexedCertificate { serial, name, not_after, revoked_at } in entries {

@@ -8,6 +8,7 @@
 
 mod argument;
 mod client_checks;
+mod client_list;
 mod fault;
 pub mod fuzzing;
 mod key_digest;
@@ -24,6 +25,8 @@ mod transport;
 mod tunnel_names;
 mod value;
 
+pub(crate) use client_list::listed_clients;
+pub use client_list::{ListedClient, admitted_clients};
 pub use fault::{ServerFault, ServerFaultKind};
 pub use key_digest::key_digest;
 pub use management_settings::{ManagementChoice, ManagementSettings};

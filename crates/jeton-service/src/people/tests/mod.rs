@@ -4,5 +4,6 @@ mod devices;
 mod office;
 mod renewals;
 mod sightings;
+mod verdict;
 
 pub(crate) use office::{Office, day, user};
