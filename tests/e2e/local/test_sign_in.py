@@ -1,10 +1,11 @@
 """Accounts get names, devices and roles, and only their own."""
 
+import re
 import shutil
 import time
 from datetime import datetime
 
-from accounts import ROLE_GROUPS, SESSION, SignInCase, at_once, sign_in_operator, text_of
+from accounts import CODE, ROLE_GROUPS, SESSION, SignInCase, at_once, sign_in_operator, text_of
 from clocks import Clock
 from mail_servers import body
 from mailbox_dir import Mailbox
@@ -12,6 +13,7 @@ from operators import ROLES, Operator
 from processes import ENVIRONMENT, TIMEOUT_S, wait_until
 from scripted_provider import Script, account
 from sites import easy_rsa, said
+from web import request
 
 SAME_ORIGIN = {"Sec-Fetch-Site": "same-origin"}
 
@@ -36,13 +38,12 @@ class Names(SignInCase):
         before = self.users()
 
         of_server = "mira", "MIRA", "noor", "gateway", "router", "printer", "default"
-        of_jeton = "alice", "ALICE", "bob", "carol", "dave"
+        of_jeton = "alice", "ALICE", "bob", "carol", "dave", "erin", "cli", "bob@example.com"
         similar = "a1ice", "rnira", "b0b", "al\xedce", "ali\u0301ce"
         imitations = "\u0430lice", "\uff41lice", "ali\u200bce", "alice ", "alice.4f3c2a10"
         for message, names in (
             ("name-taken-text", (*of_server, *of_jeton, *similar)),
             ("name-unusable-text", (*imitations, "", "a" * 56, "corp\\x", "../x", "<b>x", "x\ny")),
-            ("blocked-text", ("erin", "Erin")),
         ):
             for name in names:
                 with self.subTest(name):
@@ -92,6 +93,36 @@ class Names(SignInCase):
         self.assert_not_admitted(account("mira"), "name-taken-text")
         world.must("user", "set", "mira", "--adopt", other)
         self.assertEqual(self.signed_in("mira", sub="other").user(), "mira")
+
+    def test_the_successor_of_a_leaver_keeps_her_code_and_gets_another_name(self):
+        self.serve()
+        self.signed_in("smith")
+        self.world.must("user", "block", "smith", "--wait", TIMEOUT_S)
+        jane = self.visitor()
+        back = jane.begin(account("smith", sub="jane"))
+        [code] = {CODE.findall(text_of(jane.send(back)))[0] for _ in range(2)}
+        for name, cause in ("cli", "audit log"), ("j" * 56, "room for 55"), ("smith", "blocked"):
+            self.assertIn(cause, said(self.world.jeton("user", "set", name, "--adopt", code), 1))
+        self.world.must("user", "set", "jane", "--adopt", code)
+        self.assertEqual(jane.sign_in(account("smith", sub="jane")).user(), "jane")
+        self.assertEqual(list(jane.cookies), [SESSION])
+        self.assertIn(b'href="/account"', jane.send(f"/t/{jane.link()}").body)
+        self.assert_not_admitted(account("smith"), "blocked-text")
+
+    def test_a_refusal_names_the_account_and_offers_another(self):
+        self.serve(**ROLE_GROUPS)
+        visitor, wrong = self.visitor(), account("adm-<b>", groups=[])
+        page = visitor.try_sign_in(wrong)
+        self.assertIn("Account: adm-<b>", text_of(page))
+        [other] = re.findall(r'href="(.*?)">Sign in with another', page.body.decode())
+        self.assertIn("prompt=login", visitor.send(other).header("Location"))
+        self.assertNotIn("prompt", visitor.send("/account/sign-in").header("Location"))
+
+        reply, _ = sign_in_operator(self.world, self.provider, wrong)
+        self.assertRegex(reply.text, "adm-&.*b&")
+        [other] = re.findall(r'href="([^"]*)">Sign in with another', reply.text)
+        begun = Operator.anonymous(self.world).request("GET", other)
+        self.assertIn("prompt=login", begun.header("Location"))
 
     def test_adopt_existing_takes_only_an_unbound_user_of_that_name(self):
         self.serve(adopt_existing=True)
@@ -225,7 +256,7 @@ class Sessions(SignInCase):
         for value, user in (alice.link(), None), (cookie[:-20] + "A" * 20, None), (cookie, "alice"):
             copy.cookies = {SESSION: value}
             self.assertEqual(copy.user(), user)
-        alice.submit("sign-out")
+        self.assertEqual(alice.submit("sign-out").header("Clear-Site-Data"), '"cache"')
         self.assertEqual((alice.cookies, copy.user()), ({}, None))
 
     def test_a_block_ends_both_kinds_of_session_and_the_links(self):
@@ -307,3 +338,18 @@ class Paths(SignInCase):
             self.assertEqual(probe.status, 200)
             self.assertRegex(probe.header("Ovpn-WebAuth"), ",external$")
         self.assertIn(b"/account/sign-in", probe.body)
+
+        # The cookie of an attempt must be for the host to which the provider leads back.
+        def begin_at_alias(target):
+            return world.send(request(target).replace(b"localhost", b"alias")).header("Location")
+
+        moved = begin_at_alias("/account/sign-in?label=phone")
+        self.assertRegex(moved, f"^{world.url}/account/sign-in.*label=phone")
+        self.assertIn(self.provider.issuer, begin_at_alias(moved.removeprefix(world.url)))
+
+    def test_a_sign_in_for_operators_alone_invites_no_user(self):
+        self.serve(users=[], **ROLE_GROUPS)
+        for path in "/", "/account", "/account/sign-in", "/rest/GetUserlogin":
+            self.assertEqual(self.world.get(path).status, 404)
+        self.assertNotIn(b"/account", self.world.get("/openvpn-api/profile").body)
+        self.assertEqual(self.world.get("/account/callback").status, 400)

@@ -5,6 +5,14 @@ use jeton_core::token::UserName;
 use jeton_ledger::{AccountHash, BindingRefusal, State};
 use thiserror::Error;
 
+use crate::certificates::ca::COMMON_NAME_LEN_MAX;
+
+/// The name of the command line in the audit log, if it has no login name.
+pub(crate) const COMMAND_LINE_USER: &str = "cli";
+
+/// The most bytes of a name that leaves room for the suffix of a device, such as `.4f3c2a10`.
+pub(crate) const NAME_LEN_MAX: usize = COMMON_NAME_LEN_MAX - ".4f3c2a10".len();
+
 /// Why an administrator cannot bind an account to a user.
 #[derive(Debug, Eq, Error, PartialEq)]
 pub(crate) enum AdoptionError {
@@ -18,6 +26,10 @@ pub(crate) enum AdoptionError {
     NameBound(UserName),
     #[error("the account is not bound, because another request changed {0} at the same time")]
     Overtaken(UserName),
+    #[error("the name {COMMAND_LINE_USER} stands for the command line in the audit log")]
+    Reserved,
+    #[error("the name has {len} bytes, and a certificate has room for {len_max}")]
+    TooLong { len: usize, len_max: usize },
 }
 
 impl AdoptionError {
@@ -38,8 +50,21 @@ impl AdoptionError {
                  --unbind`; otherwise choose another name",
             ),
             Self::Overtaken(_) => ("overtaken", "see `jeton user show NAME`, and try again"),
+            Self::Reserved => ("reserved_name", "choose another name for this account"),
+            Self::TooLong { .. } => ("name_too_long", "choose a shorter name for this account"),
         }
     }
+}
+
+/// Checks that any account can have the name `user`. With `has_plain_names`, the common names of
+/// devices have no suffix.
+pub(crate) fn check_name(user: &UserName, has_plain_names: bool) -> Result<(), AdoptionError> {
+    let len = user.as_str().len();
+    let len_max = if has_plain_names { COMMON_NAME_LEN_MAX } else { NAME_LEN_MAX };
+    if user.as_str().eq_ignore_ascii_case(COMMAND_LINE_USER) {
+        return Err(AdoptionError::Reserved);
+    }
+    if len > len_max { Err(AdoptionError::TooLong { len, len_max }) } else { Ok(()) }
 }
 
 /// Checks that an administrator can bind `account` to `user`. An error names the user who is in the
@@ -123,6 +148,21 @@ mod tests {
             (free, "eve", Err(Blocked(user("Eve")))),
         ] {
             assert_eq!(check_adoption(&office.state, account, &user(name)), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn refuses_the_name_of_the_command_line_and_names_that_fit_no_certificate() {
+        let too_long = |len, len_max| Err(AdoptionError::TooLong { len, len_max });
+        for (name, has_plain_names, expected) in [
+            ("CLI".to_owned(), false, Err(AdoptionError::Reserved)),
+            ("cli@example.com".to_owned(), false, Ok(())),
+            ("x".repeat(55), false, Ok(())),
+            ("\u{e9}".repeat(28), false, too_long(56, 55)),
+            ("x".repeat(64), true, Ok(())),
+            ("x".repeat(65), true, too_long(65, 64)),
+        ] {
+            assert_eq!(check_name(&user(&name), has_plain_names), expected, "{name}");
         }
     }
 

@@ -7,17 +7,20 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jeton_core::os::random;
+use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{AdminRole, Nonce, TokenId, UnixSeconds, UserName};
 use jeton_ledger::{AccessChange, AccountHash, Ledger, RegistryChange, Revocation, State};
+use jeton_openvpn::findings::ServerNames;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::addresses::user_callback;
 use super::attempt::{SignInAttempt, SignInTarget};
+use super::explanation::explain;
 use super::identity::ProviderAccount;
 use super::names::choose_name;
 use super::oidc::{AccountClaims, Callback, OidcProvider};
-use super::refusal::{NameObstacle, SignInRefusal};
+use super::refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 use super::session::{SessionText, UserSession};
 use super::settings::SignInSettings;
 use crate::base::activity::{Activity, Event, EventKind};
@@ -125,20 +128,27 @@ impl Accounts {
         attempt: &SignInAttempt,
         callback: &Callback,
         client: IpAddr,
-    ) -> Result<SessionText, SignInRefusal> {
+    ) -> Result<SessionText, RefusedSignIn> {
         let target = SignInTarget::Account;
         let claims = self.claims(attempt, target, callback, &self.user_callback(), client).await?;
         let account = ProviderAccount::new(claims, &self.settings)?;
+        self.open_session(&account, client).await.map_err(|why| logged(&account, why))
+    }
+
+    async fn open_session(
+        &self,
+        account: &ProviderAccount<'_>,
+        client: IpAddr,
+    ) -> Result<SessionText, SignInRefusal> {
         if !account.is_user() {
-            return Err(logged(&account, account.not_admitted()));
+            return Err(account.not_admitted());
         }
-        let user = self.admit(&account, client).await.map_err(|why| logged(&account, why))?;
-        self.store_mail_address(&account, &user).await?;
+        let user = self.admit(account, client).await?;
+        self.store_mail_address(account, &user).await?;
 
         let id = TokenId { key_id: self.minter.key_id(), nonce: Nonce(random::bytes()?) };
         if self.state()?.is_session_revoked(id) {
-            let refusal = SignInRefusal::unavailable("the key in `admin.signing_key` is revoked");
-            return Err(logged(&account, refusal));
+            return Err(SignInRefusal::unavailable("the key in `admin.signing_key` is revoked"));
         }
         let session = UserSession { id, opened_at: self.now(), account: account.hash, user };
         self.record(&session.user, client, "signed in".to_owned());
@@ -153,7 +163,7 @@ impl Accounts {
         callback: &Callback,
         redirect: &str,
         client: IpAddr,
-    ) -> Result<OperatorAccount, SignInRefusal> {
+    ) -> Result<OperatorAccount, RefusedSignIn> {
         let target = SignInTarget::AdminPages;
         let claims = self.claims(attempt, target, callback, redirect, client).await?;
         let account = ProviderAccount::new(claims, &self.settings)?;
@@ -216,13 +226,9 @@ impl Accounts {
         &self,
         account: &ProviderAccount<'_>,
     ) -> Result<UserName, SignInRefusal> {
-        let user = match self.bound_user(account)? {
-            Some(user) => user,
-            None => {
-                let people = Arc::clone(&self.sources.people);
-                let names = spawn_blocking(move || people.server_names()).await;
-                choose_name(account, &self.state()?, &names.map_err(SignInRefusal::unavailable)?)?
-            }
+        let Some(user) = self.bound_user(account)? else {
+            let names = self.server_names().await?;
+            return choose_name(account, &self.state()?, &names, self.now());
         };
 
         let state = self.state()?;
@@ -235,6 +241,11 @@ impl Accounts {
         Ok(user)
     }
 
+    pub(super) async fn server_names(&self) -> Result<ServerNames, SignInRefusal> {
+        let people = Arc::clone(&self.sources.people);
+        spawn_blocking(move || people.server_names()).await.map_err(SignInRefusal::unavailable)
+    }
+
     pub(super) fn bound_user(
         &self,
         account: &ProviderAccount<'_>,
@@ -242,18 +253,22 @@ impl Accounts {
         Ok(self.state()?.registry().user_with_account(account.hash).cloned())
     }
 
-    /// Stores the account's address for reminders, unless the user has an address.
+    /// Stores the account's address for reminders. It replaces an address of the same domain, as
+    /// after a marriage. An address in another domain is an administrator's choice, and stays.
     async fn store_mail_address(
         &self,
         account: &ProviderAccount<'_>,
         user: &UserName,
     ) -> Result<(), SignInRefusal> {
-        let email = account.mail_address();
+        let Some(email) = account.mail_address() else { return Ok(()) };
+        let stays = |stored: &MailAddress| {
+            *stored == email || !stored.parts().1.eq_ignore_ascii_case(email.parts().1)
+        };
         let state = self.state()?;
-        if email.is_none() || state.registry().user(user).is_some_and(|it| it.email.is_some()) {
+        if state.registry().user(user).and_then(|it| it.email.as_ref()).is_some_and(stays) {
             return Ok(());
         }
-        let change = RegistryChange::SetEmail { user: user.clone(), email };
+        let change = RegistryChange::SetEmail { user: user.clone(), email: Some(email) };
         Ok(self.sources.ledger.register(vec![change]).await?)
     }
 
@@ -311,9 +326,9 @@ impl Accounts {
 }
 
 /// Logs why an account for which the provider has vouched is refused.
-fn logged(account: &ProviderAccount<'_>, refusal: SignInRefusal) -> SignInRefusal {
-    let name = account.claimed_name().unwrap_or_default();
-    let claimed_name: String = name.chars().take(UserName::LEN_MAX).collect();
-    tracing::warn!(target: LOG_TARGET, ?claimed_name, error = %refusal, "sign-in refused");
-    refusal
+fn logged(account: &ProviderAccount<'_>, refusal: SignInRefusal) -> RefusedSignIn {
+    let claimed_name = account.shown_name();
+    let error = explain(&refusal, account);
+    tracing::warn!(target: LOG_TARGET, ?claimed_name, %error, "sign-in refused");
+    RefusedSignIn { refusal, account: Some(claimed_name) }
 }

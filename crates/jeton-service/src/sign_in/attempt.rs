@@ -10,8 +10,14 @@ use jeton_core::os::random::{self, NoRandomness};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use super::code::AccountCode;
+
 /// Begins the name of each attempt's cookie, so that two tabs do not disturb each other.
 const COOKIE_PREFIX: &str = "__Host-jeton-attempt-";
+
+/// The cookie with the code that the last attempt has ended in. The code must never come from an
+/// address, or a stranger could have a user pass on the stranger's code.
+const CODE_COOKIE: &str = "__Host-jeton-code";
 
 /// How long an attempt may take. A first sign-in may include setting up a second factor.
 const LIFETIME: Duration = Duration::minutes(30);
@@ -55,6 +61,12 @@ pub(crate) struct SignInAttempt {
     /// What the page wants to know afterwards, such as where to go. The browser can change it.
     #[serde(skip)]
     pub(crate) memo: String,
+    /// Whether the provider is to ask which account to use.
+    #[serde(default)]
+    pub(crate) asks_for_account: bool,
+    /// `false` if jeton 0.3.0 relays the attempt, which cannot read a refusal with an account.
+    #[serde(default)]
+    pub(super) takes_account_name: bool,
 }
 
 /// The values that tie the provider's answers to one attempt.
@@ -69,7 +81,11 @@ impl SignInAttempt {
     /// Begins an attempt. Leaves out a `memo` that is too long.
     pub(crate) fn begin(memo: &str) -> Result<Self, NoRandomness> {
         let memo = if memo.len() <= MEMO_LEN_MAX { memo.to_owned() } else { String::new() };
-        Ok(Self { secret: random::bytes()?, memo })
+        Ok(Self::new(random::bytes()?, memo))
+    }
+
+    const fn new(secret: [u8; 32], memo: String) -> Self {
+        Self { secret, memo, asks_for_account: false, takes_account_name: true }
     }
 
     /// Returns the attempt in the cookies of a request to which `state` belongs.
@@ -81,7 +97,7 @@ impl SignInAttempt {
     pub(super) fn parse(value: &str) -> Option<Self> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(value).ok()?;
         let (secret, memo) = bytes.split_first_chunk()?;
-        Some(Self { secret: *secret, memo: str::from_utf8(memo).ok()?.to_owned() })
+        Some(Self::new(*secret, str::from_utf8(memo).ok()?.to_owned()))
     }
 
     pub(super) fn to_text(&self) -> String {
@@ -100,12 +116,26 @@ impl SignInAttempt {
         {
             cookies.push(removal_cookie(oldest));
         }
+        cookies.extend(Self::last_code(headers).map(|_| removal_cookie(CODE_COOKIE)));
         cookies
     }
 
     /// Returns the cookie that makes the browser forget this attempt.
     pub(crate) fn removal(&self) -> Cookie<'static> {
         removal_cookie(&self.cookie_name())
+    }
+
+    /// Returns the cookie that keeps `code` until the next attempt. An attempt ends only once, so a
+    /// reload of its last page could not show the code otherwise.
+    pub(crate) fn code_cookie(code: AccountCode) -> Cookie<'static> {
+        let mut cookie = host_cookie(CODE_COOKIE.to_owned(), code.to_string());
+        cookie.set_max_age(LIFETIME);
+        cookie
+    }
+
+    /// Returns the code that the last attempt of this browser has ended in.
+    pub(crate) fn last_code(headers: &HeaderMap) -> Option<AccountCode> {
+        request_cookies(headers).find(|(name, _)| *name == CODE_COOKIE)?.1.parse().ok()
     }
 
     pub(super) fn proofs(&self, target: SignInTarget) -> AttemptProofs {

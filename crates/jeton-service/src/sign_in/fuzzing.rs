@@ -101,6 +101,7 @@ pub(super) fn example_settings() -> SignInSettings {
         subject_claim: "sub".to_owned(),
         groups_claim: "groups".to_owned(),
         adopt_existing: false,
+        trust_email: false,
     }
 }
 

@@ -1,7 +1,8 @@
 //! From the provider's claims to an account, and which rules the account matches. Pure.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::AdminRole;
+use jeton_core::text::plain_text::without_steering;
+use jeton_core::token::{AdminRole, UserName};
 use jeton_ledger::AccountHash;
 use serde_json::Value;
 
@@ -70,6 +71,13 @@ impl<'a> ProviderAccount<'a> {
         }
     }
 
+    /// Returns a name by which a person tells this account from their others.
+    pub(super) fn shown_name(&self) -> String {
+        let claims = [&self.settings.name_claim, "email", "name", &self.settings.subject_claim];
+        let name = claims.into_iter().filter_map(|it| self.text(it)).find(|it| !it.is_empty());
+        without_steering(name.unwrap_or_default()).chars().take(UserName::LEN_MAX).collect()
+    }
+
     /// Returns the address for reminders, which carry no secret. Many providers do not say whether
     /// an address is verified.
     pub(super) fn mail_address(&self) -> Option<MailAddress> {
@@ -83,6 +91,8 @@ impl<'a> ProviderAccount<'a> {
         match rule {
             AccountRule::Group(group) => match self.claims.get(&self.settings.groups_claim) {
                 Some(Value::Array(groups)) => groups.iter().any(|listed| listed == group.as_str()),
+                // Zitadel sends each role as a key.
+                Some(Value::Object(groups)) => groups.contains_key(group),
                 // Some providers send a single group as text.
                 Some(only) => only == group.as_str(),
                 None => false,
@@ -96,7 +106,7 @@ impl<'a> ProviderAccount<'a> {
         }
     }
 
-    fn domain(&self) -> Option<&str> {
+    pub(super) fn domain(&self) -> Option<&str> {
         // A private Google account can have a verified address of the company, and outlives the job.
         if self.claims.contains_key("hd") || self.settings.is_google() {
             return self.text("hd");
@@ -107,11 +117,14 @@ impl<'a> ProviderAccount<'a> {
 
     /// Returns `None` if the provider does not say. Some providers send the word as text.
     fn is_email_verified(&self) -> Option<bool> {
+        if self.settings.trust_email {
+            return Some(true);
+        }
         let value = EMAIL_PROOFS.into_iter().find_map(|claim| self.claims.get(claim))?;
         Some(value.as_bool() == Some(true) || value == "true")
     }
 
-    fn text(&self, claim: &str) -> Option<&str> {
+    pub(super) fn text(&self, claim: &str) -> Option<&str> {
         self.claims.get(claim)?.as_str()
     }
 }

@@ -13,6 +13,7 @@
 //! oidc/       the protocol: discovery, the exchange of the code, the checks of the ID token
 //! identity    from claims to an account, and which rules it matches (pure)
 //! names       which user name a new account gets (pure); code is how an administrator decides
+//! explanation why an account is refused, for administrators (pure)
 //! attempt     the cookie of one attempt to sign in
 //! session     the cookie of a signed-in user
 //! ```
@@ -22,6 +23,7 @@ mod addresses;
 mod attempt;
 mod code;
 mod devices;
+mod explanation;
 pub mod fuzzing;
 mod identity;
 mod names;
@@ -37,12 +39,13 @@ mod trial;
 
 pub(crate) use accounts::{AccountSources, OperatorAccount};
 pub(crate) use addresses::{
-    ACCOUNT_PATH, OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, operator_callback, user_callback,
+    ACCOUNT_PATH, OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, is_alias, operator_callback,
+    user_callback,
 };
 pub(crate) use attempt::{SignInAttempt, SignInTarget};
 pub(crate) use code::AccountCode;
 pub(crate) use oidc::{Callback, OidcProvider};
-pub(crate) use refusal::{NameObstacle, SignInRefusal};
+pub(crate) use refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 pub(crate) use request::{AccountAnswer, AccountChange, AccountRequest, AccountView, OwnDevice};
 pub use service::SignIn;
 pub(crate) use service::{AccountPeers, RelayedAnswer};

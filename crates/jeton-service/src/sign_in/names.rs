@@ -5,58 +5,93 @@
 
 use std::collections::BTreeSet;
 
-use icu_normalizer::DecomposingNormalizerBorrowed;
-use jeton_core::token::{NewUserName, UserName, skeleton};
+use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 use jeton_ledger::{AccountHash, BindingRefusal, State};
 use jeton_openvpn::findings::{ServerNames, is_user_file};
 
 use super::identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-
-/// The most bytes of a name. With the suffix of a device, it fills the 64 of a common name.
-const NAME_LEN_MAX: usize = 55;
+use crate::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};
+use crate::people::names::{NameIndex, NameRelation, plain_letters};
 
 /// The signs that a name may have after its first character.
-const SIGNS: &str = ".-_@+'#";
-
-/// Texts that people confuse, each with the text that stands for both.
-const CONFUSED: [(&str, &str); 4] = [("0", "o"), ("1", "l"), ("rn", "m"), ("vv", "w")];
+pub(super) const SIGNS: &str = ".-_@+'#";
 
 /// Returns the name to which `account` can be bound without an administrator.
+///
+/// A new account is never told that it is blocked: it may belong to the successor of a leaver.
 pub(super) fn choose_name(
     account: &ProviderAccount<'_>,
     state: &State,
     server: &ServerNames,
+    now: UnixSeconds,
 ) -> Result<UserName, SignInRefusal> {
     let refusal = |obstacle| SignInRefusal::NeedsApproval(obstacle, account.hash);
     let name = account.claimed_name().and_then(plain_name).map_err(refusal)?;
-    if state.is_name_blocked(&name) {
-        return Err(SignInRefusal::Blocked);
-    }
     if state.holds_bindings() {
         return Err(refusal(NameObstacle::AfterRestore));
     }
     if !server.is_complete {
         return Err(refusal(NameObstacle::ServerUnreadable));
     }
-
-    let own_outline = outline(&name);
-    let is_similar = |known: &UserName| outline(known) == own_outline;
-    if server.reserved.iter().any(is_similar) {
+    if is_reserved(&name, server) {
         return Err(refusal(NameObstacle::Taken(name)));
     }
-    let known = state.known_users().chain(server.users.iter().cloned());
-    let similar: BTreeSet<_> = known.filter(is_similar).collect();
 
-    // An adopted user keeps the spelling that certificates and files have.
+    let namesakes = namesakes(account, state, server);
+    let alike = namesakes.iter().filter(|(_, relation)| looks_alike(*relation));
     let may_adopt = account.settings.adopt_existing;
-    let chosen = match Vec::from_iter(similar).as_slice() {
-        [] => name,
-        [known] if may_adopt && known.as_str().to_lowercase() == name.as_str() => known.clone(),
-        _ => return Err(refusal(NameObstacle::Taken(name))),
+    let is_adopted = |known: &UserName| {
+        may_adopt
+            && known.as_str().to_lowercase() == name.as_str()
+            && state.registry().access_until(known).is_none_or(|until| now < until)
+    };
+    let chosen = match Vec::from_iter(alike).as_slice() {
+        [] if namesakes.is_empty() => name.clone(),
+        // An adopted user keeps the spelling that certificates and files have.
+        [(known, _)] if is_adopted(known) => known.clone(),
+        _ => return Err(refusal(NameObstacle::Taken(name.clone()))),
     };
     check_binding(state, account.hash, &chosen, may_adopt)?;
     Ok(chosen)
+}
+
+/// Returns the known users to whom `account` may belong, or whose names it could imitate.
+pub(super) fn namesakes(
+    account: &ProviderAccount<'_>,
+    state: &State,
+    server: &ServerNames,
+) -> Vec<(UserName, NameRelation)> {
+    let known: BTreeSet<_> = state.known_users().chain(server.users.iter().cloned()).collect();
+    let settings = |user: &UserName| state.registry().user(user);
+    let address = |user: &UserName| settings(user).and_then(|settings| settings.email.as_ref());
+    let index = NameIndex::new(known.iter().map(|user| (user, address(user))));
+
+    let by_name = account.text(&account.settings.name_claim).map(|name| index.find(name));
+    let by_name = by_name.into_iter().flatten().filter(|one| one.relation != NameRelation::Suffix);
+    let mut found: Vec<_> = by_name.map(|one| (one.user.clone(), one.relation)).collect();
+
+    // Several accounts may share a mailbox, so its address points only to users without an account.
+    for one in account.text("email").map(|email| index.find(email)).unwrap_or_default() {
+        let is_bound = settings(one.user).is_some_and(|settings| settings.account.is_some());
+        let is_listed = found.iter().any(|(user, _)| user == one.user);
+        if one.relation.is_same_login() && !is_bound && !is_listed {
+            found.push((one.user.clone(), NameRelation::Address));
+        }
+    }
+    found
+}
+
+/// Returns `true` if a reader could take one name for the other.
+fn looks_alike(relation: NameRelation) -> bool {
+    relation <= NameRelation::Spelling || relation == NameRelation::Imitation
+}
+
+/// Returns `true` if `name` looks like that of a server, a CA, a special file or the command line.
+fn is_reserved(name: &UserName, server: &ServerNames) -> bool {
+    let command_line = UserName::new(COMMAND_LINE_USER).ok();
+    let reserved = NameIndex::of_names(server.reserved.iter().chain(&command_line));
+    reserved.find(name.as_str()).iter().any(|one| looks_alike(one.relation))
 }
 
 /// Checks that the ledger binds `account` to `user`.
@@ -68,10 +103,12 @@ fn check_binding(
 ) -> Result<(), SignInRefusal> {
     let obstacle = match state.check_binding(account, user, may_adopt) {
         Ok(()) => return Ok(()),
-        Err(BindingRefusal::Blocked) => return Err(SignInRefusal::Blocked),
         Err(BindingRefusal::AfterRestore) => NameObstacle::AfterRestore,
         Err(
-            BindingRefusal::AccountBound | BindingRefusal::NameBound | BindingRefusal::NameKnown,
+            BindingRefusal::Blocked
+            | BindingRefusal::AccountBound
+            | BindingRefusal::NameBound
+            | BindingRefusal::NameKnown,
         ) => NameObstacle::Taken(user.clone()),
     };
     Err(SignInRefusal::NeedsApproval(obstacle, account))
@@ -86,22 +123,11 @@ pub(super) fn plain_name(claimed: &str) -> Result<UserName, NameObstacle> {
     }
     let name = NewUserName::new(claimed.to_lowercase()).map_err(|_| NameObstacle::Unusable)?;
     let text = name.name().as_str();
-    let letters = without_accents(text);
+    let letters = plain_letters(text);
     let is_plain = text.len() <= NAME_LEN_MAX
         && letters.starts_with(|c: char| c.is_ascii_alphanumeric())
         && letters.chars().all(|c| c.is_ascii_alphanumeric() || SIGNS.contains(c));
     // `alice.4f3c2a10` and `alice.pki-1a2b3c4d` are the names of devices.
     let is_device_name = !is_user_file(text) || text.contains(".pki-");
     if is_plain && !is_device_name { Ok(name.into()) } else { Err(NameObstacle::Unusable) }
-}
-
-/// Returns the text that names have in common if a reader could take one for the other.
-fn outline(name: &UserName) -> String {
-    let letters = without_accents(&skeleton(name));
-    CONFUSED.into_iter().fold(letters, |text, (from, to)| text.replace(from, to))
-}
-
-fn without_accents(text: &str) -> String {
-    let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(text);
-    decomposed.replace(|c| matches!(c, '\u{300}'..='\u{36f}'), "")
 }

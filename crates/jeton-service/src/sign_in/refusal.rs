@@ -7,6 +7,7 @@ use jeton_ledger::{AccountHash, LedgerError};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::code::AccountCode;
 use super::oidc::OidcError;
 
 /// Why a request is refused. The texts are for administrators; those for users are in `locales/`.
@@ -46,6 +47,33 @@ pub(crate) enum SignInRefusal {
     NoLink,
     #[error("the change was not confirmed in time, and may have been made")]
     OutcomeUnknown,
+}
+
+/// A sign-in that has ended in a refusal.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) struct RefusedSignIn {
+    pub(crate) refusal: SignInRefusal,
+    /// The name of the account, if the provider has vouched for an account.
+    pub(crate) account: Option<String>,
+}
+
+impl RefusedSignIn {
+    /// Returns `true` if another account might be admitted. The provider may refuse an account, too.
+    pub(crate) const fn may_be_wrong_account(&self) -> bool {
+        self.account.is_some() || matches!(self.refusal, SignInRefusal::Denied(_))
+    }
+
+    /// Returns the code with which an administrator can admit the account.
+    pub(crate) const fn code(&self) -> Option<AccountCode> {
+        let SignInRefusal::NeedsApproval(_, account) = self.refusal else { return None };
+        Some(AccountCode(account))
+    }
+}
+
+impl From<SignInRefusal> for RefusedSignIn {
+    fn from(refusal: SignInRefusal) -> Self {
+        Self { refusal, account: None }
+    }
 }
 
 /// Why a new account does not get the name in its claim.

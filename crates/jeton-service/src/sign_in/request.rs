@@ -8,6 +8,7 @@ use zeroize::Zeroizing;
 
 use super::attempt::SignInAttempt;
 use super::oidc::Callback;
+use super::refusal::RefusedSignIn;
 use super::session::SessionText;
 
 #[derive(Deserialize, Serialize)]
@@ -40,6 +41,8 @@ pub(crate) enum AccountAnswer {
     GoTo(Zeroizing<String>),
     SignedIn(SessionText),
     Devices(AccountView),
+    /// Answers only an attempt that [takes it](SignInAttempt::takes_account_name).
+    Refused(RefusedSignIn),
 }
 
 /// What a user sees of the account.

@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 use super::accounts::{AccountSources, Accounts, OperatorAccount};
 use super::attempt::{SignInAttempt, SignInTarget};
 use super::oidc::{Callback, OidcProvider};
-use super::refusal::SignInRefusal;
+use super::refusal::{RefusedSignIn, SignInRefusal};
 use super::request::{AccountAnswer, AccountRequest};
 use super::settings::SignInSettings;
 use super::trial::LatestTrial;
@@ -240,9 +240,12 @@ impl SignIn {
         redirect: String,
     ) -> Result<String, SignInRefusal> {
         let accounts = self.accounts()?;
-        let proofs = attempt.proofs(SignInTarget::AdminPages);
-        detached(async move { Ok(accounts.provider.authorization_url(&proofs, &redirect).await?) })
-            .await
+        let attempt = attempt.clone();
+        detached(async move {
+            let target = SignInTarget::AdminPages;
+            Ok(accounts.provider.authorization_url(&attempt, target, &redirect).await?)
+        })
+        .await
     }
 
     pub(crate) async fn finish_operator(
@@ -251,12 +254,12 @@ impl SignIn {
         callback: Callback,
         redirect: String,
         client: IpAddr,
-    ) -> Result<OperatorAccount, SignInRefusal> {
+    ) -> Result<OperatorAccount, RefusedSignIn> {
         let accounts = self.accounts()?;
-        detached(
-            async move { accounts.sign_in_operator(&attempt, &callback, &redirect, client).await },
-        )
-        .await
+        detached(async move {
+            Ok(accounts.sign_in_operator(&attempt, &callback, &redirect, client).await)
+        })
+        .await?
     }
 
     /// Returns `true` if the session of `operator` is still valid in `state`.
@@ -274,13 +277,21 @@ async fn carry_out(accounts: &Accounts, request: &AccountRequest, client: IpAddr
             Ok(AccountAnswer::Done)
         }
         AccountRequest::Begin(attempt) => {
-            let proofs = attempt.proofs(SignInTarget::Account);
-            let url =
-                accounts.provider.authorization_url(&proofs, &accounts.user_callback()).await?;
+            let redirect = accounts.user_callback();
+            let url = accounts
+                .provider
+                .authorization_url(attempt, SignInTarget::Account, &redirect)
+                .await?;
             Ok(AccountAnswer::GoTo(url.into()))
         }
         AccountRequest::Finish(attempt, callback) => {
-            accounts.sign_in_user(attempt, callback, client).await.map(AccountAnswer::SignedIn)
+            match accounts.sign_in_user(attempt, callback, client).await {
+                Ok(session) => Ok(AccountAnswer::SignedIn(session)),
+                Err(refused) if refused.account.is_some() && attempt.takes_account_name => {
+                    Ok(AccountAnswer::Refused(refused))
+                }
+                Err(refused) => Err(refused.refusal),
+            }
         }
         AccountRequest::Show(session) => {
             let session = accounts.resume(session).await?;

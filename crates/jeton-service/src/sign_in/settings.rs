@@ -32,6 +32,8 @@ pub(crate) struct SignInSettings {
     pub(crate) groups_claim: String,
     /// Whether an account takes an existing user of its name without an administrator.
     pub(crate) adopt_existing: bool,
+    /// Whether each mail address of the provider counts as verified.
+    pub(crate) trust_email: bool,
 }
 
 /// Names the accounts that are admitted.
@@ -89,13 +91,25 @@ impl SignInSettings {
                 self.name_claim
             ));
         }
+        let is_domain = |rule: &AccountRule| matches!(rule, AccountRule::Domain(_));
+        if self.trust_email && self.users.iter().any(is_domain) {
+            warnings.push(
+                "`sign_in.trust_email` is true: a person who can change their mail address at the \
+                 provider can meet a `domain:` rule"
+                    .to_owned(),
+            );
+        }
         warnings
+    }
+
+    /// Returns the rules for users and for all roles.
+    pub(super) fn rules(&self) -> impl Iterator<Item = &AccountRule> {
+        self.users.iter().chain(self.roles.iter().map(|(_, rule)| rule))
     }
 
     /// Returns `true` if a rule names a group.
     pub(super) fn needs_groups(&self) -> bool {
-        let mut rules = self.users.iter().chain(self.roles.iter().map(|(_, rule)| rule));
-        rules.any(|rule| matches!(rule, AccountRule::Group(_)))
+        self.rules().any(|rule| matches!(rule, AccountRule::Group(_)))
     }
 
     pub(super) fn is_google(&self) -> bool {

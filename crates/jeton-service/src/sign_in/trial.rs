@@ -8,10 +8,11 @@ use parking_lot::Mutex;
 
 use super::accounts::Accounts;
 use super::attempt::{SignInAttempt, SignInTarget};
-use super::code::AccountCode;
+use super::explanation::explain;
 use super::identity::ProviderAccount;
+use super::names::namesakes;
 use super::oidc::Callback;
-use super::refusal::SignInRefusal;
+use super::refusal::{NameObstacle, SignInRefusal};
 use crate::base::api::sign_in::{SignInTest, SignInTestResult};
 
 /// How long a test waits for its sign-in, and shows the result.
@@ -42,9 +43,9 @@ impl SignInTrial {
 impl LatestTrial {
     pub(super) async fn begin(&self, accounts: &Accounts) -> Result<SignInTest, SignInRefusal> {
         let attempt = SignInAttempt::begin("")?;
-        let proofs = attempt.proofs(SignInTarget::Test);
+        let redirect = accounts.user_callback();
         let address =
-            accounts.provider.authorization_url(&proofs, &accounts.user_callback()).await?;
+            accounts.provider.authorization_url(&attempt, SignInTarget::Test, &redirect).await?;
 
         let test = SignInTest {
             address,
@@ -72,7 +73,7 @@ impl LatestTrial {
         };
         let mut result = SignInTestResult::default();
         if let Err(refusal) = decide(accounts, &trial, callback, client, &mut result).await {
-            result.refusal = Some(with_remedy(&refusal));
+            result.refusal = Some(refusal.to_string());
         }
 
         if let Some(trial) = self.0.lock().as_mut().filter(|trial| trial.waits_for(callback)) {
@@ -88,7 +89,7 @@ impl LatestTrial {
     }
 }
 
-/// Fills in `result` as far as a real sign-in would get.
+/// Fills in `result` as far as a real sign-in would get. An error is not about the account.
 async fn decide(
     accounts: &Accounts,
     trial: &SignInTrial,
@@ -107,15 +108,39 @@ async fn decide(
     result.role = account.role();
     result.user = accounts.bound_user(&account)?;
     result.is_bound = result.user.is_some();
-    if !result.is_user && result.role.is_none() {
-        return Err(account.not_admitted());
+    let admitted = if result.is_user || result.role.is_some() {
+        accounts.user_for(&account).await
+    } else {
+        Err(account.not_admitted())
+    };
+
+    match admitted {
+        Ok(user) => result.user = Some(user),
+        Err(refusal) => {
+            let is_taken =
+                matches!(refusal, SignInRefusal::NeedsApproval(NameObstacle::Taken(_), _));
+            let known = if is_taken { known_as(accounts, &account).await? } else { String::new() };
+            result.refusal = Some(known + &explain(&refusal, &account));
+        }
     }
-    result.user = Some(accounts.user_for(&account).await?);
     Ok(())
 }
 
-fn with_remedy(refusal: &SignInRefusal) -> String {
-    let SignInRefusal::NeedsApproval(_, account) = refusal else { return refusal.to_string() };
-    let code = AccountCode(*account);
-    format!("{refusal}; to give this account a name: jeton user set NAME --adopt {code}")
+/// Returns the beginning of a refusal: the users to whom `account` may belong, if there are any.
+async fn known_as(
+    accounts: &Accounts,
+    account: &ProviderAccount<'_>,
+) -> Result<String, SignInRefusal> {
+    let server = accounts.server_names().await?;
+    let state = accounts.state()?;
+    let mut users = Vec::new();
+    for (user, _) in namesakes(account, &state, &server) {
+        let remark = if state.is_name_blocked(&user) { " (blocked)" } else { "" };
+        users.push(format!("{user}{remark}"));
+    }
+    Ok(if users.is_empty() {
+        String::new()
+    } else {
+        format!("this may be {}: ", users.join(" or "))
+    })
 }

@@ -56,3 +56,9 @@ pub(crate) fn set_cookie(response: &mut HttpResponse, cookie: &Cookie<'static>) 
         response.headers_mut().append(header::SET_COOKIE, line);
     }
 }
+
+/// Has the browser drop its copies of pages, so that the back button shows no page of a session.
+pub(crate) fn clear_cache(response: &mut HttpResponse) {
+    let name = HeaderName::from_static("clear-site-data");
+    response.headers_mut().insert(name, HeaderValue::from_static("\"cache\""));
+}

@@ -30,7 +30,7 @@ use super::{CaError, ClientPublicKey};
 const BACKDATED: u64 = 60;
 
 /// The most bytes of a common name that OpenVPN reads (`TLS_USERNAME_LEN`).
-const COMMON_NAME_LEN_MAX: usize = 64;
+pub(crate) const COMMON_NAME_LEN_MAX: usize = 64;
 
 /// A CA with its private key.
 #[derive(Debug)]

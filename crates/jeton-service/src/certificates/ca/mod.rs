@@ -31,6 +31,7 @@ mod revocation_list;
 pub(crate) mod self_signed;
 mod signer;
 
+pub(crate) use authority::COMMON_NAME_LEN_MAX;
 pub use authority::CertificateAuthority;
 pub use chain::CertificateChain;
 pub(crate) use chain::read_pem;

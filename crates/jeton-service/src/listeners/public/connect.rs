@@ -61,7 +61,7 @@ fn answer(request: &HttpRequest, listener: &PublicListener, is_wrong: bool) -> H
     let query = Query::from_query(request.query_string());
     let DeviceHint { model, system } = query.map(Query::into_inner).unwrap_or_default();
     let label = if model.is_empty() { system } else { model };
-    let sign_in = listener.sign_in().map(|_| listener.path_with_label(Route::SignIn, &label));
+    let sign_in = listener.admits_users().then(|| listener.path_with_label(Route::SignIn, &label));
     let page = ConnectPage { site, language: site.language, action: &action, is_wrong, sign_in };
     let mut response = site.render(HttpResponse::Ok(), &page);
     if let Ok(value) = format!("{},external", url.host()).parse() {

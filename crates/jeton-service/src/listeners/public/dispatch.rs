@@ -127,7 +127,9 @@ where
             };
             let response = if has_unwanted_body(&request) {
                 response::unwanted_body(&request, &listener)
-            } else if route.is_some_and(Route::needs_sign_in) && listener.sign_in().is_none() {
+            } else if route
+                .is_some_and(|it| it.needs_sign_in() && listener.sign_in_at(it).is_none())
+            {
                 response::no_such_page(&request, &listener)
             } else if let Some(Err(allowed)) = route.map(|route| route.check(request.method())) {
                 response::not_allowed(&request, &listener, allowed)

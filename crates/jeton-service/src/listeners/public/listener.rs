@@ -27,7 +27,7 @@ use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
-use crate::sign_in::SignIn;
+use crate::sign_in::{SessionText, SignIn};
 
 /// The state of the public listener.
 #[derive(Debug)]
@@ -93,9 +93,23 @@ impl PublicListener {
         Self { sign_in: Some(sign_in), ..self }
     }
 
-    /// Returns what signs users in, while the configuration has `[sign_in]`.
-    pub(super) fn sign_in(&self) -> Option<&Arc<SignIn>> {
-        self.sign_in.as_ref().filter(|sign_in| sign_in.settings().is_some())
+    /// Returns what answers `route`, if `[sign_in]` gives the listener that route. Where only
+    /// operators are admitted, `jeton sign-in test` still needs the callback.
+    pub(super) fn sign_in_at(&self, route: Route) -> Option<&Arc<SignIn>> {
+        self.sign_in.as_ref().filter(|sign_in| {
+            sign_in.admits_users() || (route == Route::Callback && sign_in.settings().is_some())
+        })
+    }
+
+    /// Returns `true` if a page may invite its reader to sign in.
+    pub(super) fn admits_users(&self) -> bool {
+        self.sign_in_at(Route::SignIn).is_some()
+    }
+
+    /// Returns the path of the page of devices, if `request` comes from a browser that has signed in.
+    pub(super) fn devices_path(&self, request: &HttpRequest) -> Option<String> {
+        let has_session = self.admits_users() && SessionText::find(request.headers()).is_some();
+        has_session.then(|| self.public_path(Route::Account.pattern()))
     }
 
     /// Returns the public path of `route`, which passes on a name for the next device.

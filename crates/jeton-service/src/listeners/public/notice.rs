@@ -15,13 +15,15 @@ use crate::redeem::Refusal;
 pub(super) struct Notice {
     language: Language,
     pub(super) title: String,
-    /// A sentence with a time, such as when the link expired.
+    /// A line above the text: when the link expired, or which account was refused.
     pub(super) when: Option<Html>,
     pub(super) text: String,
     /// A code for the administrator.
     pub(super) code: Option<String>,
     /// The address and the message of the page's button.
     pub(super) button: Option<(String, &'static str)>,
+    /// The address at which the reader signs in with another account.
+    pub(super) other_account: Option<String>,
     pub(super) is_refusal: bool,
 }
 
@@ -30,7 +32,16 @@ impl Notice {
     pub(super) fn new(language: Language, title: &str, text: &str) -> Self {
         let title = language.text(title);
         let text = language.text(text);
-        Self { language, title, when: None, text, code: None, button: None, is_refusal: true }
+        Self {
+            language,
+            title,
+            when: None,
+            text,
+            code: None,
+            button: None,
+            other_account: None,
+            is_refusal: true,
+        }
     }
 
     /// Returns the notice of `denial` at `now`.

@@ -83,6 +83,8 @@ pub(super) struct SharePage<'a> {
     /// The path to which the download form is sent.
     pub(super) action: &'a str,
     pub(super) qr: Option<Arc<QrCode>>,
+    /// The path of the reader's devices, if the reader has signed in.
+    pub(super) devices: Option<String>,
 }
 
 /// The page that begins a download.
@@ -95,6 +97,8 @@ struct InstructionsPage<'a> {
     platform: Platform,
     /// The path of the file.
     file: &'a str,
+    /// The path of the reader's devices, if the reader has signed in.
+    devices: Option<String>,
 }
 
 /// The page where a person pastes a link.
@@ -139,10 +143,18 @@ impl<'a> Site<'a> {
     }
 
     /// Returns the page that begins the download of `file`.
-    pub(super) fn download(self, platform: Platform, file: &str) -> HttpResponse {
+    pub(super) fn download(
+        self,
+        platform: Platform,
+        file: &str,
+        devices: Option<String>,
+    ) -> HttpResponse {
         let mut head = HttpResponse::Ok();
         head.insert_header((header::REFRESH, format!("0; url={file}")));
-        self.render(head, &InstructionsPage { site: self, language: self.language, platform, file })
+        self.render(
+            head,
+            &InstructionsPage { site: self, language: self.language, platform, file, devices },
+        )
     }
 
     /// Returns a page with a notice. `head` has its status.

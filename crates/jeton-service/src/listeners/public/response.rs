@@ -43,7 +43,7 @@ pub(super) fn refusal(
         let notice = Notice::for_denial(denial, language, listener.now());
         let needs_new_link =
             matches!(row.reason, Reason::DeviceLimit | Reason::Expired | Reason::UsedUp);
-        if !needs_new_link || listener.sign_in().is_none() {
+        if !needs_new_link || !listener.admits_users() {
             return notice;
         }
         notice.leading_to(listener.public_path(ACCOUNT_PATH), "my-devices")

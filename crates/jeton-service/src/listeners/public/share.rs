@@ -160,8 +160,11 @@ async fn download(
     }
     let path = listener.public_path(listener.own_path(request));
     if !path.ends_with(FILE) && *request.method() == Method::GET && agent.reads_pages() {
-        return Site::for_request(request, listener)
-            .download(client_platform(request), &format!("{path}{FILE}"));
+        return Site::for_request(request, listener).download(
+            client_platform(request),
+            &format!("{path}{FILE}"),
+            listener.devices_path(request),
+        );
     }
     let is_head = *request.method() == Method::HEAD;
     let intent = if is_head { Intent::Look } else { Intent::Spend(begun) };
@@ -225,6 +228,7 @@ fn render(
         address: pieces.filter_map(|piece| str::from_utf8(piece).ok()).collect(),
         action: &listener.public_path(&format!("{SHARE_PATH}/{token}")),
         qr: import.and_then(|import| listener.qr_codes.of(import)),
+        devices: listener.devices_path(request),
     };
     Ok(site.render(HttpResponse::Ok(), &page))
 }

@@ -68,6 +68,7 @@ pub(super) fn read(
             certificate_days: settings.take("sign_in.certificate_days").unwrap_or(CERTIFICATE_DAYS),
         },
         adopt_existing: settings.take("sign_in.adopt_existing").unwrap_or_default(),
+        trust_email: settings.take("sign_in.trust_email").unwrap_or_default(),
     };
     is_complete.then_some(sign_in)
 }

@@ -40,7 +40,7 @@ pub(crate) enum OidcError {
 }
 
 /// Why an ID token is not accepted, in the order of the checks.
-#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
+#[derive(Clone, Debug, Eq, Error, PartialEq)]
 pub(crate) enum IdTokenFault {
     #[error("is malformed, encrypted, or another type of token")]
     Malformed,
@@ -52,8 +52,8 @@ pub(crate) enum IdTokenFault {
     Issuer,
     #[error("is not for `sign_in.client_id`")]
     Audience,
-    #[error("has a further audience that is not in `sign_in.trusted_audiences`")]
-    OtherAudience,
+    #[error("has further audiences that are not in `sign_in.trusted_audiences`: {0:?}")]
+    OtherAudience(Vec<String>),
     #[error("has expired, or is too old; compare the clocks")]
     Expired,
     #[error("is not valid yet; compare the clocks")]

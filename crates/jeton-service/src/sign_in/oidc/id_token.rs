@@ -25,6 +25,9 @@ const AGE_MAX_S: f64 = 15.0 * 60.0;
 /// The most keys of the provider that are kept.
 const KEYS_MAX: usize = 64;
 
+/// The most audiences that an error names.
+const AUDIENCES_SHOWN: usize = 32;
+
 /// The most bytes of a subject.
 pub(in crate::sign_in) const SUBJECT_LEN_MAX: usize = 255;
 
@@ -45,7 +48,8 @@ struct ProviderKey {
 
 #[derive(Deserialize)]
 struct KeySet {
-    keys: Vec<Value>,
+    /// Authentik leaves this out if it has no key.
+    keys: Option<Vec<Value>>,
 }
 
 /// The header of a token. Keys and addresses in it are ignored.
@@ -90,7 +94,8 @@ impl ProviderKeys {
     /// Reads a JWK set, and skips the keys that cannot verify a signature.
     pub(in crate::sign_in) fn parse(response: &ProviderResponse) -> Result<Self, OidcError> {
         let KeySet { keys } = response.read("list of keys")?;
-        let keys: Vec<_> = keys.iter().filter_map(ProviderKey::parse).take(KEYS_MAX).collect();
+        let keys = keys.iter().flatten().filter_map(ProviderKey::parse);
+        let keys: Vec<_> = keys.take(KEYS_MAX).collect();
         if keys.is_empty() { Err(OidcError::NoKeys) } else { Ok(Self(keys)) }
     }
 
@@ -178,12 +183,11 @@ impl ProtocolClaims {
         if !audiences.contains(client) || self.azp.as_ref().is_some_and(|party| party != client) {
             return Err(IdTokenFault::Audience);
         }
-        let is_trusted =
-            |audience| audience == client || settings.trusted_audiences.contains(audience);
-        if !audiences.iter().all(is_trusted) {
-            return Err(IdTokenFault::OtherAudience);
-        }
-        Ok(())
+        let is_other = |it: &&String| *it != client && !settings.trusted_audiences.contains(it);
+        let others = audiences.iter().filter(is_other).take(AUDIENCES_SHOWN);
+        let others: Vec<String> =
+            others.map(|it| it.chars().take(SUBJECT_LEN_MAX).collect()).collect();
+        if others.is_empty() { Ok(()) } else { Err(IdTokenFault::OtherAudience(others)) }
     }
 
     fn check_times(&self, now: UnixSeconds) -> Result<(), IdTokenFault> {

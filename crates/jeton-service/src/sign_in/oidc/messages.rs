@@ -68,6 +68,7 @@ pub(in crate::sign_in) struct Discovery {
     pub(super) jwks_uri: String,
     pub(super) userinfo_endpoint: Option<String>,
     scopes_supported: Option<Vec<String>>,
+    prompt_values_supported: Option<Vec<String>>,
     token_endpoint_auth_methods_supported: Option<Vec<String>>,
     authorization_response_iss_parameter_supported: Option<bool>,
 }
@@ -105,6 +106,15 @@ impl Discovery {
             scope.push_str(" groups");
         }
         scope
+    }
+
+    /// Returns the `prompt` with which a person can choose another account. Many providers ignore or
+    /// refuse `select_account`. Google and Entra ID have it without listing it.
+    pub(in crate::sign_in) fn account_prompt(&self, settings: &SignInSettings) -> &'static str {
+        let is_listed =
+            self.prompt_values_supported.iter().flatten().any(|it| it == "select_account");
+        let is_entra = settings.issuer.starts_with("https://login.microsoftonline.com/");
+        if is_listed || is_entra || settings.is_google() { "select_account" } else { "login" }
     }
 
     /// Returns `true` if the client secret belongs into the form, and not into `Authorization`.

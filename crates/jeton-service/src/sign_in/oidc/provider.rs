@@ -27,7 +27,7 @@ use super::messages::{
 use crate::base::net::https_client::on_own_thread;
 use crate::base::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use crate::redeem::cache::digest::{DigestCache, KeyDigest};
-use crate::sign_in::attempt::AttemptProofs;
+use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 
 const LOG_TARGET: &str = "jeton::sign_in::oidc::provider";
@@ -139,9 +139,11 @@ impl OidcProvider {
     /// `redirect`.
     pub(in crate::sign_in) async fn authorization_url(
         &self,
-        proofs: &AttemptProofs,
+        attempt: &SignInAttempt,
+        target: SignInTarget,
         redirect: &str,
     ) -> Result<String, OidcError> {
+        let proofs = attempt.proofs(target);
         let discovery = self.discovery(KEPT).await?;
         let mut url = Url::parse(&discovery.authorization_endpoint)
             .map_err(|_| OidcError::Malformed("configuration"))?;
@@ -155,6 +157,9 @@ impl OidcProvider {
             .append_pair("nonce", &proofs.nonce)
             .append_pair("code_challenge", &challenge)
             .append_pair("code_challenge_method", "S256");
+        if attempt.asks_for_account {
+            url.query_pairs_mut().append_pair("prompt", discovery.account_prompt(&self.settings));
+        }
         Ok(url.into())
     }
 
@@ -275,6 +280,8 @@ impl OidcProvider {
         match response.and_then(|response| response.read("UserInfo")) {
             Ok(info) => add_user_info(&mut claims, info)?,
             Err(OidcError::Unreachable(_) | OidcError::Status(..)) if is_complete => {}
+            // AD FS refuses its own access tokens there, so no later attempt would get more claims.
+            Err(OidcError::Status(_, 401 | 403)) => {}
             Err(error) => return Err(error),
         }
         Ok(claims)

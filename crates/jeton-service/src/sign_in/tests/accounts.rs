@@ -46,7 +46,8 @@ impl World {
         let address = self.minting.begin_operator(&attempt, String::new()).await?;
         let callback =
             self.visit(&address, &changed(&member("1", name), &json!({ "groups": group })));
-        self.minting.finish_operator(attempt, callback, String::new(), CLIENT).await
+        let finished = self.minting.finish_operator(attempt, callback, String::new(), CLIENT).await;
+        finished.map_err(|refused| refused.refusal)
     }
 }
 
@@ -66,6 +67,24 @@ async fn only_the_subject_finds_a_user_and_never_a_name_or_address() {
             Err(_) => None,
         };
         assert_eq!(found, expected.map(user), "{subject} {claimed}");
+    }
+}
+
+#[tokio::test]
+async fn the_stored_address_follows_the_account_within_its_domain() {
+    let world = world();
+    for (email, verified, expected) in [
+        ("unverified@a.test", false, None),
+        ("first@a.test", true, Some("first@a.test")),
+        ("married@a.test", true, Some("married@a.test")),
+        ("unverified@a.test", false, Some("married@a.test")),
+        ("other@b.test", true, Some("married@a.test")),
+    ] {
+        let mail = json!({ "email": email, "email_verified": verified });
+        assert!(world.sign_in(&changed(&member("1", "mira"), &mail)).await.is_ok());
+        let stored =
+            world.ledger.copy().state.registry().user(&user("mira")).unwrap().email.clone();
+        assert_eq!(stored, expected.map(|it| it.parse().unwrap()), "{email}");
     }
 }
 

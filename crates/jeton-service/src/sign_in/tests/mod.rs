@@ -5,6 +5,7 @@ mod calls;
 mod cookies;
 mod names;
 mod protocol;
+mod refusals;
 
 use std::collections::HashMap;
 use std::fs;
@@ -229,8 +230,11 @@ impl World {
     async fn sign_in(&self, claims: &Value) -> Result<SessionText, SignInRefusal> {
         let (attempt, callback) = self.begin(claims).await?;
         let answer = self.ask(AccountRequest::Finish(attempt, callback)).await?;
-        let AccountAnswer::SignedIn(session) = answer else { panic!("no session") };
-        Ok(session)
+        match answer {
+            AccountAnswer::SignedIn(session) => Ok(session),
+            AccountAnswer::Refused(refused) => Err(refused.refusal),
+            _ => panic!("no session"),
+        }
     }
 
     async fn show(&self, session: &SessionText) -> Result<AccountView, SignInRefusal> {

@@ -20,7 +20,7 @@ fn choice(
     claims: &Value,
 ) -> String {
     let account = ProviderAccount::new(object(claims), settings).unwrap();
-    match choose_name(&account, &world.ledger.copy().state, server) {
+    match choose_name(&account, &world.ledger.copy().state, server, NOW) {
         Ok(name) => name.as_str().to_owned(),
         Err(SignInRefusal::NeedsApproval(NameObstacle::Taken(_), _)) => "(Taken)".to_owned(),
         Err(SignInRefusal::NeedsApproval(obstacle, _)) => format!("({obstacle:?})"),
@@ -49,7 +49,13 @@ async fn no_account_takes_a_known_name_by_case_or_looks() {
         ("twin", "(Taken)", "(Taken)"),
         ("server", "(Taken)", "(Taken)"),
         ("default", "(Taken)", "(Taken)"),
-        ("gone", "(Blocked)", "(Blocked)"),
+        ("gone", "(Taken)", "(Taken)"),
+        ("CLI", "(Taken)", "(Taken)"),
+        ("S\u{f8}ren", "s\u{f8}ren", "s\u{f8}ren"),
+        ("\u{141}ukasz", "\u{142}ukasz", "\u{142}ukasz"),
+        ("gro\u{df}", "gro\u{df}", "gro\u{df}"),
+        ("pau\u{142}", "(Taken)", "(Taken)"),
+        ("m\u{131}ra", "(Taken)", "(Taken)"),
         ("g0ne", "(Taken)", "(Taken)"),
         ("rnira", "(Taken)", "(Taken)"),
         ("pau1", "(Taken)", "(Taken)"),
@@ -67,6 +73,42 @@ async fn no_account_takes_a_known_name_by_case_or_looks() {
     }
 }
 
+#[tokio::test]
+async fn an_account_that_may_belong_to_a_known_user_needs_the_code() {
+    let world = world();
+    world.bind("other", "anna@a.test").await;
+    let address = |name, email: &str| RegistryChange::SetEmail {
+        user: user(name),
+        email: email.parse().ok(),
+    };
+    let changes = vec![
+        address("jd", "john.doe@a.test"),
+        address("anna@a.test", "desk@a.test"),
+        address("paul@b.test", "p@b.test"),
+        RegistryChange::SetLastDay { user: user("left"), until: Some(NOW) },
+    ];
+    world.ledger.register(changes).await.unwrap();
+
+    for (claimed, email, by_default, with_adoption) in [
+        ("mira@a.test", "", "(Taken)", "(Taken)"),
+        ("anna", "", "(Taken)", "(Taken)"),
+        ("anna@b.test", "", "anna@b.test", "anna@b.test"),
+        ("mira-laptop", "", "mira-laptop", "mira-laptop"),
+        ("server@a.test", "", "server@a.test", "server@a.test"),
+        ("John.Doe@a.test", "", "(Taken)", "(Taken)"),
+        ("e1234", "john.doe@a.test", "(Taken)", "(Taken)"),
+        ("e1234", "mira@a.test", "(Taken)", "(Taken)"),
+        ("e1234", "desk@a.test", "e1234", "e1234"),
+        ("paul", "john.doe@a.test", "(Taken)", "paul"),
+        ("left", "", "(Taken)", "(Taken)"),
+    ] {
+        let claims = changed(&member("1", claimed), &json!({ "email": email }));
+        let found =
+            [example_settings(), adopting()].map(|it| choice(&world, &it, &server(), &claims));
+        assert_eq!(found, [by_default, with_adoption], "{claimed} {email}");
+    }
+}
+
 #[test]
 fn refuses_names_that_could_imitate_or_break_something() {
     let world = world();
@@ -74,7 +116,6 @@ fn refuses_names_that_could_imitate_or_break_something() {
     for claimed in [
         "",
         "mir\u{430}",
-        "m\u{131}ra",
         "\u{ff4d}ira",
         "mi\u{200b}ra",
         "mira ",

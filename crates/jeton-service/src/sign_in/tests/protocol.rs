@@ -41,7 +41,10 @@ fn checks_each_claim_of_an_id_token() {
         (json!({ "aud": "jeton2" }), Err(Fault::Audience)),
         (json!({ "aud": [] }), Err(Fault::Audience)),
         (json!({ "azp": "other" }), Err(Fault::Audience)),
-        (json!({ "aud": ["jeton", "other"], "azp": "jeton" }), Err(Fault::OtherAudience)),
+        (
+            json!({ "aud": ["jeton", "other"], "azp": "jeton" }),
+            Err(Fault::OtherAudience(vec!["other".into()])),
+        ),
         (json!({ "exp": null }), Err(Fault::Malformed)),
         (json!({ "exp": "9999999999" }), Err(Fault::Malformed)),
         (json!({ "iat": null }), Err(Fault::Malformed)),
@@ -98,8 +101,26 @@ fn accepts_only_a_signature_of_a_published_key() {
         let key = changed(&public_key(1), key);
         assert_eq!(verify(&example_settings(), &key, &token), expected, "{header} {key}");
     }
-    let shared = json_response(&json!({ "keys": [{ "kty": "oct", "k": "AAAA" }] }));
-    assert_eq!(ProviderKeys::parse(&shared).err(), Some(OidcError::NoKeys));
+    for list in [json!({ "keys": [{ "kty": "oct", "k": "AAAA" }] }), json!({})] {
+        assert_eq!(ProviderKeys::parse(&json_response(&list)).err(), Some(OidcError::NoKeys));
+    }
+}
+
+#[test]
+fn asks_for_a_choice_of_accounts_only_where_the_provider_has_one() {
+    for (issuer, listed, expected) in [
+        (ISSUER, Value::Null, "login"),
+        (ISSUER, json!(["none", "login"]), "login"),
+        (ISSUER, json!(["login", "select_account"]), "select_account"),
+        (GOOGLE, Value::Null, "select_account"),
+        ("https://login.microsoftonline.com/1/v2.0", Value::Null, "select_account"),
+    ] {
+        let settings = SignInSettings { issuer: issuer.into(), ..example_settings() };
+        let changes = json!({ "issuer": issuer, "prompt_values_supported": listed });
+        let response = json_response(&changed(&configuration(), &changes));
+        let discovery = Discovery::parse(&response, &settings).unwrap();
+        assert_eq!(discovery.account_prompt(&settings), expected, "{changes}");
+    }
 }
 
 #[test]
@@ -164,6 +185,8 @@ fn rules_match_whole_groups_verified_domains_and_exact_subjects() {
         ("group:vpn", json!({ "groups": "vpn" }), true),
         ("group:vpn", json!({ "groups": "no vpn" }), false),
         ("group:vpn", json!({ "groups": ["VPN", "vpn-no"] }), false),
+        ("group:vpn", json!({ "groups": { "vpn": { "1": "a.test" } } }), true),
+        ("group:vpn", json!({ "groups": { "wiki": { "vpn": "vpn" } } }), false),
         ("group:vpn", json!({ "roles": ["vpn"] }), false),
         ("subject:Id", json!({}), true),
         ("subject:id", json!({}), false),

@@ -99,6 +99,7 @@ async fn adopt(
     let code =
         code.parse::<AccountCode>().map_err(|error| AdoptionError::Code(error.to_string()))?;
     let AccountCode(account) = code;
+    binding::check_name(&user, listener.people_sources.settings.load().has_plain_names)?;
     binding::check_adoption(&listener.ledger.copy().state, account, &user)?;
 
     let what = format!("bound the account {code} to {user}");

@@ -11,7 +11,7 @@ use askama::Template;
 use jeton_core::os::random;
 
 use super::error::{PageError, sentence};
-use super::link::own_address;
+use super::link::{PROVIDER, link, own_address};
 use super::query::parse_query;
 use super::response::{html, see_other};
 use super::sign_in::{SignInProblem, SignInQuery, after_sign_in, form_page};
@@ -19,7 +19,8 @@ use crate::base::net::web_security::set_cookie;
 use crate::listeners::admin::AdminListener;
 use crate::listeners::admin::listener::{Exposed, client_address};
 use crate::sign_in::{
-    AccountCode, Callback, SignInAttempt, SignInRefusal, SignInTarget, operator_callback,
+    AccountCode, Callback, RefusedSignIn, SignInAttempt, SignInRefusal, SignInTarget,
+    operator_callback,
 };
 
 /// Leads on by itself. After a redirect, the browser would still count the request as coming from
@@ -37,13 +38,14 @@ pub(super) async fn begin(
     let redirect = redirect_address(&request, &listener)?;
     let query: SignInQuery = parse_query(&request)?;
     let next = own_address(&query.next).unwrap_or_default();
-    let attempt = match SignInAttempt::begin(next) {
+    let mut attempt = match SignInAttempt::begin(next) {
         Ok(attempt) => attempt,
-        Err(error) => return refused(&listener, next, &error.into()),
+        Err(error) => return refused(&listener, next, SignInRefusal::from(error).into()),
     };
+    attempt.asks_for_account = query.other;
     let mut response = match listener.sign_in.begin_operator(&attempt, redirect).await {
         Ok(provider) => see_other(&provider),
-        Err(refusal) => return refused(&listener, next, &refusal),
+        Err(refusal) => return refused(&listener, next, refusal.into()),
     };
     for cookie in attempt.cookies(request.headers()) {
         set_cookie(&mut response, &cookie);
@@ -57,7 +59,12 @@ pub(super) async fn finish(
 ) -> Result<HttpResponse, PageError> {
     let redirect = redirect_address(&request, &listener)?;
     let Some((attempt, callback)) = find_attempt(&request) else {
-        return refused(&listener, "", &SignInRefusal::AttemptLost);
+        return match SignInAttempt::last_code(request.headers()) {
+            Some(code) => {
+                form_page(&listener, StatusCode::FORBIDDEN, "", Some(needs_approval("", code)))
+            }
+            None => refused(&listener, "", SignInRefusal::AttemptLost.into()),
+        };
     };
     let removal = attempt.removal();
     let next = own_address(&attempt.memo).unwrap_or_default().to_owned();
@@ -73,7 +80,7 @@ pub(super) async fn finish(
             set_cookie(&mut response, &cookie);
             response
         }
-        Err(refusal) => refused(&listener, &next, &refusal)?,
+        Err(refusal) => refused(&listener, &next, refusal)?,
     };
     set_cookie(&mut response, &removal);
     Ok(response)
@@ -100,19 +107,32 @@ fn redirect_address(request: &HttpRequest, listener: &AdminListener) -> Result<S
 fn refused(
     listener: &AdminListener,
     next: &str,
-    refusal: &SignInRefusal,
+    refused: RefusedSignIn,
 ) -> Result<HttpResponse, PageError> {
-    let cause = sentence(&refusal.to_string());
-    let problem = if let SignInRefusal::NeedsApproval(_, account) = refusal {
-        let command = format!("jeton user set NAME --adopt {}", AccountCode(*account));
-        let text = format!("{cause} Ask an administrator to run `{command}`.");
-        SignInProblem::new("An administrator must confirm your account", text)
-    } else if *refusal == SignInRefusal::NotAdmitted {
+    let cause = sentence(&refused.refusal.to_string());
+    let code = refused.code();
+    let mut problem = if let Some(code) = code {
+        needs_approval(&cause, code)
+    } else if refused.refusal == SignInRefusal::NotAdmitted {
         let text = "Ask an administrator to add you to a group that `viewers`, `operators` or \
                     `admins` in [sign_in] names.";
         SignInProblem::new("Your account has no role here", text)
     } else {
         SignInProblem::new("The sign-in did not succeed", cause)
     };
-    form_page(listener, refusal.status(), next, Some(problem))
+    problem.other_account = refused
+        .may_be_wrong_account()
+        .then(|| link(PROVIDER, &[("next", next), ("other", "true")]));
+    problem.account = refused.account;
+
+    let mut response = form_page(listener, refused.refusal.status(), next, Some(problem))?;
+    if let Some(code) = code {
+        set_cookie(&mut response, &SignInAttempt::code_cookie(code));
+    }
+    Ok(response)
+}
+
+fn needs_approval(cause: &str, code: AccountCode) -> SignInProblem {
+    let text = format!("{cause} Ask an administrator to run `jeton user set NAME --adopt {code}`.");
+    SignInProblem::new("An administrator must confirm your account", text.trim_start())
 }

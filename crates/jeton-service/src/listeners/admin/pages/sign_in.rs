@@ -6,7 +6,6 @@
 //! - `POST /sign-out`: ends the session
 
 use actix_web::http::StatusCode;
-use actix_web::http::header::{HeaderName, HeaderValue};
 use actix_web::web::{Data, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
@@ -21,7 +20,7 @@ use super::query::parse_query;
 use super::response::{html, see_other};
 use crate::base::humanize::Moment;
 use crate::base::net::http_server::body::read_form;
-use crate::base::net::web_security::set_cookie;
+use crate::base::net::web_security::{clear_cache, set_cookie};
 use crate::listeners::admin::listener::TokenFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::{AdminError, AdminListener};
@@ -51,6 +50,10 @@ struct SignInPage<'a> {
 pub(super) struct SignInProblem {
     title: &'static str,
     text: String,
+    /// The company account that was refused.
+    pub(super) account: Option<String>,
+    /// The address at which another company account signs in.
+    pub(super) other_account: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -58,6 +61,8 @@ pub(super) struct SignInProblem {
 pub(super) struct SignInQuery {
     pub(super) next: String,
     why: String,
+    /// Whether the person wants to sign in with another company account.
+    pub(super) other: bool,
 }
 
 #[derive(Deserialize)]
@@ -157,9 +162,7 @@ pub(super) async fn sign_out(
     let removal = listener.sessions.end(&request);
     let mut response = see_other(SIGN_IN);
     set_cookie(&mut response, &removal);
-    // So that the back button shows no page of the session.
-    let name = HeaderName::from_static("clear-site-data");
-    response.headers_mut().insert(name, HeaderValue::from_static("\"cache\""));
+    clear_cache(&mut response);
     Ok(response)
 }
 
@@ -192,7 +195,7 @@ fn token_in(text: &str) -> String {
 
 impl SignInProblem {
     pub(super) fn new(title: &'static str, text: impl Into<String>) -> Self {
-        Self { title, text: text.into() }
+        Self { title, text: text.into(), account: None, other_account: None }
     }
 
     fn cookie() -> Self {

@@ -1,4 +1,5 @@
-//! The pages of users who sign in with their company account. They exist only with `[sign_in]`.
+//! The pages of users who sign in with their company account. They exist only if `[sign_in]`
+//! admits users.
 //!
 //! - `GET /`: leads to `/account`
 //! - `GET /account`: the user's devices, or the button to sign in
@@ -15,9 +16,10 @@ use std::sync::Arc;
 
 use actix_web::cookie::Cookie;
 use actix_web::dev::Payload;
-use actix_web::http::{Method, StatusCode};
+use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::Query;
 use actix_web::{HttpRequest, HttpResponse};
+use jeton_core::text::percent;
 use jeton_ledger::Note;
 use serde::Deserialize;
 
@@ -27,10 +29,10 @@ use super::refusal::Denial;
 use super::route::Route;
 use super::{intent, response};
 use crate::base::net::http_server::body::read_form;
-use crate::base::net::web_security::set_cookie;
+use crate::base::net::web_security::{clear_cache, set_cookie};
 use crate::sign_in::{
     AccountAnswer, AccountChange, AccountRequest, Callback, SessionText, SignIn, SignInAttempt,
-    SignInRefusal, SignInTarget,
+    SignInRefusal, SignInTarget, is_alias,
 };
 
 const LOG_TARGET: &str = "jeton::public::account";
@@ -42,6 +44,10 @@ struct AccountQuery {
     label: String,
     /// What the last form has done.
     done: Option<FormAction>,
+    /// Whether the person wants to sign in with another account.
+    other: bool,
+    /// Whether the browser was sent here from another host name.
+    moved: bool,
 }
 
 #[derive(Deserialize)]
@@ -81,7 +87,7 @@ pub(super) async fn answer(
     body: Payload,
     listener: &PublicListener,
 ) -> HttpResponse {
-    let Some(sign_in) = listener.sign_in() else {
+    let Some(sign_in) = listener.sign_in_at(route) else {
         return response::no_such_page(request, listener);
     };
     let client = match admit(request, listener) {
@@ -97,7 +103,7 @@ pub(super) async fn answer(
         (_, &Method::POST) => visit.change(body).await,
         _ => visit.show().await,
     };
-    answered.unwrap_or_else(|refusal| visit.pages.refusal(&refusal))
+    answered.unwrap_or_else(|refusal| visit.pages.refusal(refusal))
 }
 
 fn admit(request: &HttpRequest, listener: &PublicListener) -> Result<IpAddr, Denial> {
@@ -108,7 +114,7 @@ fn admit(request: &HttpRequest, listener: &PublicListener) -> Result<IpAddr, Den
 
 impl AccountVisit<'_> {
     async fn show(&self) -> Result<HttpResponse, SignInRefusal> {
-        let AccountQuery { label, done } = self.query();
+        let AccountQuery { label, done, .. } = self.query();
         let Some(session) = SessionText::find(self.request.headers()) else {
             let remark = (done == Some(FormAction::SignOut)).then_some("signed-out");
             return Ok(self.pages.welcome(StatusCode::OK, remark));
@@ -127,12 +133,28 @@ impl AccountVisit<'_> {
     }
 
     async fn begin(&self) -> Result<HttpResponse, SignInRefusal> {
-        let attempt = SignInAttempt::begin(&self.query().label)?;
+        let AccountQuery { label, other, moved, .. } = self.query();
+        // The provider leads back to `public_url`, so the cookie must be for that host. Only once,
+        // because a proxy may change `Host`.
+        if !moved && self.is_at_other_host() {
+            let (url, path) = (self.listener.public_url(), Route::SignIn.pattern());
+            let query = format!("moved=true&other={other}&label={}", percent::encode(&label));
+            return Ok(response::see_other(&format!("{url}{path}?{query}")));
+        }
+
+        let mut attempt = SignInAttempt::begin(&label)?;
+        attempt.asks_for_account = other;
         let cookies = attempt.cookies(self.request.headers());
         let AccountAnswer::GoTo(provider) = self.ask(AccountRequest::Begin(attempt)).await? else {
             return Err(other_answer());
         };
         Ok(with_cookies(response::see_other(&provider), &cookies))
+    }
+
+    fn is_at_other_host(&self) -> bool {
+        let header = self.request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+        let host = header.or_else(|| self.request.uri().host());
+        host.is_some_and(|host| is_alias(host, self.listener.public_url()))
     }
 
     async fn finish(&self) -> Result<HttpResponse, SignInRefusal> {
@@ -144,16 +166,23 @@ impl AccountVisit<'_> {
         }
 
         let headers = self.request.headers();
-        let attempt = SignInAttempt::find(headers, SignInTarget::Account, &callback.state)
-            .ok_or(SignInRefusal::AttemptLost)?;
+        let Some(attempt) = SignInAttempt::find(headers, SignInTarget::Account, &callback.state)
+        else {
+            let code = SignInAttempt::last_code(headers).ok_or(SignInRefusal::AttemptLost)?;
+            return Ok(self.pages.code(code));
+        };
         let removal = attempt.removal();
         let next = self.listener.path_with_label(Route::Account, &attempt.memo);
         let response = match self.ask(AccountRequest::Finish(attempt, callback)).await {
             Ok(AccountAnswer::SignedIn(session)) => {
                 with_cookies(response::see_other(&next), &[session.cookie()])
             }
-            Ok(_) => self.pages.refusal(&other_answer()),
-            Err(refusal) => self.pages.refusal(&refusal),
+            Ok(AccountAnswer::Refused(refused)) => {
+                let code = refused.code().map(SignInAttempt::code_cookie);
+                with_cookies(self.pages.refused(&refused), code.as_slice())
+            }
+            Ok(_) => self.pages.refusal(other_answer()),
+            Err(refusal) => self.pages.refusal(refusal),
         };
         Ok(with_cookies(response, &[removal]))
     }
@@ -188,7 +217,9 @@ impl AccountVisit<'_> {
         match self.ask(AccountRequest::Change(session, change)).await? {
             AccountAnswer::GoTo(share_page) => Ok(response::see_other(&share_page)),
             AccountAnswer::Done => Ok(self.back_to_account(done)),
-            AccountAnswer::SignedIn(_) | AccountAnswer::Devices(_) => Err(other_answer()),
+            AccountAnswer::SignedIn(_) | AccountAnswer::Devices(_) | AccountAnswer::Refused(_) => {
+                Err(other_answer())
+            }
         }
     }
 
@@ -200,7 +231,9 @@ impl AccountVisit<'_> {
                 %error, "a session was not revoked when its user signed out"
             );
         }
-        with_cookies(self.back_to_account("sign-out"), &[SessionText::removal()])
+        let mut response = self.back_to_account("sign-out");
+        clear_cache(&mut response);
+        with_cookies(response, &[SessionText::removal()])
     }
 
     fn back_to_account(&self, done: &str) -> HttpResponse {

@@ -13,7 +13,7 @@ use crate::listeners::public::notice::Notice;
 use crate::listeners::public::page::Site;
 use crate::listeners::public::route::Route;
 use crate::sign_in::{
-    AccountCode, AccountView, NameObstacle, OwnDevice, SessionText, SignInRefusal,
+    AccountCode, AccountView, NameObstacle, OwnDevice, RefusedSignIn, SessionText, SignInRefusal,
 };
 
 /// The pages for one request.
@@ -110,14 +110,21 @@ impl<'a> AccountPages<'a> {
         self.show(StatusCode::BAD_REQUEST, &notice)
     }
 
-    pub(super) fn refusal(&self, refusal: &SignInRefusal) -> HttpResponse {
+    pub(super) fn refusal(&self, refusal: SignInRefusal) -> HttpResponse {
+        self.refused(&refusal.into())
+    }
+
+    /// Returns the page of a refusal. It names the account and offers another, because the provider
+    /// would send the same account again without asking.
+    pub(super) fn refused(&self, refused: &RefusedSignIn) -> HttpResponse {
+        let refusal = &refused.refusal;
         let failed = |text| self.about_sign_in("sign-in-failed", text);
         let no_access = |text| self.notice("no-access", text);
         let later = |title| {
             let notice = self.notice(title, "sign-in-unavailable-text");
             notice.leading_to(self.path(Route::Account), "try-again")
         };
-        let notice = match refusal {
+        let mut notice = match refusal {
             SignInRefusal::SessionEnded => {
                 let mut response = self.welcome(refusal.status(), Some("session-ended"));
                 set_cookie(&mut response, &SessionText::removal());
@@ -142,7 +149,27 @@ impl<'a> AccountPages<'a> {
                 self.about_devices("change-unknown", "change-unknown-text")
             }
         };
+        let named =
+            |name: &String| self.site.language.message("refused-account").with("user", name).html();
+        notice.when = refused.account.as_ref().map(named);
+        notice.other_account = refused.may_be_wrong_account().then(|| self.other_account());
         self.show(refusal.status(), &notice)
+    }
+
+    /// Returns the page of a code once more.
+    pub(super) fn code(&self, code: AccountCode) -> HttpResponse {
+        self.show(StatusCode::FORBIDDEN, &self.code_notice(code))
+    }
+
+    fn code_notice(&self, code: AccountCode) -> Notice {
+        let mut notice = self.about_sign_in("needs-approval", "send-code");
+        notice.code = Some(code.to_string());
+        notice.other_account = Some(self.other_account());
+        notice
+    }
+
+    fn other_account(&self) -> String {
+        format!("{}?other=true", self.path(Route::SignIn))
     }
 
     fn needs_approval(&self, obstacle: &NameObstacle, code: AccountCode) -> Notice {
@@ -157,9 +184,8 @@ impl<'a> AccountPages<'a> {
                 language.text("names-unknown-text")
             }
         };
-        let mut notice = self.about_sign_in("needs-approval", "send-code");
+        let mut notice = self.code_notice(code);
         notice.text = format!("{cause} {}", notice.text);
-        notice.code = Some(code.to_string());
         notice
     }
 
