@@ -25,6 +25,7 @@ mod people;
 pub(crate) mod public;
 pub(crate) mod query;
 pub(crate) mod recording;
+pub(crate) mod renewing;
 mod sign_in;
 mod socket_transport;
 pub(crate) mod typos;
@@ -54,6 +55,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
 use jeton_service::mint::{self, MintError};
 use jeton_service::node::config::Config;
+use jeton_service::people::binding::COMMAND_LINE_USER;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use ureq::http::Response;
@@ -67,9 +69,6 @@ use query::{DownloadFilter, TokenFilter};
 
 /// The lifetime of a request's admin token, in seconds.
 const TOKEN_LIFETIME: u32 = 60;
-
-/// The user of the admin token if the login name is unknown.
-const DEFAULT_USER: &str = "cli";
 
 /// The most bytes of a response that are read: the backup of ten million links.
 const RESPONSE_LEN_MAX: u64 = 2 << 30;
@@ -294,7 +293,7 @@ impl AdminClient {
         };
         #[expect(clippy::expect_used, reason = "the constant is a name")]
         let user = login_name::get()
-            .unwrap_or_else(|| NewUserName::new(DEFAULT_USER).expect("it is a user name"));
+            .unwrap_or_else(|| NewUserName::new(COMMAND_LINE_USER).expect("it is a user name"));
         let lifetime = Lifetime::from_seconds(TOKEN_LIFETIME).map_err(MintError::from)?;
         let token = mint::mint_admin(key, role, user, lifetime, SystemClock.now(), random::fill)?;
         Ok(Zeroizing::new(format!("Bearer {}", token.as_str())))

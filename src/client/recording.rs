@@ -8,12 +8,13 @@ use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
 use jeton_ledger::Note;
 use jeton_service::base::api::inspection::Forecast;
-use jeton_service::base::api::tokens::{LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX};
+use jeton_service::base::api::tokens::{
+    LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
+};
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use parking_lot::Mutex;
-use serde::de::IgnoredAny;
 
 use crate::client::{AdminClient, ClientError};
 
@@ -99,18 +100,22 @@ impl Recorder {
         })
     }
 
-    /// Records links with their details, and stops at the first error.
+    /// Records links with their details, and returns the answers in any order. Stops at the first
+    /// error.
     pub(crate) fn record_links(
         &self,
         links: &[LinkRecord],
         bar: &ProgressBar,
-    ) -> Result<(), Failure> {
+    ) -> Result<Vec<RecordedToken>, Failure> {
         let requests: Vec<_> = links.chunks(LINK_RECORDS_MAX).collect();
+        let answers = Mutex::new(Vec::new());
         send_all(&requests, links.len(), bar, |links| {
             let body = NewLinkRecords { links: links.to_vec() };
-            let IgnoredAny = self.node.post(AdminRole::Operator, "records", &body)?;
+            let some: Vec<RecordedToken> = self.node.post(AdminRole::Operator, "records", &body)?;
+            answers.lock().extend(some);
             Ok(links.len())
-        })
+        })?;
+        Ok(answers.into_inner())
     }
 }
 

@@ -151,7 +151,7 @@ impl State {
     }
 
     pub(crate) fn state_of(&self, token: &TokenUse) -> TokenState {
-        if self.is_revoked(&token.record) {
+        if self.is_revoked(&token.record) || self.renews_revoked_device(token.record.token) {
             TokenState::Revoked
         } else if token.uses_left() == Some(0) {
             TokenState::UsedUp

@@ -20,6 +20,15 @@ pub(crate) fn show(result: &str) -> Result<(), Failure> {
     show_part(result).map(|_flow| ())
 }
 
+/// Writes a result that cannot be shown again to stdout. A closed pipe is an error.
+pub(crate) fn show_all(result: &str) -> Result<(), Failure> {
+    if show_part(result)?.is_continue() {
+        return Ok(());
+    }
+    let hint = "check the program that reads the output";
+    Err(Failure::say("cannot write the result: the pipe is closed", hint))
+}
+
 /// Writes a part of a result to stdout, and returns `Break` if the pipe is closed, so that the rest
 /// need not be made.
 pub(crate) fn show_part(part: &str) -> Result<ControlFlow<()>, Failure> {

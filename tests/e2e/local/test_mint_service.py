@@ -57,7 +57,8 @@ class MintingBesideTheService(unittest.TestCase):
         table = "user,email\nalice,a@example.com\nbob,b@example.com\n"
         journal = f"--journal={self.world.dir}/journal"
         said(self.mint("--csv", "-", "--mail", journal, table=table), 1)
-        said(self.mint("--user", "bob", "--mail", "other@example.com"), 0)
+        told = said(self.mint("--user", "bob", "--mail", "other@example.com"), 0)
+        self.assertIn("still go to b@example.com", told)
         self.assertEqual(sorted(self.mailbox.take()), ["b", "other"])
         self.assertEqual(self.settings("email"), {"bob": "b@example.com"})
         for role, sees_address in ("operator", True), ("viewer", False):

@@ -13,6 +13,7 @@ mod forgetting;
 mod machines;
 mod registering;
 pub(super) mod registry;
+mod renewals;
 mod revoking;
 mod shared_map;
 #[cfg(test)]
@@ -107,7 +108,8 @@ pub(crate) struct SettledTime {
 pub struct Standing {
     /// It was issued before this ledger began to count.
     pub before_ledger: bool,
-    /// It, its batch, its user or its key is revoked, or its user is blocked.
+    /// It, its batch, its user, its key or the device that it renews is revoked, or its user is
+    /// blocked.
     pub revoked: bool,
     /// Its user may have `autologin` profiles.
     pub autologin_permitted: bool,
@@ -195,7 +197,8 @@ impl State {
         Standing {
             before_ledger: claims.issued_at < self.born_at(),
             revoked: self.parts.revoked.covers_claims(token, claims)
-                || matches!(claims.purpose, Purpose::Profile(_)) && self.is_blocked(&claims.user),
+                || matches!(claims.purpose, Purpose::Profile(_)) && self.is_blocked(&claims.user)
+                || self.renews_revoked_device(token),
             autologin_permitted: self.parts.autologin.contains(&claims.user),
             used: self.token(token).map_or(0, |token| token.used),
             access_until: self.registry().access_until(&claims.user),

@@ -1,13 +1,11 @@
 //! Applies each [`RegistryChange`], and keeps the records of links. Pure.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{TokenId, UnixSeconds};
+use jeton_core::token::TokenId;
 
 use super::State;
 use super::registry::Registry;
-use crate::{
-    DeviceId, DeviceRef, LinkDetails, RegistryChange, SignInLimits, TokenRecord, TokenUse,
-};
+use crate::{DeviceRef, LinkDetails, RegistryChange, SignInLimits, TokenRecord, TokenUse};
 
 impl State {
     /// Returns what the ledger knows of users and devices.
@@ -19,16 +17,6 @@ impl State {
     /// Returns all links that were recorded or used, including links that have just expired.
     pub fn links(&self) -> impl Iterator<Item = TokenUse> {
         self.tokens.iter()
-    }
-
-    /// Returns the unused renewal links that are valid at `now`, each with the device that it renews.
-    pub fn live_renewals(&self, now: UnixSeconds) -> impl Iterator<Item = (TokenUse, DeviceId)> {
-        self.registry().links.iter().filter_map(move |(token, details)| {
-            let device = details.renews?;
-            let link = self.token(*token)?;
-            let is_valid = now < link.record.expires_at && !self.is_revoked(&link.record);
-            (is_valid && link.used == 0).then_some((link, device))
-        })
     }
 
     pub(super) fn register(&mut self, change: &RegistryChange) {

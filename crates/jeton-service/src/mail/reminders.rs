@@ -1,7 +1,10 @@
 //! Mails users the address at which they sign in to replace a device.
 //!
-//! A reminder has no token, so a repeated one does no harm, and a run needs no journal.
+//! A reminder has no token, so a run needs no journal. A reminder is recorded only once it is sent,
+//! because that record cannot be taken back.
 
+use std::fs::{File, TryLockError};
+use std::path::Path;
 use std::thread;
 use std::time::Instant;
 
@@ -14,6 +17,21 @@ use super::mailer::{Courier, Mailer};
 use super::message::Destination;
 use super::queue::{AfterFailure, MailQueue};
 use super::run::repeated_refusal;
+
+/// Keeps two runs on one machine from mailing the same reminders.
+pub(crate) struct ReminderLock {
+    _dir: Option<File>,
+}
+
+impl ReminderLock {
+    /// Locks the directory of the signing keys, which no stranger can open. Returns `None` if
+    /// another run has the lock. Without that directory, nothing is locked.
+    pub(crate) fn take(signing_dir: Option<&Path>) -> Option<Self> {
+        let dir = signing_dir.and_then(|dir| File::open(dir).ok());
+        let is_held = |dir: &File| matches!(dir.try_lock(), Err(TryLockError::WouldBlock));
+        (!dir.as_ref().is_some_and(is_held)).then_some(Self { _dir: dir })
+    }
+}
 
 /// The mail about one device.
 pub(crate) struct Reminder {

@@ -13,7 +13,7 @@ use super::journal::Journal;
 use super::mailer::{Courier, Mailer};
 use super::queue::{AfterFailure, EQUAL_REFUSALS_MAX, MailQueue};
 use super::recipients::{Posting, PostingState};
-use crate::mint::{Links, Minter};
+use crate::mint::{Links, Minted, Minter};
 
 /// What a run reports while it goes on.
 pub(crate) enum RunEvent<'a> {
@@ -25,8 +25,17 @@ pub(crate) enum RunEvent<'a> {
     Retrying(&'a MailError),
 }
 
-/// Runs after each mail that was sent. Its error stops the run.
-pub(crate) type AfterSending<'a> = &'a dyn Fn(&Posting) -> Result<(), Failure>;
+/// Is told which links may have arrived. Its errors stop the run.
+pub(crate) trait LinkKeeper {
+    /// Runs before `link` can first arrive. Returns `false` if it is not to be mailed.
+    fn reserve(&mut self, link: &Minted) -> Result<bool, Failure>;
+
+    /// Runs after the mail server has taken the mail.
+    fn confirm(&mut self, posting: &Posting);
+
+    /// Runs if `link` has certainly not arrived, and replaces it for the next attempt.
+    fn withdraw(&mut self, link: &mut Minted) -> Result<(), Failure>;
+}
 
 /// One run over a list of postings.
 pub(crate) struct MailRun<'a> {
@@ -35,7 +44,6 @@ pub(crate) struct MailRun<'a> {
     journal: &'a mut Journal,
     clock: &'a dyn Clock,
     report: &'a mut dyn FnMut(RunEvent<'_>),
-    after_sending: AfterSending<'a>,
 }
 
 impl<'a> MailRun<'a> {
@@ -45,18 +53,7 @@ impl<'a> MailRun<'a> {
         clock: &'a dyn Clock,
         report: &'a mut dyn FnMut(RunEvent<'_>),
     ) -> Self {
-        Self {
-            mailer,
-            courier: Courier::new(mailer),
-            journal,
-            clock,
-            report,
-            after_sending: &|_| Ok(()),
-        }
-    }
-
-    pub(crate) fn after_sending(self, after_sending: AfterSending<'a>) -> Self {
-        Self { after_sending, ..self }
+        Self { mailer, courier: Courier::new(mailer), journal, clock, report }
     }
 
     /// Gives each posting the link that the journal has for it, and checks that the others can be
@@ -124,7 +121,11 @@ impl<'a> MailRun<'a> {
     /// # Errors
     ///
     /// Why the run stopped before it had settled all of them.
-    pub(crate) fn send(mut self, postings: &mut [Posting]) -> Result<(), Failure> {
+    pub(crate) fn send(
+        mut self,
+        postings: &mut [Posting],
+        mut keeper: Option<&mut dyn LinkKeeper>,
+    ) -> Result<(), Failure> {
         let mut unsent = self.sending_order(postings);
         let mut queue = MailQueue::new(unsent.len(), self.mailer.config());
         (self.report)(RunEvent::Begun(unsent.len()));
@@ -133,16 +134,31 @@ impl<'a> MailRun<'a> {
         while let Some(mail) = queue.pop(started.elapsed()) {
             let Some(posting) = unsent.get_mut(mail.place) else { continue };
             thread::sleep(mail.due.saturating_sub(started.elapsed()));
+            if let Some(keeper) = &mut keeper
+                && !posting.may_have_arrived
+                && !keeper.reserve(&posting.minted)?
+            {
+                posting.state = PostingState::Unsent;
+                (self.report)(RunEvent::Settled);
+                continue;
+            }
 
             let Err(error) = self.attempt(posting)? else {
                 queue.succeed();
                 posting.state = PostingState::Sent;
                 self.journal.sent(&posting.addressee)?;
-                (self.after_sending)(posting)?;
+                if let Some(keeper) = &mut keeper {
+                    keeper.confirm(posting);
+                }
                 (self.report)(RunEvent::Settled);
                 continue;
             };
             posting.state = PostingState::Failed(error.clone());
+            if let Some(keeper) = &mut keeper
+                && !posting.may_have_arrived
+            {
+                keeper.withdraw(&mut posting.minted)?;
+            }
             match queue.fail(mail, &error, started.elapsed()) {
                 AfterFailure::Retry => (self.report)(RunEvent::Retrying(&error)),
                 AfterFailure::Skip => {

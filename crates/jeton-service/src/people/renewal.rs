@@ -9,7 +9,7 @@
 use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserName};
 
 use super::device::Device;
-use super::person::Person;
+use super::person::{Person, UserLink};
 use super::view::People;
 use crate::base::api::people::DeviceSource;
 use crate::base::api::renewals::{
@@ -57,7 +57,8 @@ pub(crate) fn plan(
             }
 
             let kind = device.renewal_kind();
-            let skipped = for_user.or_else(|| {
+            let for_link = person.renewal_link(device).map(|_| RenewalObstacle::LiveLink);
+            let skipped = for_link.or(for_user).or_else(|| {
                 if kind == ProfileKind::Autologin && !person.may_autologin && !signs_in {
                     return Some(RenewalObstacle::AutologinDenied);
                 }
@@ -75,7 +76,9 @@ pub(crate) fn plan(
 }
 
 fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> PlannedRenewal {
+    let unmailed = person.renewal_link(device).filter(|link| link.mailed_at.is_none());
     PlannedRenewal {
+        unmailed_link: unmailed.map(|link| link.token.record.token.nonce),
         device: device.name(),
         user: person.name.clone(),
         label: device.details.label.clone(),
@@ -84,6 +87,13 @@ fn entry(person: &Person, device: &Device, skipped: Option<RenewalObstacle>) -> 
         network: device.renewal_network(),
         email: person.settings.email.clone(),
         skipped,
+    }
+}
+
+impl Person {
+    /// Returns a link that renews `device` and still works.
+    pub(crate) fn renewal_link(&self, device: &Device) -> Option<&UserLink> {
+        self.live_links().find(|link| link.renews == Some(device.id))
     }
 }
 
@@ -135,9 +145,7 @@ fn user_obstacle(
     query: &RenewalQuery,
 ) -> Option<RenewalObstacle> {
     let new_name = NewUserName::try_from(person.name.clone());
-    if person.live_links().any(|link| link.renews.is_some()) {
-        Some(RenewalObstacle::LiveLink)
-    } else if !query.includes_idle && people.is_idle(person, IDLE_S) {
+    if !query.includes_idle && people.is_idle(person, IDLE_S) {
         Some(RenewalObstacle::Idle)
     } else if !new_name.is_ok_and(|name| *name.name() == person.name) {
         // A certificate of the PKI can have a name that a link cannot.
@@ -234,6 +242,22 @@ mod tests {
             office.now = day(today);
             assert_eq!(obstacles(&office).len(), expected, "day {today}");
         }
+    }
+
+    #[test]
+    fn a_link_for_one_device_does_not_hold_back_another_device() {
+        let mut office = Office::new();
+        let first = DeviceRef::Jeton(office.issue("ann", 21));
+        office.issue("ann", 20);
+        office.now = day(1);
+        let link = office.link("ann", Some(first)).token;
+        assert_eq!(obstacles(&office), [Some(LiveLink), None]);
+
+        let unmailed = |office: &Office| planned(office, Due, Some(LASTING))[0].unmailed_link;
+        assert_eq!(unmailed(&office), Some(link.nonce));
+        office
+            .register(RegistryChange::LinkMailed { token: link, to: "a@a.test".parse().unwrap() });
+        assert_eq!(unmailed(&office), None);
     }
 
     #[test]

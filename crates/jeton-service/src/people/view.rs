@@ -54,6 +54,12 @@ pub(crate) enum PeopleError {
     NoSelfService(UserName),
     #[error("{0} has no mail address")]
     NoAddress(UserName),
+    #[error("{0} is blocked or past the last day of access, and gets no mail")]
+    NoAccess(UserName),
+    #[error(
+        "the device needs no link now: it has one, is replaced or revoked, or its user has no access"
+    )]
+    NeedlessRenewal,
     #[error(transparent)]
     Adoption(#[from] AdoptionError),
 }

@@ -1,8 +1,7 @@
 //! `jeton device renew`: mints a link for each device that needs a new profile, and mails it.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
-use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
@@ -12,11 +11,10 @@ use jeton_core::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
 use jeton_service::base::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
-use jeton_service::base::api::tokens::LinkRecord;
 use jeton_service::base::share::Language;
 use jeton_service::mail::journal::Journal;
-use jeton_service::mail::recipients::{self, Posting};
-use jeton_service::mail::reminders::Reminder;
+use jeton_service::mail::recipients;
+use jeton_service::mail::reminders::{Reminder, ReminderLock};
 use jeton_service::mail::{Destination, RenewalNotice};
 use jeton_service::mint::bulk::MintedPart;
 use jeton_service::mint::expiry::Expiry;
@@ -35,6 +33,7 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
 use crate::client::AdminClient;
 use crate::client::recording::Recorder;
+use crate::client::renewing::RenewalRecords;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -53,8 +52,8 @@ It is safe to run this each day. With the packages:
 /// Once the link is used, the old device is listed as replaced, but can connect until it expires or
 /// is revoked.
 ///
-/// Users get no link if they are blocked, are past their last day of access, or already have a
-/// renewal link that still works.
+/// A device gets no link if it has a renewal link that still works, or if its user is blocked or past
+/// the last day of access. Revoking a device revokes its link.
 ///
 /// Users who have added a device by signing in get no link either. With --mail, they get the address
 /// of the page where they replace the device, at most once a week.
@@ -117,9 +116,16 @@ pub(super) fn run(
 ) -> Result<(), Failure> {
     // A bad --expires is an error even on a day without renewals.
     minting::lifetime(&args.expires, SystemClock.now())?;
-    let plan = args.plan(&node)?;
-    let RenewalPlan { devices: renewals, reminders, .. } = &plan;
     let config = global.loaded()?;
+    // The lock comes before the plan, which then lacks the reminders that another run has mailed.
+    let lock =
+        (args.mail && !args.dry_run).then(|| ReminderLock::take(config.keys.signing.as_deref()));
+    let mut plan = args.plan(&node)?;
+    if matches!(lock, Some(None)) && !plan.reminders.is_empty() {
+        let count = counted(std::mem::take(&mut plan.reminders).len(), "device");
+        output::remark(&format!("Passed over, because another run is mailing reminders: {count}."));
+    }
+    let RenewalPlan { devices: renewals, reminders, .. } = &plan;
     let recorder = Recorder::new(node, None);
     let mint = || mint(args, renewals, &recorder, passphrase, global);
 
@@ -135,12 +141,7 @@ pub(super) fn run(
         let links = counted(renewals.len(), "link");
         output::remark(&format!("Nothing was minted. There would be {links}."));
     } else {
-        let RenewalLinks { links, batch, .. } = mint()?;
-        args.show(renewals, links, &recorder).map_err(|failure| {
-            let hint = format!("run `jeton revoke --batch {batch}`, and then this command again");
-            Failure::say(failure.reason(), hint)
-        })?;
-        output::remark(&minting::batch_remark(renewals.len(), batch));
+        args.show(renewals, mint()?, &recorder)?;
     }
     Ok(())
 }
@@ -203,6 +204,9 @@ impl RenewArgs {
         }
         plan.warnings.iter().for_each(output::warn);
         report_skipped(plan.devices.iter().chain(&plan.reminders));
+        if self.mail {
+            report_unmailed(&plan.devices);
+        }
 
         plan.devices.retain(|renewal| renewal.skipped.is_none());
         plan.reminders.retain(|renewal| renewal.skipped.is_none());
@@ -227,25 +231,36 @@ impl RenewArgs {
         })
     }
 
-    /// Records the links, and then shows them.
+    /// Records the links, and then shows them. If either fails, it revokes them.
     fn show(
         &self,
         renewals: &[PlannedRenewal],
-        links: Vec<Minted>,
+        RenewalLinks { links, batch, minter }: RenewalLinks,
         recorder: &Recorder,
     ) -> Result<(), Failure> {
-        let records = links.iter().zip(renewals).map(|(link, renewal)| record(link, renewal));
-        recorder.record_links(&records.collect::<Vec<_>>(), &ProgressBar::hidden())?;
+        let mut records = RenewalRecords::new(recorder, &minter, &links, renewals);
+        records.record(&links).map_err(|failure| records.withdraw_batch(batch, &failure))?;
+
+        let mut part = MintedPart::default();
+        for (link, renewal) in links.into_iter().zip(renewals) {
+            if !records.is_passed_over(&link) {
+                let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
+                let label = renewal.label.as_str().to_owned();
+                part.other_cells.push(vec![renewal.device.clone(), label, email]);
+                part.links.push(link);
+            }
+        }
+        report_overtaken(renewals.len() - part.links.len());
+        if part.links.is_empty() {
+            return Ok(());
+        }
 
         let columns = ["device", "label", "email"].map(str::to_owned);
-        let cells = |renewal: &PlannedRenewal| {
-            let email = renewal.email.as_ref().map(ToString::to_string).unwrap_or_default();
-            vec![renewal.device.clone(), renewal.label.as_str().to_owned(), email]
-        };
-        let other_cells = renewals.iter().map(cells).collect();
-        let part = MintedPart { links, other_cells, recipients: Vec::new() };
-        let format = self.format.unwrap_or(MintFormat::Csv);
-        output::show(&show::formatted(&part, format, &columns, true)?)
+        show::formatted(&part, self.format.unwrap_or(MintFormat::Csv), &columns, true)
+            .and_then(|text| output::show_all(&text))
+            .map_err(|failure| records.withdraw_batch(batch, &failure))?;
+        output::remark(&minting::batch_remark(part.links.len(), batch));
+        Ok(())
     }
 
     /// Mails the reminders and the links of `plan`. A failure of either does not hold back the other.
@@ -273,43 +288,35 @@ impl RenewArgs {
         mailed.and(reminded)
     }
 
-    /// Mails the links, and records each as soon as it is sent. The ledger is the journal of the
-    /// run: the next run skips what was recorded, and tries the rest again.
+    /// Mails the links, each once it is recorded.
     fn mail_links(
         &self,
         renewals: &[PlannedRenewal],
-        minted: RenewalLinks,
+        RenewalLinks { links, minter, .. }: RenewalLinks,
         recorder: &Recorder,
         config: &Config,
         results: &mut Table,
     ) -> Result<(), Failure> {
-        let RenewalLinks { links, minter, .. } = minted;
         let mailer = config.mailer(minter.public_url())?;
-        let mut records = HashMap::new();
-        let mut addressed = Vec::new();
-        for (link, renewal) in links.into_iter().zip(renewals) {
-            let Some(destination) = self.destination(renewal) else { continue };
-            let mailed = LinkRecord { mailed_to: renewal.email.clone(), ..record(&link, renewal) };
-            records.insert(link.claims.nonce, [mailed]);
-            addressed.push((link, destination));
-        }
-        let record_sent = |posting: &Posting| match records.get(&posting.minted.claims.nonce) {
-            Some(record) => recorder.record_links(record, &ProgressBar::hidden()),
-            None => Ok(()),
-        };
-
-        let (links, destinations) = addressed.into_iter().unzip();
+        let mut records = RenewalRecords::new(recorder, &minter, &links, renewals);
+        let addressed = links.into_iter().zip(renewals);
+        let (links, destinations) =
+            addressed.filter_map(|(link, it)| Some((link, self.destination(it)?))).unzip();
         let mut postings = recipients::postings(links, destinations);
         let mut journal = Journal::default();
-        let sent = mailing::send(&mailer, &minter, &mut journal, &mut postings, &record_sent)?;
+        let sent =
+            mailing::send(&mailer, &minter, &mut journal, &mut postings, Some(&mut records))?;
 
-        // A mail that got no answer may arrive, and its link must then replace the device.
-        let is_in_doubt = |posting: &&Posting| !posting.is_sent() && posting.mailed().is_some();
-        let recorded = postings.iter().filter(is_in_doubt).try_for_each(record_sent);
-
-        let devices: Vec<_> = renewals.iter().map(|renewal| vec![renewal.device.clone()]).collect();
+        let (postings, devices): (Vec<_>, Vec<_>) = (postings.into_iter().zip(renewals))
+            .filter(|(posting, _)| !records.is_passed_over(&posting.minted))
+            .map(|(posting, renewal)| (posting, vec![renewal.device.clone()]))
+            .unzip();
+        report_overtaken(renewals.len() - postings.len());
+        if let Some(failure) = &records.unconfirmed {
+            output::warn(format!("a mailed link is not listed as mailed: {}", failure.reason()));
+        }
         results.append(mailing::table(&postings).with_others(&["device".to_owned()], &devices));
-        mailing::conclude(&postings, &journal, sent).and(recorded)
+        mailing::conclude(&postings, &journal, sent)
     }
 
     fn show_table(&self, table: &Table) -> Result<(), Failure> {
@@ -329,10 +336,6 @@ fn order(renewal: &PlannedRenewal, lifetime: Lifetime) -> Result<Order, Failure>
         uses: UseLimit::ONCE,
         network: renewal.network,
     })
-}
-
-fn record(link: &Minted, renewal: &PlannedRenewal) -> LinkRecord {
-    LinkRecord { renews: Some(renewal.device.clone()), ..LinkRecord::new(&link.token) }
 }
 
 /// Fails if the node would refuse all links, as it does for an untrusted key or a broken VPN
@@ -362,6 +365,27 @@ fn plan_table(renewals: &[PlannedRenewal]) -> Table {
             ("email", |renewal| json!(renewal.email)),
         ],
     )
+}
+
+/// Counts the devices that have got a link, or were revoked, since the plan was made.
+fn report_overtaken(count: usize) {
+    if count > 0 {
+        let count = counted(count, "device");
+        output::remark(&format!("Passed over, because renewed or revoked meanwhile: {count}."));
+    }
+}
+
+/// Names the links that were printed, or that a run left when it was killed while sending.
+fn report_unmailed(renewals: &[PlannedRenewal]) {
+    for renewal in renewals.iter().filter(|renewal| renewal.email.is_some()) {
+        if let Some(id) = renewal.unmailed_link {
+            output::remark(&format!(
+                "The link for {} is not known to be mailed. If no one has it, run `jeton revoke \
+                 {id}`, and renew again.",
+                renewal.device
+            ));
+        }
+    }
 }
 
 /// Names the devices that need a new profile but get no link, grouped by the cause.

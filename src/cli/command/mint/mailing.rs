@@ -17,7 +17,7 @@ use jeton_service::base::humanize::local_time;
 use jeton_service::base::share::Language;
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::recipients::{self, MAILS_MAX, Posting, PostingState};
-use jeton_service::mail::run::{AfterSending, MailRun, RunEvent};
+use jeton_service::mail::run::{LinkKeeper, MailRun, RunEvent};
 use jeton_service::mail::{Destination, Mailer};
 use jeton_service::mint::Minter;
 use jeton_service::mint::bulk::orders_csv::Orders;
@@ -164,7 +164,7 @@ impl Mailing {
 
         let is_table = self.journal.is_some();
         let mut journal = self.journal.unwrap_or_default();
-        let result = send(&mailer, minter, &mut journal, &mut postings, &|_| Ok(()))?;
+        let result = send(&mailer, minter, &mut journal, &mut postings, None)?;
         let result = if is_table {
             conclude(&postings, &journal, result)
         } else {
@@ -196,7 +196,7 @@ pub(in crate::cli) fn send(
     minter: &Minter,
     journal: &mut Journal,
     postings: &mut [Posting],
-    after_sending: AfterSending<'_>,
+    keeper: Option<&mut dyn LinkKeeper>,
 ) -> Result<Result<(), Failure>, Failure> {
     let mut bar = ProgressBar::hidden();
     let mut said_at = Instant::now();
@@ -235,9 +235,9 @@ pub(in crate::cli) fn send(
         }
     };
 
-    let run = MailRun::new(mailer, journal, &SystemClock, &mut report).after_sending(after_sending);
+    let run = MailRun::new(mailer, journal, &SystemClock, &mut report);
     run.resume(postings, minter)?;
-    let result = run.send(postings);
+    let result = run.send(postings, keeper);
     bar.finish_and_clear();
     Ok(result)
 }

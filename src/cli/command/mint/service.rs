@@ -2,7 +2,7 @@
 //!
 //! Links work without the service. Unless an option needs the service, its failure is one remark.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
@@ -10,10 +10,11 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::shell;
 use jeton_core::token::{Token, UnixSeconds, UserName};
 use jeton_ledger::Note;
 use jeton_service::base::api::access_limits::AccessLimits;
-use jeton_service::base::api::tokens::LinkRecord;
+use jeton_service::base::api::tokens::{LinkRecord, RecordedToken};
 use jeton_service::base::humanize::local_time;
 use jeton_service::mint::Minted;
 use jeton_service::mint::bulk::orders_csv::Orders;
@@ -166,16 +167,43 @@ impl MintService {
             });
             self.recorder.record_links(&records.collect::<Vec<_>>(), &bar)
         } else {
-            self.recorder.record(tokens, notes, &bar)
+            self.recorder.record(tokens, notes, &bar).map(|()| Vec::new())
         };
         bar.finish_and_clear();
 
         match recorded {
-            Err(failure) if !self.is_required => {
-                remark_unrecorded(&failure);
-                Ok(())
-            }
-            recorded => recorded,
+            Ok(answers) => report_addresses(links, &answers),
+            Err(failure) if !self.is_required => remark_unrecorded(&failure),
+            Err(failure) => return Err(failure),
+        }
+        Ok(())
+    }
+}
+
+/// Says where the renewal mails go, and warns if that is not where a link went.
+fn report_addresses(links: &SentLinks, answers: &[RecordedToken]) {
+    let ids = links.tokens.iter().map(|token| token.id().nonce);
+    let mailed_to: HashMap<_, _> = ids.zip(&links.addresses).collect();
+    let mut stored_as_mailed = BTreeSet::new();
+    for RecordedToken { id, user, stored_email, .. } in answers {
+        let (Some(stored), Some(to)) = (stored_email, mailed_to.get(id)) else { continue };
+        if stored.as_str().to_lowercase() == to.as_str().to_lowercase() {
+            stored_as_mailed.insert(stored.as_str());
+            continue;
+        }
+        let cause = format!("renewal mails for {user} still go to {stored}, not to {to}");
+        output::report(&Problem::warning(cause).with_remedy(format!(
+            "to change that: jeton user set {} {}",
+            shell::option("--email", to.as_str()),
+            shell::operand(user.as_str())
+        )));
+    }
+
+    match Vec::from_iter(stored_as_mailed).as_slice() {
+        [] => {}
+        [only] => output::remark(&format!("Stored for renewal mails: {only}")),
+        several => {
+            output::remark(&format!("Stored for renewal mails: {} addresses", several.len()))
         }
     }
 }

@@ -61,7 +61,7 @@ pub(super) struct BlockArgs {
 /// Accept new links of a blocked user again
 ///
 /// Links and devices from before the block stay revoked. Links that were minted during the block
-/// work from now on.
+/// work from now on. The stored mail address is removed, as the name may go to another person.
 #[derive(clap::Args)]
 #[command(after_help = UNBLOCK_EXAMPLES)]
 pub(super) struct UnblockArgs {
@@ -209,7 +209,15 @@ pub(super) fn unblock(args: &UnblockArgs, node: &AdminClient) -> Result<(), Fail
     } else {
         format!("{user} was not blocked")
     };
-    output::show_change(args.format, text, &info)
+    output::show_change(args.format, text, &info)?;
+    if let Some(address) = &info.removed_email {
+        output::remark(&format!(
+            "Renewal mails no longer go to {address}. If this is the same person: jeton user set {} {}",
+            shell::option("--email", address.as_str()),
+            shell::operand(user.as_str())
+        ));
+    }
+    Ok(())
 }
 
 fn describe(info: &BlockInfo) -> String {

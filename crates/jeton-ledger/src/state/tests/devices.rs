@@ -3,7 +3,9 @@
 use std::num::NonZeroU32;
 
 use super::*;
-use crate::{ProfileChange, Registry, Revocation, Spend};
+use crate::{
+    DownloadRule, ProfileChange, Registry, Revocation, RevocationCause, Spend, TokenState,
+};
 
 #[test]
 fn a_renewal_replaces_the_device_and_keeps_its_label() {
@@ -39,6 +41,64 @@ fn an_expired_or_revoked_link_or_that_of_another_user_is_no_live_renewal() {
 
     ledger.apply(Command::Revoke(Revocation::Batch(link(2).token.nonce.batch())));
     assert_eq!(ledger.state.live_renewals(START).count(), 0);
+}
+
+#[test]
+fn revoking_a_device_revokes_only_its_unused_renewal_link() {
+    let mut ledger = TestLedger::new();
+    let own = ledger.download(link(1)).unwrap();
+    let devices = [DeviceRef::Jeton(own), DeviceRef::Pki(pki_device(1))];
+    for (number, device) in [(2, 0), (3, 0), (4, 1)] {
+        ledger.record(link(number), "", Some(devices[device].clone()));
+    }
+    ledger.download(link(2)).unwrap();
+    let states = |ledger: &TestLedger| {
+        [2, 3, 4].map(|it| ledger.state.state_of(&ledger.state.token(link(it).token).unwrap()))
+    };
+
+    let rule = DownloadRule::Download { token: own.token.nonce, number: own.number };
+    ledger.apply(Command::EndDownloads(rule));
+    assert_eq!(states(&ledger), [TokenState::UsedUp, TokenState::Revoked, TokenState::Unused]);
+    let cause = RevocationCause::Device;
+    ledger.register(RegistryChange::RevokeInPki { certificate: pki_device(1), cause });
+    assert_eq!(states(&ledger), [TokenState::UsedUp, TokenState::Revoked, TokenState::Revoked]);
+}
+
+#[test]
+fn a_device_needs_a_link_until_it_has_one_or_is_gone() {
+    let device = DeviceRef::Pki(pki_device(1));
+    for (event, expected) in [
+        ("own record", true),
+        ("link of another device", true),
+        ("other link", false),
+        ("replaced", false),
+        ("revoked", false),
+        ("blocked for a time", false),
+        ("last day", false),
+    ] {
+        let mut ledger = TestLedger::new();
+        match event {
+            "own record" => ledger.record(link(1), "", Some(device.clone())),
+            "link of another device" => {
+                ledger.record(link(2), "", Some(DeviceRef::Pki(pki_device(2))))
+            }
+            "other link" => ledger.record(link(2), "", Some(device.clone())),
+            "replaced" => {
+                ledger.record(link(2), "", Some(device.clone()));
+                ledger.download(link(2)).unwrap();
+            }
+            "revoked" => ledger.register(RegistryChange::RevokeInPki {
+                certificate: pki_device(1),
+                cause: RevocationCause::Device,
+            }),
+            "blocked for a time" => {
+                ledger.change_access(AccessChange::Block { user: alice(), at: START });
+                ledger.change_access(AccessChange::Unblock(alice()));
+            }
+            _ => ledger.register(RegistryChange::SetLastDay { user: alice(), until: Some(START) }),
+        }
+        assert_eq!(ledger.state.needs_renewal_link(&link(1), &device, START), expected, "{event}");
+    }
 }
 
 #[test]

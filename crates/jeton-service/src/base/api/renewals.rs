@@ -2,7 +2,7 @@
 
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::{plain, plain_note};
-use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{IpNetwork, Nonce, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::Note;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -76,13 +76,16 @@ pub(crate) struct PlannedRenewal {
     /// Why the device gets no link now; `null` if it gets one.
     #[schema(required = true)]
     pub(crate) skipped: Option<RenewalObstacle>,
+    /// The id of the device's renewal link, if that still works but jeton has not mailed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unmailed_link: Option<Nonce>,
 }
 
 /// Why a device that needs a new profile gets no link.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RenewalObstacle {
-    /// The user holds a renewal link that still works.
+    /// The device has a renewal link that still works.
     LiveLink,
     /// The user has not connected for 90 days, and may have left.
     Idle,

@@ -106,6 +106,10 @@ pub(crate) struct LinkRecord {
     pub(crate) renews: Option<String>,
     /// The address that the link was mailed to. It is stored unless the user has an address.
     pub(crate) mailed_to: Option<MailAddress>,
+    /// With `renews`: only if the device has no other renewal link that works, is neither replaced
+    /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) exclusive: bool,
 }
 
 impl LinkRecord {
@@ -133,7 +137,7 @@ pub(crate) enum Recorded {
 }
 
 /// The claims of a token, and its note.
-#[derive(Serialize, ToSchema)]
+#[derive(Deserialize, Serialize, ToSchema)]
 #[schema(as = Record)]
 pub(crate) struct RecordedToken {
     pub(crate) id: Nonce,
@@ -147,9 +151,16 @@ pub(crate) struct RecordedToken {
     /// The network it is limited to; `null` if it may be used from anywhere.
     #[schema(required = true)]
     pub(crate) network: Option<IpNetwork>,
+    #[serde(deserialize_with = "plain_note")]
     pub(crate) note: Note,
     pub(crate) issued_at: UnixSeconds,
     pub(crate) expires_at: UnixSeconds,
+    /// `true` if the token was `exclusive` and is not recorded. Do not pass it on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) passed_over: bool,
+    /// The address that the user's renewal mails go to, if this link was mailed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stored_email: Option<MailAddress>,
 }
 
 /// A token to mint.
@@ -178,6 +189,10 @@ pub(crate) struct NewToken {
     /// The listed name of the user's device that a download with the token replaces. The device's
     /// first link gives the defaults of `profile_type` and `network`.
     pub(crate) renews: Option<String>,
+    /// With `renews`: only if the device has no other renewal link that works, is neither replaced
+    /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
+    #[schema(required = false)]
+    pub(crate) exclusive: bool,
 }
 
 /// A token to mint, in the words of Access Server.

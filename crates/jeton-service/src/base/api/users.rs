@@ -144,6 +144,9 @@ pub(crate) struct BlockInfo {
     pub(crate) blocked: bool,
     /// Whether they were before.
     pub(crate) was_blocked: bool,
+    /// The stored mail address that unblocking has removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) removed_email: Option<MailAddress>,
     /// The last second whose links and devices stay revoked after the block.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
@@ -185,6 +188,7 @@ impl BlockInfo {
             user,
             blocked: false,
             was_blocked,
+            removed_email: None,
             issued_until: None,
             ends_downloads: false,
             certificates: 0,

@@ -228,6 +228,8 @@ const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static st
         }
         PeopleError::NoSelfService(_) => ("no_self_service", "mint a renewal link instead"),
         PeopleError::NoAddress(_) => ("no_address", "run `jeton user set NAME --email ADDRESS`"),
+        PeopleError::NoAccess(_) => ("no_access", "see `jeton user show NAME`"),
+        PeopleError::NeedlessRenewal => ("needless_renewal", "another run may have renewed it"),
         PeopleError::Adoption(error) => error.code_and_hint(),
     }
 }

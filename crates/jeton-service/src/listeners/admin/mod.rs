@@ -14,6 +14,7 @@ mod api;
 mod enforcement;
 mod error;
 mod host;
+mod link_records;
 mod listener;
 mod lists;
 mod loss;

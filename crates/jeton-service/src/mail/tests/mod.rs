@@ -49,7 +49,7 @@ fn run(path: &Path, sendmail: &str, minter: &Minter, now: u64) -> Result<Vec<Pos
     let mut report = |_: RunEvent<'_>| {};
     let run = MailRun::new(&mailer, &mut journal, &clock, &mut report);
     run.resume(&mut postings, minter)?;
-    run.send(&mut postings)?;
+    run.send(&mut postings, None)?;
     Ok(postings)
 }
 

@@ -50,3 +50,11 @@ fn a_refused_reminder_is_not_recorded_and_stops_no_other() {
     assert_eq!(recorded, ["alice.1", "carol.1"]);
     assert_eq!(reminders.map(|reminder| reminder.error().is_some()), [false, true, false]);
 }
+
+#[test]
+fn only_one_run_at_a_time_has_the_lock() {
+    let dir = tempfile::tempdir().unwrap();
+    let take = || crate::mail::reminders::ReminderLock::take(Some(dir.path()));
+    let first = take();
+    assert!(first.is_some() && take().is_none());
+}

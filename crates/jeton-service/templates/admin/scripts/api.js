@@ -1,9 +1,10 @@
 // Requests to /api/v1.
 
 export class ApiError extends Error {
-  constructor(message, hint) {
+  constructor(message, hint, code) {
     super(message);
     this.hint = hint;
+    this.code = code;
   }
 }
 
@@ -24,7 +25,7 @@ export async function api(method, path, body) {
   if (response.status === 401) return signIn();
   if (response.ok) return result;
   const error = result.error ?? {};
-  throw new ApiError(error.message ?? `jeton answers ${response.status}`, error.hint);
+  throw new ApiError(error.message ?? `jeton answers ${response.status}`, error.hint, error.code);
 }
 
 /** Goes to the sign-in page. The promise never settles, so callers stop there. */

@@ -147,7 +147,12 @@ async function mailAll(renewals, reminders) {
   let sent = 0;
   try {
     for (const { user, device, email } of renewals) {
-      const link = await api("POST", "tokens", { user, renews: device, email, lifetime: INVITATION_HOURS * 3600 });
+      const request = { user, renews: device, exclusive: true, email, lifetime: INVITATION_HOURS * 3600 };
+      const link = await api("POST", "tokens", request).catch((error) => {
+        // Another run has renewed this device since the plan was shown.
+        if (error.code !== "needless_renewal") throw error;
+      });
+      if (!link) continue;
       if (!link.mail.sent) {
         // While this link is valid, no renewal would send another one.
         await api("POST", "revocations", { token: link.id, expires_at: link.expires_at });

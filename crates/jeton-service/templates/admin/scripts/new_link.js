@@ -141,7 +141,7 @@ function showLinks(token, opener) {
   image.setAttribute("role", "img");
   image.setAttribute("aria-label", "QR code that imports this profile into OpenVPN Connect");
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
-  showMail(token.mail);
+  showMail(token);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;
   createDialog.close();
@@ -150,11 +150,12 @@ function showLinks(token, opener) {
 }
 
 /** Says what became of the mail of a new token, if there was one. */
-function showMail(mail) {
+function showMail({ mail, stored_email: stored }) {
   const mailed = $("[data-mailed]", linksDialog);
   const problem = $("[data-not-mailed]", linksDialog);
   mailed.hidden = !mail?.sent;
-  mailed.textContent = mail?.sent ? `The mail server has accepted the mail to ${mail.to}.` : "";
+  const renewals = stored ? ` Renewal mails ${stored === mail.to ? "go there, too" : `still go to ${stored}`}.` : "";
+  mailed.textContent = mail?.sent ? `The mail server has accepted the mail to ${mail.to}.${renewals}` : "";
   problem.hidden = true;
   if (mail && !mail.sent) {
     showError(problem, { message: `The link works, but was not mailed: ${mail.problem}`, hint: mail.hint });

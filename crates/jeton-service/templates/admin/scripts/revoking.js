@@ -81,8 +81,8 @@ export function unblock(button) {
     action: "Unblock",
     isHarmless: true,
     send: () => api("PUT", userPath(user, "blocked"), { blocked: false }),
-    report: () => {
-      showToast(`Unblocked ${shown}.`);
+    report: ({ removed_email: removed }) => {
+      showToast(`Unblocked ${shown}.${removed ? ` Renewal mails no longer go to ${removed}.` : ""}`);
       swap();
     },
   });

@@ -26,7 +26,8 @@ use crate::service::ways_in::view::{meant_instead, pki_certificates};
 ///
 /// A block revokes the user's links and devices, and refuses all links that are minted later. The
 /// user can still connect unless `open_ways` is empty; the answer waits up to 5 seconds for that.
-/// Unblocking accepts the later links; what the block has revoked stays revoked. Role: admin.
+/// Unblocking accepts the later links and removes the stored mail address; what the block has revoked
+/// stays revoked. Role: admin.
 #[utoipa::path(
     put,
     path = "/api/v1/users/{user}/blocked",
@@ -49,10 +50,19 @@ pub(super) async fn set(
         return blocks.pop().map(Json).ok_or(AdminError::NotFound);
     }
 
-    let was_blocked = listener.ledger.copy().state.access().blocked().contains(&user);
-    let info = BlockInfo::unblocked(user.clone(), was_blocked);
+    let state = listener.ledger.copy().state;
+    let was_blocked = state.access().blocked().contains(&user);
+    // The name may go to another person, whose renewal links must not reach the former holder.
+    let removed_email =
+        state.registry().user(&user).filter(|_| was_blocked).and_then(|it| it.email.clone());
+    let has_address = removed_email.is_some();
+    let info = BlockInfo { removed_email, ..BlockInfo::unblocked(user.clone(), was_blocked) };
     let what = format!("unblocked user {user}");
     let unblock = |node: Changeable| async move {
+        if has_address {
+            let change = RegistryChange::SetEmail { user: user.clone(), email: None };
+            node.ledger.register(vec![change]).await?;
+        }
         node.ledger.change_access(AccessChange::Unblock(user)).await
     };
     listener.change(operator, what, unblock).await?;

@@ -205,6 +205,15 @@ impl Fields {
         value.ok_or_else(|| self.wrong(name, "must be true or false"))
     }
 
+    /// Takes a Boolean that is `false` if it is missing.
+    pub(super) fn switch(&mut self, name: &'static str) -> Result<bool, AdminError> {
+        if self.has(name) {
+            return self.boolean(name);
+        }
+        self.known.push(name);
+        Ok(false)
+    }
+
     /// Takes a value of any type; `None` if it is missing or null.
     pub(super) fn take_optional(&mut self, name: &'static str) -> Option<Value> {
         self.take(name).filter(|value| !value.is_null())

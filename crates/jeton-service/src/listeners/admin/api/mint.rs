@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
@@ -16,12 +17,12 @@ use super::body::RequestBody;
 use super::error_responses::MintErrors;
 use super::fields::{Fields, integer};
 use super::mailing::MailRequest;
-use super::records::{store, store_mailing};
 use super::renewals::renewed_device;
 use crate::base::api::tokens::{MintedToken, NewToken, NewTokenUrl, RecordedToken};
 use crate::base::qr::QrDrawing;
 use crate::base::share::Language;
 use crate::listeners::admin::error::AdminError;
+use crate::listeners::admin::link_records::{RenewedDevice, store_mailing};
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::mint::{Minted, Minter, Order};
@@ -62,8 +63,9 @@ pub(super) async fn mint(
         }
         _ => None,
     };
+    let is_exclusive = new.exclusive;
     let (order, note) = new.order(renewed);
-    mint_and_record(&listener, operator, order, note, mail, renewed).await
+    mint_and_record(&listener, operator, order, note, mail, renewed, is_exclusive).await
 }
 
 /// Mint a link in the words of Access Server
@@ -84,7 +86,7 @@ pub(super) async fn token_url(
 ) -> Result<HttpResponse, AdminError> {
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let new = Fields::from_body(&request, &body)?.read(NewTokenUrl::read)?;
-    mint_and_record(&listener, operator, new.order(), Note::default(), None, None).await
+    mint_and_record(&listener, operator, new.order(), Note::default(), None, None, false).await
 }
 
 async fn mint_and_record(
@@ -94,6 +96,7 @@ async fn mint_and_record(
     note: Note,
     mail: Option<MailRequest>,
     renewed: Option<&Device>,
+    is_exclusive: bool,
 ) -> Result<HttpResponse, AdminError> {
     let minter = listener.minter.load_full().ok_or(AdminError::NoSigningKey)?;
     let (minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
@@ -107,28 +110,33 @@ async fn mint_and_record(
     let what = format!("minted {kind} token {} for {user}{to}", minted.claims.nonce);
     let record = minted.record();
     let kept_note = note.clone();
-    let renews = renewed.map(Device::to_ref);
-    let record =
-        |node: Changeable| async move { store(&*node.ledger, record, kept_note, renews).await };
+    let renews = renewed.map(|device| RenewedDevice { device: device.to_ref(), is_exclusive });
+    let records = Arc::clone(&listener.link_records);
+    let record = |node: Changeable| async move {
+        records.store(&*node.ledger, record, kept_note, renews).await
+    };
     listener.change(operator, what, record).await?;
 
     let mail = match mail {
         Some(mail) => Some(mail.send(&minted, renewed).await?),
         None => None,
     };
-    if let Some(mail) = &mail
-        && mail.sent
-        && let Err(error) =
-            store_mailing(&*listener.ledger, minted.token.id(), mail.to.clone()).await
-    {
-        tracing::warn!(
-            target: LOG_TARGET,
-            id = %minted.claims.nonce, %error, "address of a mailed link not stored"
-        );
+    let mut stored_email = None;
+    if let Some(mail) = mail.as_ref().filter(|mail| mail.sent) {
+        match store_mailing(&*listener.ledger, &minted.record(), mail.to.clone()).await {
+            Ok(stored) => stored_email = stored,
+            Err(error) => {
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    id = %minted.claims.nonce, %error, "address of a mailed link not stored"
+                );
+            }
+        }
     }
 
-    let response =
+    let mut response =
         MintedToken { profile_valid_until, mail, ..MintedToken::new(minted, note, qr_svg) };
+    response.recorded.stored_email = stored_email;
     Ok(HttpResponse::build(StatusCode::CREATED).json(response))
 }
 
@@ -207,6 +215,7 @@ impl NewToken {
             note: fields.optional("note")?,
             email: fields.optional("email")?,
             renews: fields.optional("renews")?,
+            exclusive: fields.switch("exclusive")?,
             language: fields.one_of(
                 "language",
                 &Language::all().collect::<Vec<_>>(),

@@ -6,13 +6,10 @@ use std::sync::Arc;
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json};
 use futures_util::future::try_join_all;
-use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::{
     AdminRole, Claims, ProfileKind, Purpose, TimeError, TokenId, VerifiedToken, VerifyError,
 };
-use jeton_ledger::{
-    DeviceRef, Ledger, LedgerError, Note, RegistryChange, TokenRecord, Unavailable,
-};
+use jeton_ledger::{DeviceRef, Note, TokenRecord};
 
 use super::body::RequestBody;
 use super::error_responses::RecordErrors;
@@ -23,8 +20,9 @@ use crate::base::api::tokens::{
     RecordRequest, Recorded, RecordedToken,
 };
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO};
-use crate::people::Device;
+use crate::listeners::admin::link_records::{RenewedDevice, store_mailing};
+use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
+use crate::people::PeopleError;
 use crate::redeem::Refusal;
 
 /// Record links that were minted elsewhere
@@ -58,33 +56,17 @@ pub(super) async fn record(
     let verified: Vec<_> = web::block(move || links.into_iter().map(verify).collect()).await?;
 
     let mut changes = Vec::new();
-    let mut recorded = Vec::new();
-    for (token, LinkRecord { note, renews, mailed_to, .. }) in verified {
+    for (token, link) in verified {
         let (token, kind) = check(&listener, token)?;
-        let claims = token.claims();
-        let device = match (&people, &renews) {
+        let device = match (&people, &link.renews) {
             (Some(people), Some(name)) => {
-                Some(renewed_device(&listener, people, &claims.user, name)?)
+                Some(renewed_device(&listener, people, &token.claims().user, name)?.to_ref())
             }
             _ => None,
         };
-        let note = note.unwrap_or_default();
-        recorded.push(RecordedToken::new(token.id(), kind, claims, note.clone()));
-
-        let mailed = mailed_to.as_ref().map(|to| format!(", {MAILED_TO}{to}")).unwrap_or_default();
-        let what = format!("recorded {kind} token {} for {}{mailed}", claims.nonce, claims.user);
-        let id = token.id();
-        let record = TokenRecord::of(id, kind, claims);
-        let renews = device.map(Device::to_ref);
-        changes.push(listener.change(operator.clone(), what, move |node: Changeable| async move {
-            store(&*node.ledger, record, note, renews).await?;
-            match mailed_to {
-                Some(to) => store_mailing(&*node.ledger, id, to).await,
-                None => Ok(()),
-            }
-        }));
+        changes.push(record_one(&listener, operator.clone(), token, kind, link, device));
     }
-    try_join_all(changes).await?;
+    let mut recorded = try_join_all(changes).await?;
 
     if is_one && let Some(only) = recorded.pop() {
         return Ok(Json(Recorded::One(only)));
@@ -92,28 +74,34 @@ pub(super) async fn record(
     Ok(Json(Recorded::Several(recorded)))
 }
 
-/// Records a link, and the device that it renews.
-pub(super) async fn store(
-    ledger: &dyn Ledger,
-    record: TokenRecord,
-    note: Note,
-    renews: Option<DeviceRef>,
-) -> Result<(), LedgerError> {
-    if renews.is_none() {
-        return ledger.record(record, note).await;
-    }
-    ledger.register(vec![RegistryChange::RecordLink { record, note, renews, limits: None }]).await
-}
+async fn record_one(
+    listener: &AdminListener,
+    operator: Operator,
+    token: Arc<VerifiedToken>,
+    kind: ProfileKind,
+    LinkRecord { note, mailed_to, exclusive, .. }: LinkRecord,
+    device: Option<DeviceRef>,
+) -> Result<RecordedToken, AdminError> {
+    let claims = token.claims();
+    let note = note.unwrap_or_default();
+    let recorded = RecordedToken::new(token.id(), kind, claims, note.clone());
+    let mailed = mailed_to.as_ref().map(|to| format!(", {MAILED_TO}{to}")).unwrap_or_default();
+    let what = format!("recorded {kind} token {} for {}{mailed}", claims.nonce, claims.user);
 
-/// Notes that a recorded link was mailed. Does nothing until all nodes can store addresses.
-pub(super) async fn store_mailing(
-    ledger: &dyn Ledger,
-    token: TokenId,
-    to: MailAddress,
-) -> Result<(), LedgerError> {
-    match ledger.register(vec![RegistryChange::LinkMailed { token, to }]).await {
-        Err(LedgerError::Unavailable(Unavailable::OldMember)) => Ok(()),
-        stored => stored,
+    let link = TokenRecord::of(token.id(), kind, claims);
+    let renewed = device.map(|device| RenewedDevice { device, is_exclusive: exclusive });
+    let records = Arc::clone(&listener.link_records);
+    let store = move |node: Changeable| async move {
+        records.store(&*node.ledger, link.clone(), note, renewed).await?;
+        let Some(to) = mailed_to else { return Ok(None) };
+        store_mailing(&*node.ledger, &link, to).await.map_err(AdminError::from)
+    };
+    match listener.change(operator, what, store).await {
+        Ok(stored_email) => Ok(RecordedToken { stored_email, ..recorded }),
+        Err(AdminError::People(PeopleError::NeedlessRenewal)) => {
+            Ok(RecordedToken { passed_over: true, ..recorded })
+        }
+        Err(error) => Err(error),
     }
 }
 
@@ -129,6 +117,7 @@ pub(super) fn read(fields: &mut Fields) -> Result<RecordRequest, AdminError> {
                 note: fields.optional("note")?,
                 renews: fields.optional("renews")?,
                 mailed_to: fields.optional("mailed_to")?,
+                exclusive: fields.switch("exclusive")?,
             })
         })?;
         RecordRequest::Detailed(NewLinkRecords { links })
@@ -181,6 +170,8 @@ impl RecordedToken {
             note,
             issued_at: claims.issued_at,
             expires_at: claims.expires_at(),
+            passed_over: false,
+            stored_email: None,
         }
     }
 }

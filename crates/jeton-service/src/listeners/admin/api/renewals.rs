@@ -23,8 +23,9 @@ use crate::sign_in::ACCOUNT_PATH;
 
 /// List the devices that need a new profile
 ///
-/// To renew a device that is not `skipped`, mint a token with `renews`. The list lacks revoked and
-/// replaced devices, and users who are blocked or past their last day. Role: operator.
+/// To renew a device that is not `skipped`, mint a token with `renews` and `exclusive`. The list
+/// lacks revoked and replaced devices, and users who are blocked or past their last day. Role:
+/// operator.
 #[utoipa::path(
     get,
     path = "/api/v1/renewals",
@@ -110,6 +111,9 @@ async fn mail_reminder(
 ) -> Result<MailReport, AdminError> {
     if !signs_in(listener, person) {
         return Err(PeopleError::NoSelfService(person.name.clone()).into());
+    }
+    if !person.has_access(listener.now()) {
+        return Err(PeopleError::NoAccess(person.name.clone()).into());
     }
     let to = person.settings.email.clone();
     let to = to.ok_or_else(|| PeopleError::NoAddress(person.name.clone()))?;

@@ -19,6 +19,7 @@ use crate::base::metrics::Metrics;
 use crate::certificates::acme::AcmeStatus;
 use crate::enforce::coordinator::Coordinator;
 use crate::listeners::admin::error::NoInvitation;
+use crate::listeners::admin::link_records::LinkRecords;
 use crate::listeners::admin::session::Sessions;
 use crate::mail::Mailer;
 use crate::mint::Minter;
@@ -56,6 +57,7 @@ pub struct AdminListener {
     pub(super) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub(crate) sign_in: Arc<SignIn>,
+    pub(super) link_records: Arc<LinkRecords>,
 }
 
 /// The certificate that the public listener currently presents.
@@ -128,6 +130,7 @@ impl AdminListener {
             coordinator: Arc::new(coordinator),
             people_sources,
             sign_in: Arc::new(sign_in),
+            link_records: Arc::default(),
         }
     }
 

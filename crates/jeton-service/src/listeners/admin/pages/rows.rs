@@ -210,7 +210,7 @@ fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
     if device.state == DeviceState::Replaced {
         return Some("Valid until it expires or you revoke it");
     }
-    if person.live_links().any(|link| link.renews == Some(device.id)) {
+    if person.renewal_link(device).is_some() {
         return Some("Has a renewal link");
     }
     device.outdated_by.map(|change| match change {

@@ -1,0 +1,97 @@
+//! Records links, and lets only one of several runs renew a device.
+
+use jeton_core::text::mail_address::MailAddress;
+use jeton_ledger::{
+    DeviceRef, Ledger, LedgerError, Note, RegistryChange, Revocation, TokenRecord, Unavailable,
+};
+use tokio::sync::Mutex;
+
+use super::error::AdminError;
+use crate::people::PeopleError;
+
+/// The device that a link renews.
+pub(super) struct RenewedDevice {
+    pub(super) device: DeviceRef,
+    /// Whether the link is refused unless the device needs it.
+    pub(super) is_exclusive: bool,
+}
+
+/// Writes the records of links.
+#[derive(Debug, Default)]
+pub(super) struct LinkRecords {
+    /// Held from the check of an exclusive link until the ledger has it.
+    turn: Mutex<()>,
+}
+
+impl LinkRecords {
+    /// Records a link, and the device that it renews.
+    pub(super) async fn store(
+        &self,
+        ledger: &dyn Ledger,
+        link: TokenRecord,
+        note: Note,
+        renewed: Option<RenewedDevice>,
+    ) -> Result<(), AdminError> {
+        let Some(RenewedDevice { device, is_exclusive }) = renewed else {
+            return Ok(ledger.record(link, note).await?);
+        };
+        if is_exclusive {
+            return self.store_exclusive(ledger, link, note, device).await;
+        }
+
+        let state = ledger.copy().state;
+        if !state.is_device_revoked(device.id(), &link) {
+            return Ok(store_renewal(ledger, link, note, device).await?);
+        }
+        // This link is meant for the successor of a revoked device, and must not share its end.
+        let label = state.registry().device(device.id()).map(|details| details.label.clone());
+        let note = label.filter(|_| note.is_empty()).unwrap_or(note);
+        Ok(ledger.record(link, note).await?)
+    }
+
+    async fn store_exclusive(
+        &self,
+        ledger: &dyn Ledger,
+        link: TokenRecord,
+        note: Note,
+        device: DeviceRef,
+    ) -> Result<(), AdminError> {
+        let _turn = self.turn.lock().await;
+        let is_needed =
+            || ledger.copy().state.needs_renewal_link(&link, &device, ledger.time().latest);
+        if is_needed() {
+            store_renewal(ledger, link.clone(), note, device.clone()).await?;
+            // This node has now applied each earlier record, also those of other nodes.
+            if is_needed() {
+                return Ok(());
+            }
+            let expires_at = Some(link.expires_at);
+            ledger.revoke(Revocation::Token { nonce: link.token.nonce, expires_at }).await?;
+        }
+        Err(PeopleError::NeedlessRenewal.into())
+    }
+}
+
+async fn store_renewal(
+    ledger: &dyn Ledger,
+    record: TokenRecord,
+    note: Note,
+    device: DeviceRef,
+) -> Result<(), LedgerError> {
+    let change = RegistryChange::RecordLink { record, note, renews: Some(device), limits: None };
+    ledger.register(vec![change]).await
+}
+
+/// Notes that a recorded link was mailed, and returns the address that its user has now. Does
+/// nothing until all nodes can store addresses.
+pub(super) async fn store_mailing(
+    ledger: &dyn Ledger,
+    link: &TokenRecord,
+    to: MailAddress,
+) -> Result<Option<MailAddress>, LedgerError> {
+    match ledger.register(vec![RegistryChange::LinkMailed { token: link.token, to }]).await {
+        Err(LedgerError::Unavailable(Unavailable::OldMember)) => return Ok(None),
+        stored => stored?,
+    }
+    Ok(ledger.copy().state.registry().user(&link.user).and_then(|user| user.email.clone()))
+}

@@ -1,0 +1,122 @@
+//! Records renewal links before anyone gets them, and revokes those that reach no one.
+//!
+//! So a device has a link in the ledger exactly while its user may have that link. This is the
+//! journal of `jeton device renew`: the next run passes over those devices, and renews the others.
+
+use std::collections::{HashMap, HashSet};
+
+use indicatif::ProgressBar;
+use jeton_core::failure::Failure;
+use jeton_core::os::random;
+use jeton_core::token::{Batch, Nonce};
+use jeton_service::base::api::renewals::PlannedRenewal;
+use jeton_service::base::api::revocations::NewRevocation;
+use jeton_service::base::api::tokens::LinkRecord;
+use jeton_service::mail::recipients::Posting;
+use jeton_service::mail::run::LinkKeeper;
+use jeton_service::mint::{Links, Minted, Minter};
+
+use super::recording::Recorder;
+
+/// The renewal links of one run.
+pub(crate) struct RenewalRecords<'a> {
+    recorder: &'a Recorder,
+    minter: &'a Minter,
+    /// The device that each link renews.
+    devices: HashMap<Nonce, &'a str>,
+    passed_over: HashSet<Nonce>,
+    /// Why the service does not know that a link was mailed.
+    pub(crate) unconfirmed: Option<Failure>,
+}
+
+impl<'a> RenewalRecords<'a> {
+    /// `links` has a link for each of `renewals`, in the same order.
+    pub(crate) fn new(
+        recorder: &'a Recorder,
+        minter: &'a Minter,
+        links: &[Minted],
+        renewals: &'a [PlannedRenewal],
+    ) -> Self {
+        let pairs = links.iter().zip(renewals);
+        let devices = pairs.map(|(link, it)| (link.claims.nonce, it.device.as_str())).collect();
+        Self { recorder, minter, devices, passed_over: HashSet::new(), unconfirmed: None }
+    }
+
+    /// Records those of `links` whose devices still need a link.
+    pub(crate) fn record(&mut self, links: &[Minted]) -> Result<(), Failure> {
+        let record = |link: &Minted| LinkRecord {
+            renews: self.devices.get(&link.claims.nonce).map(|device| (*device).to_owned()),
+            exclusive: true,
+            ..LinkRecord::new(&link.token)
+        };
+        let records: Vec<_> = links.iter().map(record).collect();
+        let answers =
+            self.recorder.record_links(&records, &ProgressBar::hidden()).map_err(|error| {
+                let hint = "jeton hands out only the links that it can record; see `jeton status`";
+                Failure::say(error.reason(), hint)
+            })?;
+        self.passed_over.extend(answers.iter().filter(|it| it.passed_over).map(|it| it.id));
+        Ok(())
+    }
+
+    /// Returns `true` if the service has found that the device of `link` no longer needs it.
+    pub(crate) fn is_passed_over(&self, link: &Minted) -> bool {
+        self.passed_over.contains(&link.claims.nonce)
+    }
+
+    /// Revokes `batch`, whose links were not all shown. Returns `cause`, with what is left to do.
+    pub(crate) fn withdraw_batch(&self, batch: Batch, cause: &Failure) -> Failure {
+        let state = match self.recorder.node().revoke(&NewRevocation::batch(batch)) {
+            Ok(_) => "The links of this run are revoked: run the command again".to_owned(),
+            Err(_) => format!("Run `jeton revoke --batch {batch}`, and then this command again"),
+        };
+        Failure::say(cause.reason(), format!("{}. {state}", cause.hint()))
+    }
+
+    fn revoke(&self, link: &Minted) -> Result<(), Failure> {
+        let id = link.claims.nonce;
+        let revocation = NewRevocation::token(id, Some(link.claims.expires_at()));
+        self.recorder.node().revoke(&revocation).map(drop).map_err(|error| {
+            Failure::say(
+                format!(
+                    "a link that was not mailed is not revoked: {}",
+                    Failure::from(error).reason()
+                ),
+                format!("run `jeton revoke {id}`"),
+            )
+        })
+    }
+}
+
+impl LinkKeeper for RenewalRecords<'_> {
+    fn reserve(&mut self, link: &Minted) -> Result<bool, Failure> {
+        if let Err(failure) = self.record(std::slice::from_ref(link)) {
+            // The service may have recorded the link without answering. The next run names a link
+            // that is left.
+            drop(self.revoke(link));
+            return Err(failure);
+        }
+        Ok(!self.is_passed_over(link))
+    }
+
+    fn confirm(&mut self, posting: &Posting) {
+        let mailed_to = Some(posting.to.address.clone());
+        let record = LinkRecord { mailed_to, ..LinkRecord::new(&posting.minted.token) };
+        if let Err(failure) = self.recorder.record_links(&[record], &ProgressBar::hidden()) {
+            self.unconfirmed = Some(failure);
+        }
+    }
+
+    fn withdraw(&mut self, link: &mut Minted) -> Result<(), Failure> {
+        self.revoke(link)?;
+
+        let revoked = link.claims.nonce;
+        link.claims.nonce = Nonce::new(revoked.batch(), random::bytes()?);
+        link.token = self.minter.sign(&link.claims).map_err(|error| Failure::bug(&error))?;
+        link.links = Links::new(self.minter.public_url(), &link.token);
+        if let Some(device) = self.devices.remove(&revoked) {
+            self.devices.insert(link.claims.nonce, device);
+        }
+        Ok(())
+    }
+}

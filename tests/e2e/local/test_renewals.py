@@ -1,0 +1,86 @@
+"""A renewal link reaches the right person once."""
+
+import json
+import os
+import subprocess
+import unittest
+from typing import Any
+
+from accounts import at_once
+from fixtures import World
+from mail_servers import link_in
+from mailbox_dir import Mailbox
+from operators import Operator
+from processes import ENVIRONMENT, JETON, TIMEOUT_S
+from sites import said, shared_server
+
+RENEW = "device", "renew", "--from-pki"
+
+
+class Renewals(unittest.TestCase):
+    """mira and noor have certificates of the PKI, and addresses."""
+
+    def setUp(self) -> None:
+        self.world: Any = self.enterContext(World(init=["--openvpn", shared_server(), "--issue"]))
+        self.mailbox = Mailbox(self.world.config)
+        self.world.with_signing_key().serve()
+        for user in "mira", "noor":
+            self.world.must("user", "set", user, "--email", f"{user}@example.com")
+
+    def live_links(self) -> list[str]:
+        return sorted(link["user"] for link in json.loads(self.world.must("list", "--format=json")))
+
+    def test_runs_at_once_mail_each_link_once(self) -> None:
+        api = Operator(self.world, "operator")
+        planned = api.must("GET", "renewals?select=pki")["devices"][0]
+        at_once(lambda _: self.world.must(*RENEW, "--mail"), range(4))
+        self.assertEqual(sorted(self.mailbox.take()), ["mira", "noor"])
+        self.assertEqual(self.live_links(), ["mira", "noor"])
+
+        request = {"user": planned["user"], "renews": planned["device"]}
+        late = api.api("POST", "tokens", request | {"exclusive": True})
+        self.assertEqual((late.status, late.json["error"]["code"]), (409, "needless_renewal"))
+        self.assertEqual(api.api("POST", "tokens", request).status, 201)
+
+    def test_a_link_that_reaches_no_one_is_revoked_and_made_again(self) -> None:
+        reader, writer = os.pipe()
+        os.close(reader)
+        words = [JETON, *RENEW, "--config", self.world.config]
+        with os.fdopen(writer) as pipe:
+            done = subprocess.run(
+                words,
+                stdout=pipe,
+                stderr=subprocess.PIPE,
+                env=ENVIRONMENT,
+                timeout=TIMEOUT_S,
+                check=False,
+            )
+        self.assertEqual((done.returncode, self.live_links()), (1, []), done.stderr)
+
+        self.world.must("user", "set", "mira", "--email", "unknown@example.com")
+        said(self.world.jeton(*RENEW, "--mail"), 1)
+        self.assertEqual((list(self.mailbox.take()), self.live_links()), (["noor"], ["noor"]))
+        self.world.must("user", "set", "mira", "--email", "mira@example.com")
+        self.world.must(*RENEW, "--mail")
+        self.assertEqual(list(self.mailbox.take()), ["mira"])
+
+    def test_revoking_a_device_revokes_its_link_but_no_later_link(self) -> None:
+        self.world.must(*RENEW, "--mail")
+        tokens = {to: link_in(mail).rpartition("/")[2] for to, mail in self.mailbox.take().items()}
+        [device] = json.loads(self.world.must("device", "list", "--user", "mira", "--format=json"))
+        api = Operator(self.world)
+        api.must("POST", "devices/revocations", {"device": device["name"], "wait": 0})
+        statuses = {user: self.world.download(token).status for user, token in tokens.items()}
+        self.assertEqual(statuses, {"mira": 410, "noor": 200})
+        later = api.mint("mira", renews=device["name"])
+        self.assertEqual(self.world.download(later.token).status, 200)
+
+    def test_a_block_ends_all_mail_to_the_stored_address(self) -> None:
+        Operator(self.world).must("POST", "blocks", {"users": ["mira"], "wait": 0})
+        self.assertIn("mira@example.com", self.world.must("user", "show", "mira"))
+        self.assertIn("mira@example.com", said(self.world.jeton("user", "unblock", "mira"), 0))
+        self.world.must("user", "unblock", "noor")
+        self.world.must(*RENEW, "--mail")
+        self.assertEqual(list(self.mailbox.take()), ["noor"])
+        told = said(self.world.jeton("mint", "--user", "mira", "--mail", "new@example.com"), 0)
+        self.assertIn("Stored for renewal mails: new@example.com", told)
