@@ -16,7 +16,7 @@ use super::recipients::{Posting, PostingState};
 use crate::mint::{Links, Minted, Minter};
 
 /// What a run reports while it goes on.
-pub(crate) enum RunEvent<'a> {
+pub enum RunEvent<'a> {
     /// This many mails are to be sent.
     Begun(usize),
     /// A mail was sent, or has failed for good.
@@ -26,7 +26,7 @@ pub(crate) enum RunEvent<'a> {
 }
 
 /// Is told which links may have arrived. Its errors stop the run.
-pub(crate) trait LinkKeeper {
+pub trait LinkKeeper {
     /// Runs before `link` can first arrive. Returns `false` if it is not to be mailed.
     fn reserve(&mut self, link: &Minted) -> Result<bool, Failure>;
 
@@ -38,7 +38,7 @@ pub(crate) trait LinkKeeper {
 }
 
 /// One run over a list of postings.
-pub(crate) struct MailRun<'a> {
+pub struct MailRun<'a> {
     mailer: &'a Mailer,
     courier: Courier<'a>,
     journal: &'a mut Journal,
@@ -47,7 +47,7 @@ pub(crate) struct MailRun<'a> {
 }
 
 impl<'a> MailRun<'a> {
-    pub(crate) fn new(
+    pub fn new(
         mailer: &'a Mailer,
         journal: &'a mut Journal,
         clock: &'a dyn Clock,
@@ -58,7 +58,7 @@ impl<'a> MailRun<'a> {
 
     /// Gives each posting the link that the journal has for it, and checks that the others can be
     /// mailed in time. Sends nothing.
-    pub(crate) fn resume(&self, postings: &mut [Posting], minter: &Minter) -> Result<(), Failure> {
+    pub fn resume(&self, postings: &mut [Posting], minter: &Minter) -> Result<(), Failure> {
         let now = self.clock.now();
         for posting in postings.iter_mut() {
             self.restore(posting, minter, now)?;
@@ -121,7 +121,7 @@ impl<'a> MailRun<'a> {
     /// # Errors
     ///
     /// Why the run stopped before it had settled all of them.
-    pub(crate) fn send(
+    pub fn send(
         mut self,
         postings: &mut [Posting],
         mut keeper: Option<&mut dyn LinkKeeper>,

@@ -56,7 +56,7 @@ pub(super) async fn mint(
     let mail =
         new.email.clone().map(|to| MailRequest::new(&listener, to, new.language)).transpose()?;
 
-    let people = if new.renews.is_some() { Some(listener.people().await?) } else { None };
+    let people = if new.renews.is_some() { Some(listener.service.people().await?) } else { None };
     let renewed = match (&people, &new.renews) {
         (Some(people), Some(name)) => {
             Some(renewed_device(&listener, people, new.user.name(), name)?)
@@ -98,7 +98,7 @@ async fn mint_and_record(
     renewed: Option<&Device>,
     is_exclusive: bool,
 ) -> Result<HttpResponse, AdminError> {
-    let minter = listener.minter.load_full().ok_or(AdminError::NoSigningKey)?;
+    let minter = listener.service.minter.load_full().ok_or(AdminError::NoSigningKey)?;
     let (minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
     let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
     let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
@@ -123,7 +123,7 @@ async fn mint_and_record(
     };
     let mut stored_email = None;
     if let Some(mail) = mail.as_ref().filter(|mail| mail.sent) {
-        match store_mailing(&*listener.ledger, &minted.record(), mail.to.clone()).await {
+        match store_mailing(&*listener.service.ledger, &minted.record(), mail.to.clone()).await {
             Ok(stored) => stored_email = stored,
             Err(error) => {
                 tracing::warn!(
@@ -147,17 +147,17 @@ async fn mint_usable(
     minter: &Minter,
     order: Order,
 ) -> Result<(Minted, Option<UnixSeconds>), AdminError> {
-    let mut minted = minter.mint_one(&order, listener.now(), random::fill)?;
+    let mut minted = minter.mint_one(&order, listener.service.now(), random::fill)?;
     let mut decision = look(listener, &minted).await;
     if let Err(Refusal::Revoked) = decision {
-        if listener.ledger.copy().state.access().blocked().contains(&minted.claims.user) {
+        if listener.service.ledger.copy().state.access().blocked().contains(&minted.claims.user) {
             return Err(AdminError::Blocked);
         }
         // The user's tokens may have been revoked within this second, which includes all that are
         // issued until its end. A token of the next second would outlive a second revocation in
         // this one, so wait until the second is over.
         tokio::time::sleep(A_SECOND).await;
-        minted = minter.mint_one(&order, listener.now(), random::fill)?;
+        minted = minter.mint_one(&order, listener.service.now(), random::fill)?;
         decision = look(listener, &minted).await;
     }
     Ok((minted, decision.map_err(unusable)?.valid_until))
@@ -173,7 +173,7 @@ async fn look(listener: &AdminListener, minted: &Minted) -> Result<Delivery, Ref
         public_key: None,
         platform: Platform::Unknown,
     };
-    listener.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
+    listener.service.redeemer.redeem(attempt).await.map_err(|refused| refused.refusal)
 }
 
 /// Returns why a new token would give no profile.
