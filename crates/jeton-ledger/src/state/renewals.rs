@@ -31,12 +31,13 @@ impl State {
                 && other.record.token != link.token
         };
         let details = self.registry().device(device.id());
-        !self.is_revoked(link)
-            && !self.has_access_ended(&link.user, now)
-            && !self.is_device_revoked(device.id(), link)
-            && !(self.is_own_device(device.id(), link)
-                && details.is_some_and(|details| details.replaced_at.is_some()))
-            && !self.live_renewals(now).any(is_rival)
+        let is_replaced = self.is_own_device(device.id(), link)
+            && details.is_some_and(|details| details.replaced_at.is_some());
+        let is_needless = self.is_revoked(link)
+            || self.has_access_ended(&link.user, now)
+            || self.is_device_revoked(device.id(), link)
+            || is_replaced;
+        !is_needless && !self.live_renewals(now).any(is_rival)
     }
 
     /// Returns `true` if `device`, of the user of `link`, is revoked for good.

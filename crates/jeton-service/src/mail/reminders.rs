@@ -19,14 +19,14 @@ use super::queue::{AfterFailure, MailQueue};
 use super::run::repeated_refusal;
 
 /// Keeps two runs on one machine from mailing the same reminders.
-pub(crate) struct ReminderLock {
+pub struct ReminderLock {
     _dir: Option<File>,
 }
 
 impl ReminderLock {
     /// Locks the directory of the signing keys, which no stranger can open. Returns `None` if
     /// another run has the lock. Without that directory, nothing is locked.
-    pub(crate) fn take(signing_dir: Option<&Path>) -> Option<Self> {
+    pub fn take(signing_dir: Option<&Path>) -> Option<Self> {
         let dir = signing_dir.and_then(|dir| File::open(dir).ok());
         let is_held = |dir: &File| matches!(dir.try_lock(), Err(TryLockError::WouldBlock));
         (!dir.as_ref().is_some_and(is_held)).then_some(Self { _dir: dir })

@@ -8,7 +8,7 @@ use thiserror::Error;
 use crate::certificates::ca::COMMON_NAME_LEN_MAX;
 
 /// The name of the command line in the audit log, if it has no login name.
-pub(crate) const COMMAND_LINE_USER: &str = "cli";
+pub const COMMAND_LINE_USER: &str = "cli";
 
 /// The most bytes of a name that leaves room for the suffix of a device, such as `.4f3c2a10`.
 pub(crate) const NAME_LEN_MAX: usize = COMMON_NAME_LEN_MAX - ".4f3c2a10".len();

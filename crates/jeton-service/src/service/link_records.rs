@@ -4,34 +4,41 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_ledger::{
     DeviceRef, Ledger, LedgerError, Note, RegistryChange, Revocation, TokenRecord, Unavailable,
 };
+use thiserror::Error;
 use tokio::sync::Mutex;
 
-use super::error::AdminError;
-use crate::people::PeopleError;
+/// Why a link is not recorded.
+#[derive(Debug, Error)]
+pub(crate) enum RecordError {
+    #[error(transparent)]
+    Ledger(#[from] LedgerError),
+    #[error("the device does not need this exclusive link")]
+    Needless,
+}
 
 /// The device that a link renews.
-pub(super) struct RenewedDevice {
-    pub(super) device: DeviceRef,
+pub(crate) struct RenewedDevice {
+    pub(crate) device: DeviceRef,
     /// Whether the link is refused unless the device needs it.
-    pub(super) is_exclusive: bool,
+    pub(crate) is_exclusive: bool,
 }
 
 /// Writes the records of links.
 #[derive(Debug, Default)]
-pub(super) struct LinkRecords {
+pub(crate) struct LinkRecords {
     /// Held from the check of an exclusive link until the ledger has it.
     turn: Mutex<()>,
 }
 
 impl LinkRecords {
     /// Records a link, and the device that it renews.
-    pub(super) async fn store(
+    pub(crate) async fn store(
         &self,
         ledger: &dyn Ledger,
         link: TokenRecord,
         note: Note,
         renewed: Option<RenewedDevice>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<(), RecordError> {
         let Some(RenewedDevice { device, is_exclusive }) = renewed else {
             return Ok(ledger.record(link, note).await?);
         };
@@ -55,7 +62,7 @@ impl LinkRecords {
         link: TokenRecord,
         note: Note,
         device: DeviceRef,
-    ) -> Result<(), AdminError> {
+    ) -> Result<(), RecordError> {
         let _turn = self.turn.lock().await;
         let is_needed =
             || ledger.copy().state.needs_renewal_link(&link, &device, ledger.time().latest);
@@ -68,7 +75,7 @@ impl LinkRecords {
             let expires_at = Some(link.expires_at);
             ledger.revoke(Revocation::Token { nonce: link.token.nonce, expires_at }).await?;
         }
-        Err(PeopleError::NeedlessRenewal.into())
+        Err(RecordError::Needless)
     }
 }
 
@@ -84,7 +91,7 @@ async fn store_renewal(
 
 /// Notes that a recorded link was mailed, and returns the address that its user has now. Does
 /// nothing until all nodes can store addresses.
-pub(super) async fn store_mailing(
+pub(crate) async fn store_mailing(
     ledger: &dyn Ledger,
     link: &TokenRecord,
     to: MailAddress,

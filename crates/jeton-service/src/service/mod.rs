@@ -12,6 +12,8 @@
 //!   node_facts            the state of this node
 //!   membership, loss      the state of all nodes, and what a restore has lost
 //!   readings              the values of the metrics
+//! changes
+//!   link_records          records links, and lets only one run renew a device
 //! background work
 //!   last_day              acts on a last day of access
 //!   user_certificates     counts the certificates of users that expire soon
@@ -19,6 +21,7 @@
 
 mod error;
 mod last_day;
+pub(crate) mod link_records;
 mod lists;
 mod loss;
 mod membership;

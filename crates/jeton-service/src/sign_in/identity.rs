@@ -73,7 +73,7 @@ impl<'a> ProviderAccount<'a> {
 
     /// Returns a name by which a person tells this account from their others.
     pub(super) fn shown_name(&self) -> String {
-        let claims = [&self.settings.name_claim, "email", "name", &self.settings.subject_claim];
+        let claims = [&*self.settings.name_claim, "email", "name", &*self.settings.subject_claim];
         let name = claims.into_iter().filter_map(|it| self.text(it)).find(|it| !it.is_empty());
         without_steering(name.unwrap_or_default()).chars().take(UserName::LEN_MAX).collect()
     }

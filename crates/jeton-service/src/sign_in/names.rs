@@ -47,10 +47,10 @@ pub(super) fn choose_name(
             && state.registry().access_until(known).is_none_or(|until| now < until)
     };
     let chosen = match Vec::from_iter(alike).as_slice() {
-        [] if namesakes.is_empty() => name.clone(),
+        [] if namesakes.is_empty() => name,
         // An adopted user keeps the spelling that certificates and files have.
         [(known, _)] if is_adopted(known) => known.clone(),
-        _ => return Err(refusal(NameObstacle::Taken(name.clone()))),
+        _ => return Err(refusal(NameObstacle::Taken(name))),
     };
     check_binding(state, account.hash, &chosen, may_adopt)?;
     Ok(chosen)

@@ -139,11 +139,11 @@ pub(crate) enum Recorded {
 /// The claims of a token, and its note.
 #[derive(Deserialize, Serialize, ToSchema)]
 #[schema(as = Record)]
-pub(crate) struct RecordedToken {
-    pub(crate) id: Nonce,
+pub struct RecordedToken {
+    pub id: Nonce,
     pub(crate) key_id: KeyId,
     pub(crate) batch: Batch,
-    pub(crate) user: UserName,
+    pub user: UserName,
     pub(crate) profile_type: ProfileKind,
     /// How many uses it has; `null` if they are not limited.
     #[schema(required = true)]

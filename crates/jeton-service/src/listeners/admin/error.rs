@@ -17,6 +17,7 @@ use crate::people::PeopleError;
 use crate::people::binding::AdoptionError;
 use crate::redeem::Refusal;
 use crate::service::ServiceError;
+use crate::service::link_records::RecordError;
 use crate::sign_in::SignInRefusal;
 
 /// Why a request failed.
@@ -119,6 +120,15 @@ impl From<ServiceError> for AdminError {
         match error {
             ServiceError::Ledger(error) => Self::Ledger(error),
             ServiceError::Profiles(error) => Self::Profiles(error),
+        }
+    }
+}
+
+impl From<RecordError> for AdminError {
+    fn from(error: RecordError) -> Self {
+        match error {
+            RecordError::Ledger(error) => Self::Ledger(error),
+            RecordError::Needless => Self::People(PeopleError::NeedlessRenewal),
         }
     }
 }

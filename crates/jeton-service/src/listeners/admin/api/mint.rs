@@ -22,7 +22,7 @@ use crate::base::api::tokens::{MintedToken, NewToken, NewTokenUrl, RecordedToken
 use crate::base::qr::QrDrawing;
 use crate::base::share::Language;
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::link_records::{RenewedDevice, store_mailing};
+use crate::service::link_records::{RenewedDevice, store_mailing};
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::mint::{Minted, Minter, Order};
@@ -111,7 +111,7 @@ async fn mint_and_record(
     let record = minted.record();
     let kept_note = note.clone();
     let renews = renewed.map(|device| RenewedDevice { device: device.to_ref(), is_exclusive });
-    let records = Arc::clone(&listener.link_records);
+    let records = Arc::clone(&listener.service.link_records);
     let record = |node: Changeable| async move {
         records.store(&*node.ledger, record, kept_note, renews).await
     };

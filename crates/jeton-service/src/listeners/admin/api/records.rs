@@ -20,7 +20,7 @@ use crate::base::api::tokens::{
     RecordRequest, Recorded, RecordedToken,
 };
 use crate::listeners::admin::error::AdminError;
-use crate::listeners::admin::link_records::{RenewedDevice, store_mailing};
+use crate::service::link_records::{RenewedDevice, store_mailing};
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::people::PeopleError;
 use crate::redeem::Refusal;
@@ -90,7 +90,7 @@ async fn record_one(
 
     let link = TokenRecord::of(token.id(), kind, claims);
     let renewed = device.map(|device| RenewedDevice { device, is_exclusive: exclusive });
-    let records = Arc::clone(&listener.link_records);
+    let records = Arc::clone(&listener.service.link_records);
     let store = move |node: Changeable| async move {
         records.store(&*node.ledger, link.clone(), note, renewed).await?;
         let Some(to) = mailed_to else { return Ok(None) };

@@ -111,7 +111,7 @@ async fn mail_reminder(
     if !signs_in(listener, person) {
         return Err(PeopleError::NoSelfService(person.name.clone()).into());
     }
-    if !person.has_access(listener.now()) {
+    if !person.has_access(listener.service.ledger.now()) {
         return Err(PeopleError::NoAccess(person.name.clone()).into());
     }
     let to = person.settings.email.clone();
