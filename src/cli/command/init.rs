@@ -109,6 +109,7 @@ pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
     } else {
         let search = ServerSearch {
             certificate_days: None,
+            devices: None,
             paths: &args.openvpn,
             pki: args.pki.as_deref(),
             ca_key: args.ca_key.as_deref(),

@@ -8,6 +8,7 @@ use jeton_core::text::counted;
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::Config;
 
 use super::doctor;
 use crate::cli::global::Global;
@@ -17,6 +18,7 @@ use crate::setup::guided::{
     AcmeOptions, CertificateChoice, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
 };
 use crate::setup::layout::Layout;
+use crate::setup::openvpn_server::DevicesAtOnce;
 use crate::setup::staging;
 
 const EXAMPLES: &str = "\
@@ -29,6 +31,9 @@ Examples:
 
 Exit codes: 0 setup is done, except for any steps that it printed for you; 1 a step has
 failed, you declined the plan, or `jeton doctor` has found a fault.";
+
+const SEVERAL_DEVICES: &str =
+    "May a user connect several devices at once? Files in `client-config-dir` then do not apply.";
 
 /// Set jeton up beside the OpenVPN server of this machine
 ///
@@ -59,8 +64,8 @@ pub(crate) struct SetupArgs {
     #[arg(long)]
     dry_run: bool,
 
-    /// Remove jeton's lines from the VPN server's configuration, except for `crl-verify`, and stop
-    /// the services
+    /// Remove jeton's lines from the VPN server's configuration, except for `crl-verify` and a
+    /// moved pool, and stop the services
     #[arg(long)]
     undo: bool,
 
@@ -88,6 +93,19 @@ pub(crate) struct SetupArgs {
     /// Never revoke certificates in your PKI; `jeton user block` then prints the commands
     #[arg(long)]
     no_revoke_in_pki: bool,
+
+    /// Let a user connect several devices at once. Each device gets a name of its own, to which the
+    /// user's file in `client-config-dir` does not apply
+    #[arg(long)]
+    several_devices: bool,
+
+    /// Give all devices of a user that user's name, so that only one is connected at a time
+    #[arg(long, conflicts_with = "several_devices")]
+    one_device: bool,
+
+    /// Move the VPN server's pool of addresses if it has the fixed address of a user
+    #[arg(long)]
+    move_pool: bool,
 
     /// Client configuration that all profiles are made from [default: that of the installer]
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -130,6 +148,13 @@ enum CertificatesArg {
     Pki,
 }
 
+/// The node that a run is about.
+enum TargetNode {
+    Existing(Box<Config>),
+    /// A node that is to have links at this address.
+    New(PublicUrl),
+}
+
 pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     let beside_config = global.config.as_deref().and_then(|file| Some(file.parent()?.join(".")));
     let mut request = SetupRequest {
@@ -143,6 +168,9 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         ca_key: args.ca_key.as_deref(),
         template: args.template.as_deref(),
         revokes_in_pki: !args.no_revoke_in_pki,
+        devices: (args.several_devices.then_some(DevicesAtOnce::Several))
+            .or_else(|| args.one_device.then_some(DevicesAtOnce::One)),
+        moves_pool: args.move_pool,
         vpn_port: args.vpn_port,
         acme: (!args.no_acme).then_some(AcmeOptions {
             directory: args.acme_directory.as_deref(),
@@ -159,15 +187,17 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         return args.undo(&request.layout);
     }
 
-    let plan = match &request.existing()? {
-        Some(config) => SetupPlan::existing(&request, args.public_url.as_ref(), config)?,
-        None => {
-            if args.may_ask() && request.lacks_vpn_port() {
-                request.vpn_port = Some(ask_for_vpn_port()?);
-            }
-            SetupPlan::new(&request, args.url(&request)?)?
-        }
+    let node = match request.existing()? {
+        Some(config) => TargetNode::Existing(Box::new(config)),
+        None => TargetNode::New(args.ask_about_new_node(&mut request)?),
     };
+    if args.may_ask()
+        && let Some(offer) = args.plan(&request, &node)?.pool_question()
+    {
+        request.moves_pool = question::offer(&lines_of(&offer))?;
+    }
+
+    let plan = args.plan(&request, &node)?;
     plan.notes().iter().for_each(|note| say(note));
     if args.dry_run || args.may_ask() && !plan.steps().is_empty() {
         // The first order of a certificate would fail.
@@ -177,7 +207,9 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         plan.lines_for_templates().iter().for_each(|paragraph| say(paragraph));
     }
 
-    let Some(may_restart) = args.agree(&plan.steps(), &plan.restarts())? else { return Ok(()) };
+    let advice = plan.restart_advice();
+    let agreed = args.agree(&plan.steps(), &plan.restarts(), advice.as_deref())?;
+    let Some(may_restart) = agreed else { return Ok(()) };
     conclude(&plan.carry_out(may_restart, output::remark)?)
 }
 
@@ -202,7 +234,7 @@ fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
         let shown = doctor::text(&outcome.remarkable());
         output::show(&format!("\n{shown}jeton doctor: {passed} ok; not tested: {untested}\n"))?;
     }
-    outcome.left.iter().for_each(|paragraph| say(&format!("\n{paragraph}")));
+    outcome.left.iter().chain(&outcome.later).for_each(|paragraph| say(&format!("\n{paragraph}")));
 
     let faults = with(CheckResult::Fault).count();
     if faults > 0 {
@@ -230,6 +262,33 @@ fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
 impl SetupArgs {
     fn may_ask(&self) -> bool {
         !self.yes && !self.dry_run && question::is_possible()
+    }
+
+    fn plan<'a>(
+        &self,
+        request: &'a SetupRequest<'a>,
+        node: &TargetNode,
+    ) -> Result<SetupPlan<'a>, Failure> {
+        match node {
+            TargetNode::Existing(config) => {
+                SetupPlan::existing(request, self.public_url.as_ref(), config)
+            }
+            TargetNode::New(url) => SetupPlan::new(request, url.clone()),
+        }
+    }
+
+    /// Completes `request` with what only the administrator knows. Returns the address of the links.
+    fn ask_about_new_node(&self, request: &mut SetupRequest<'_>) -> Result<PublicUrl, Failure> {
+        if self.may_ask() && request.lacks_vpn_port() {
+            request.vpn_port = Some(ask_for_vpn_port()?);
+        }
+        let url = self.url(request)?;
+        if self.may_ask() && request.leaves_devices_open() {
+            let several = question::offer(SEVERAL_DEVICES)?;
+            request.devices =
+                Some(if several { DevicesAtOnce::Several } else { DevicesAtOnce::One });
+        }
+        Ok(url)
     }
 
     /// Returns the address of the links.
@@ -263,6 +322,7 @@ impl SetupArgs {
         &self,
         steps: &[String],
         restarts: &[impl AsRef<str>],
+        restart_advice: Option<&str>,
     ) -> Result<Option<bool>, Failure> {
         let units = restarts.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(" and ");
         let restart =
@@ -277,6 +337,7 @@ impl SetupArgs {
         output::show(&format!("{}\n", lines_of(&plan)))?;
 
         if self.dry_run {
+            restart_advice.into_iter().for_each(say);
             return Ok(None);
         }
         if !lines.is_empty() && !self.yes {
@@ -295,6 +356,7 @@ impl SetupArgs {
         }
 
         let should_ask = !self.restart_openvpn && !restarts.is_empty() && self.may_ask();
+        restart_advice.filter(|_| should_ask).into_iter().for_each(say);
         let question = format!("Restart {units} for that? Its users reconnect.");
         Ok(Some(self.restart_openvpn || should_ask && question::confirm(&question)?))
     }
@@ -315,7 +377,7 @@ impl SetupArgs {
 
         if self.only_warn {
             plan.save_ca_certificates()?;
-        } else if let Some(may_restart) = self.agree(&plan.steps(), &plan.restarts())? {
+        } else if let Some(may_restart) = self.agree(&plan.steps(), &plan.restarts(), None)? {
             plan.carry_out(may_restart)?.iter().for_each(|line| say(line));
             say("jeton's keys, ledger and configuration stay, and `jeton setup` starts it again.");
         } else {

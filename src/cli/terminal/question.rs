@@ -21,10 +21,21 @@ pub(crate) fn ask(question: &str) -> Result<String, Failure> {
 
 /// Returns `true` if the answer is yes. No answer is no.
 pub(crate) fn confirm(question: &str) -> Result<bool, Failure> {
+    yes_or_no(question, false)
+}
+
+/// Returns `true` if the answer is yes. No answer is yes.
+pub(crate) fn offer(question: &str) -> Result<bool, Failure> {
+    yes_or_no(question, true)
+}
+
+fn yes_or_no(question: &str, default: bool) -> Result<bool, Failure> {
+    let choices = if default { "[Y/n]" } else { "[y/N]" };
     loop {
-        match ask(&format!("{question} [y/N]"))?.to_ascii_lowercase().as_str() {
+        match ask(&format!("{question} {choices}"))?.to_ascii_lowercase().as_str() {
             "y" | "yes" => return Ok(true),
-            "" | "n" | "no" => return Ok(false),
+            "n" | "no" => return Ok(false),
+            "" => return Ok(default),
             _ => {}
         }
     }

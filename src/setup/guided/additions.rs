@@ -8,38 +8,27 @@ use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use jeton_core::failure::Failure;
 use jeton_core::os::acl::{ENTER, WRITE};
 use jeton_core::os::{durable, input};
 use jeton_openvpn::findings::ServerInspection;
-use jeton_openvpn::server::{ConfigLine, ControlChannelKind, VpnServer};
+use jeton_openvpn::server::{ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHandover, VpnServer};
 
 use super::block::LinePosition;
-use super::ca_directory::{self, DeviceCa};
+use super::ca_directory;
 use super::confinement::{self, Confinement};
+use super::gate_script;
 use super::left_out::{LeftOut, RUN, SHARED_MEMORY, unchangeable};
 use super::named_file::NamedFile;
+use super::node_needs::NodeNeeds;
+use super::server_program::ProgramTitle;
 
 const CRL: &str = "jeton-crl.pem";
 const PEERS: &str = "jeton-peers";
-const GATE: &str = "jeton-gate.sh";
 const SOCKETS: &str = "jeton-sockets";
 
 /// The most bytes in the path of a Unix socket.
 const SOCKET_LEN_MAX: usize = 107;
-
-/// What the node needs of each server.
-pub(super) struct NodeNeeds {
-    /// Whether each device has a certificate.
-    pub(super) issues: bool,
-    /// jeton's CA, if that is below another CA.
-    pub(super) ca: Option<DeviceCa>,
-    /// The port of the links.
-    pub(super) port: u16,
-    /// Where the node listens.
-    pub(super) listen: SocketAddr,
-    /// Whether the node looks for its clients' addresses in [`peers_dir`].
-    pub(super) reads_peers: bool,
-}
 
 /// A line for a server.
 pub(super) struct Addition {
@@ -58,6 +47,11 @@ impl Addition {
         Self { line: line.into(), purpose, overrides: None, file: None, apparmor_rule: None }
     }
 
+    /// Returns a line that takes the place of the line at `old`.
+    pub(super) fn overriding(old: &ConfigLine, line: String, purpose: &'static str) -> Self {
+        Self { overrides: Some(old.clone()), ..Self::new(line, purpose) }
+    }
+
     pub(super) fn position(&self, server: &VpnServer) -> LinePosition {
         match &self.overrides {
             None => LinePosition::Top,
@@ -66,10 +60,22 @@ impl Addition {
         }
     }
 
-    /// Returns the line with a comment that explains it.
+    /// Returns the line for a plan, with a comment that explains it.
     pub(super) fn commented(&self) -> String {
         let overrides = self.overrides.as_ref().map(|old| format!("; replaces {old}"));
-        format!("{}  # {}{}", self.line, self.purpose, overrides.unwrap_or_default())
+        let line = gate_script::shown(&self.line);
+        format!("{line}  # {}{}", self.purpose, overrides.unwrap_or_default())
+    }
+
+    /// Returns the whole line, for the administrator to copy. OpenVPN limits the length of a line,
+    /// so one that holds the server's own command gets no comment.
+    pub(super) fn for_template(&self) -> String {
+        if self.line.ends_with('"') { self.line.clone() } else { self.commented() }
+    }
+
+    /// Returns the line that this line has to follow.
+    pub(super) const fn overridden(&self) -> Option<&ConfigLine> {
+        self.overrides.as_ref()
     }
 }
 
@@ -83,7 +89,39 @@ pub(super) fn peers_dir(server: &VpnServer) -> PathBuf {
     server.port_share_dir.clone().unwrap_or_else(|| home(server).join(PEERS))
 }
 
-/// Returns the lines that `server` lacks. Adds a note for each line that is left out.
+/// Returns the lines that let the gate judge jeton's keys, on a server with a `tls-crypt-v2-verify`
+/// of its own. If they cannot be added, a new node fails, and an existing one gets a note.
+pub(super) fn beside_own_key_check(
+    server: &VpnServer,
+    confinement: &Confinement,
+    needs: &NodeNeeds,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Addition>, Failure> {
+    let is_needed = needs.makes_keys
+        && server.control_key(ControlChannelKind::CryptV2).is_some()
+        && server.gate.handover != Some(KeyHandover::Current);
+    let Some(own) = server.own_key_check().filter(|_| is_needed) else { return Ok(Vec::new()) };
+
+    let why = match (LineChooser { server, confinement }).gate_before(&own.place) {
+        Ok(lines) if unchangeable(server).is_none() => return Ok(lines),
+        Ok(_) => LeftOut::Container,
+        Err(why) => why,
+    };
+    let what = format!(
+        "the server's own `tls-crypt-v2-verify`, {} ({}), may refuse every key that jeton makes. \
+         jeton cannot put its gate before that command, because {why}",
+        own.value, own.place
+    );
+    if needs.is_new {
+        let hint = "nothing was changed. Remove that obstacle; or, if the command admits keys \
+                    with `metadata_type` 1, begin with `jeton init`";
+        return Err(Failure::say(what, hint));
+    }
+    notes.push(format!("warning: {what}."));
+    Ok(Vec::new())
+}
+
+/// Returns the other lines that `server` lacks. Adds a note for each line that is left out.
 pub(super) fn missing(
     server: &VpnServer,
     confinement: &Confinement,
@@ -114,15 +152,19 @@ pub(super) fn missing(
                     in docs/guide/authority.md.";
         take(chooser.ca_directory(), "`capath` for jeton's CA", loss);
     }
-    if !needs.issues && has_device_keys && server.gate.command.is_none() {
+    // An outdated line of jeton's is removed.
+    let has_no_command = server.gate.own_command.is_none()
+        && (server.gate.command.is_none() || server.gate.handover.is_some());
+    if !needs.issues && has_device_keys && has_no_command {
         let loss =
             "So the server refuses only what you revoke in the PKI. See \"The gate\" in the guide.";
         take(chooser.gate(), "gate", loss);
     }
     // jeton 0.2.0 added its gate without this line.
     if server.asks_gate()
+        && server.gate.handover.is_none()
         && server.tmp_dir.is_none()
-        && server.directory.join(GATE).exists()
+        && server.directory.join(GATE_SCRIPT).exists()
         && chooser.check_can_run_gate().is_ok()
     {
         take(
@@ -184,24 +226,45 @@ impl LineChooser<'_> {
     }
 
     fn gate(&self) -> Result<Vec<Addition>, LeftOut> {
-        self.check_not_on_command_line("tls-crypt-v2-verify")?;
-        self.check_can_run_gate()?;
-        let script = plain(self.server.directory.join(GATE))?;
+        let script = self.gate_script()?;
         let mut lines = Vec::from_iter(self.tmp_dir()?);
+        lines.extend(self.script_security()?);
 
-        let level = self.server.gate.script_security.as_ref();
-        if level.is_none_or(|level| level.value < 2) {
-            self.check_not_on_command_line("script-security")?;
-            let mut line = Addition::new("script-security 2", "lets OpenVPN run the gate");
-            line.overrides = level.map(|level| level.place.clone());
-            lines.push(line);
-        }
-
-        let command = format!("tls-crypt-v2-verify {}", script.display());
+        let command = format!("{} {}", gate_script::OPTION, script.display());
         let mut line = Addition::new(command, "the gate, which refuses revoked devices");
         line.file = Some(NamedFile::Gate(script));
         lines.push(line);
         Ok(lines)
+    }
+
+    /// Returns the gate for a server with a command at `own`. That command already needs `tmp-dir`.
+    fn gate_before(&self, own: &ConfigLine) -> Result<Vec<Addition>, LeftOut> {
+        let script = self.gate_script()?;
+        let mut lines = Vec::from_iter(self.script_security()?);
+
+        let command = gate_script::line_with_command_at(&script, own)?;
+        let mut line = Addition::overriding(own, command, "the gate");
+        line.file = Some(NamedFile::Gate(script));
+        lines.push(line);
+        Ok(lines)
+    }
+
+    /// Returns the path for the gate's script, if the server can run it.
+    fn gate_script(&self) -> Result<PathBuf, LeftOut> {
+        self.check_not_on_command_line(gate_script::OPTION)?;
+        self.check_can_run_gate()?;
+        plain(self.server.directory.join(GATE_SCRIPT))
+    }
+
+    fn script_security(&self) -> Result<Option<Addition>, LeftOut> {
+        let level = self.server.gate.script_security.as_ref();
+        if level.is_some_and(|level| level.value >= 2) {
+            return Ok(None);
+        }
+        self.check_not_on_command_line("script-security")?;
+        let mut line = Addition::new("script-security 2", "lets OpenVPN run the gate");
+        line.overrides = level.map(|level| level.place.clone());
+        Ok(Some(line))
     }
 
     /// A server that cannot run the script refuses everyone. A script that cannot run jeton admits
@@ -307,6 +370,11 @@ impl LineChooser<'_> {
         if self.server.mounted_at.is_some() {
             return Err(LeftOut::Container);
         }
+        if !self.server.has_tcp_proto
+            && !ProgramTitle::read(self.server).is_some_and(|it| it.shares_port_of_any_socket())
+        {
+            return Err(LeftOut::PortShareVersion);
+        }
         let dir = peers_dir(self.server);
         // Without the files in this directory, jeton cannot tell who asks for a link.
         if !self.confinement.can_write(home(self.server)) {
@@ -383,80 +451,4 @@ fn is_only_for_root(dir: &Path) -> bool {
 }
 
 #[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use super::super::sandbox::UnitSandbox;
-    use super::*;
-
-    fn server_in(dir: &Path) -> VpnServer {
-        VpnServer { file: dir.join("server.conf"), directory: dir.into(), ..VpnServer::default() }
-    }
-
-    fn sandboxed(properties: &str) -> Confinement {
-        Confinement { sandbox: UnitSandbox::parse(properties), ..Confinement::default() }
-    }
-
-    #[test]
-    fn leaves_out_a_socket_that_the_server_cannot_create() {
-        let server = server_in(Path::new("/etc"));
-        let rule = "/etc/jeton-sockets/jeton-server.sock rw,".to_owned();
-        for (confinement, expected) in [
-            (sandboxed("ProtectSystem=yes"), None),
-            (
-                Confinement { command_line: vec!["management".into()], ..sandboxed("") },
-                Some(LeftOut::CommandLine("management")),
-            ),
-            (sandboxed("User=openvpn"), Some(LeftOut::NotRoot)),
-            (sandboxed("ProtectSystem=strict"), Some(LeftOut::ReadOnly("/etc".into()))),
-            (
-                Confinement { has_apparmor: true, ..sandboxed("") },
-                Some(LeftOut::AppArmorRule(rule)),
-            ),
-            (
-                Confinement { has_selinux: true, ..sandboxed("ReadOnlyPaths=/run") },
-                Some(LeftOut::SelinuxSocket),
-            ),
-        ] {
-            let chooser = LineChooser { server: &server, confinement: &confinement };
-            assert_eq!(chooser.socket().err(), expected);
-        }
-    }
-
-    #[test]
-    fn leaves_out_a_gate_that_could_refuse_everyone() {
-        let server = server_in(Path::new("/etc"));
-        for (confinement, expected) in [
-            (sandboxed("ProtectSystem=strict"), None),
-            (sandboxed("NoExecPaths=/etc"), Some(LeftOut::NotExecutable("/etc".into()))),
-            (sandboxed("InaccessiblePaths=/dev/shm"), Some(LeftOut::ReadOnly("/dev/shm".into()))),
-            (Confinement { has_apparmor: true, ..sandboxed("") }, Some(LeftOut::AppArmorProgram)),
-            (Confinement { has_selinux: true, ..sandboxed("") }, Some(LeftOut::SelinuxTmpDir)),
-        ] {
-            let chooser = LineChooser { server: &server, confinement: &confinement };
-            assert_eq!(chooser.gate().err(), expected);
-        }
-    }
-
-    #[test]
-    fn adds_no_crl_file_beside_the_crls_in_a_ca_directory() {
-        let temp = tempfile::tempdir().unwrap();
-        let file = temp.path().join("server.conf");
-        fs::write(&file, "server 10.8.0.0 255.255.255.0\ncapath .\n").unwrap();
-        let server = VpnServer::read(&file).unwrap();
-        let chooser = LineChooser { server: &server, confinement: &Confinement::default() };
-        assert_eq!(chooser.crl().err(), None);
-
-        fs::write(temp.path().join("0123abcd.r0"), "").unwrap();
-        assert_eq!(chooser.crl().err(), Some(LeftOut::CaPath));
-    }
-
-    #[test]
-    fn names_no_existing_file_that_lacks_a_crl() {
-        let temp = tempfile::tempdir().unwrap();
-        let server = server_in(temp.path());
-        let chooser = LineChooser { server: &server, confinement: &Confinement::default() };
-        assert_eq!(chooser.crl().err(), None);
-
-        fs::write(temp.path().join(CRL), "").unwrap();
-        assert_eq!(chooser.crl().err(), Some(LeftOut::NotACrl(temp.path().join(CRL))));
-    }
-}
+mod tests;

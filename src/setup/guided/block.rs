@@ -12,12 +12,12 @@ use zeroize::Zeroizing;
 pub(super) const BEGIN: &str = "# BEGIN jeton setup. `jeton setup --undo` takes this block out.";
 pub(super) const END: &str = "# END jeton setup";
 
-/// The comment above the line that outlasts the block.
+/// The comments above the lines that outlast the block.
 pub(super) const KEPT: &str = "# This CRL keeps out the devices that were revoked with jeton.";
+pub(super) const KEPT_POOL: &str = "# This pool keeps the devices from jeton off fixed addresses.";
 
 /// The options that jeton adds only to a server that lacks them.
-const DEFAULTS: [&str; 5] =
-    ["capath", "crl-verify", "management", "tls-crypt-v2-verify", "tmp-dir"];
+const DEFAULTS: [&str; 4] = ["capath", "crl-verify", "management", "tmp-dir"];
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
@@ -77,13 +77,29 @@ pub(super) fn superseded(text: &[u8]) -> Result<Vec<String>, OpenBlock> {
     let outside = Zeroizing::new(String::from_utf8_lossy(&outside).into_owned());
 
     let mut lines = lines(text)?.unwrap_or_default();
-    lines.retain(|line| {
-        DEFAULTS.contains(&option(line)) && outside.lines().any(|own| option(own) == option(line))
+    let own_network = outside.lines().filter_map(network).next_back();
+    let moved_network = lines.iter().find_map(|line| network(line));
+    let has_other_network = own_network.zip(moved_network).is_some_and(|(own, moved)| own != moved);
+    lines.retain(|line| match option(line) {
+        "server" | "server-bridge" | "ifconfig-pool" => has_other_network,
+        name => DEFAULTS.contains(&name) && outside.lines().any(|own| option(own) == name),
     });
     Ok(lines)
 }
 
-fn option(line: &str) -> &str {
+/// Returns the address and the netmask in a `server` or `server-bridge` line.
+fn network(line: &str) -> Option<Vec<&str>> {
+    let words = line.split_whitespace().skip(1).take(2).map(|word| word.trim_matches(['"', '\'']));
+    matches!(option(line), "server" | "server-bridge").then(|| words.collect())
+}
+
+/// Returns `true` for the line that has the addresses of a moved pool.
+pub(super) fn sets_pool(line: &str) -> bool {
+    matches!(option(line), "ifconfig-pool" | "server-bridge")
+}
+
+/// Returns the name of the option in `line`.
+pub(super) fn option(line: &str) -> &str {
     line.split_whitespace().next().unwrap_or_default().trim_matches(['-', '<', '>'])
 }
 
@@ -97,7 +113,15 @@ pub(super) fn edited(
     // From the bottom up, so that the line numbers stay right.
     added.sort_by_key(|(position, _)| std::cmp::Reverse(*position));
 
+    // A removed line stays as a blank line for now, which keeps the line numbers, too.
     let mut text = Zeroizing::new(text.to_vec());
+    for block in find(&text)?.into_iter().rev() {
+        let old = String::from_utf8_lossy(text.get(block.clone()).unwrap_or_default()).into_owned();
+        let lines = old.lines().map(str::to_owned);
+        let lines = lines.map(|line| if removed.contains(&line) { String::new() } else { line });
+        text = spliced(&text, block, &lines.collect::<Vec<_>>());
+    }
+
     for (position, line) in added {
         let offset = match position {
             LinePosition::Top if text.starts_with(b"#!") => length_of_lines(&text, 1),
@@ -114,10 +138,7 @@ pub(super) fn edited(
         text = spliced(&text, block, &marked(lines));
     }
 
-    replace_each(&text, |mut lines| {
-        lines.retain(|line| !removed.contains(line));
-        marked(lines)
-    })
+    replace_each(&text, marked)
 }
 
 /// Takes the blocks out, except for the lines that [`outlasts`] names.
@@ -127,6 +148,8 @@ pub(super) fn without(text: &[u8]) -> Result<SecretText, OpenBlock> {
         for line in lines.into_iter().filter(|line| outlasts(line)) {
             if option(&line) == "crl-verify" {
                 kept.push(KEPT.to_owned());
+            } else if sets_pool(&line) {
+                kept.push(KEPT_POOL.to_owned());
             }
             kept.push(line);
         }
@@ -134,7 +157,8 @@ pub(super) fn without(text: &[u8]) -> Result<SecretText, OpenBlock> {
     })
 }
 
-/// Returns `true` for `crl-verify`, and for a line that the administrator has put into the block.
+/// Returns `true` for `crl-verify` and a moved pool, which the devices from jeton still need, and
+/// for a line that the administrator has put into the block.
 pub(super) fn outlasts(line: &str) -> bool {
     match option(line) {
         "capath" | "management" | "port-share" | "tls-crypt-v2-verify" => !line.contains("jeton"),
@@ -234,6 +258,25 @@ mod tests {
             let expected = if gives_way { format!("{own}\n") } else { text };
             assert_eq!(*result, expected.as_bytes());
         }
+    }
+
+    #[test]
+    fn moves_a_line_below_the_line_that_it_overrides() {
+        let text = format!("{BEGIN}\na\n{END}\none\ntwo\n");
+        let moved = edited(text.as_bytes(), &[(Below(4), "a".into())], &["a".into()]).unwrap();
+        assert_eq!(*moved, format!("one\n{BEGIN}\na\n{END}\ntwo\n").as_bytes());
+    }
+
+    #[test]
+    fn a_moved_pool_outlasts_the_block_and_gives_way_to_another_network() {
+        let pool = ["server 10.8.0.0 255.255.255.0 nopool", "ifconfig-pool 10.8.0.128 10.8.0.254"];
+        let text = |own: &str| format!("server {own}\n{BEGIN}\n{}\n{END}\n", pool.join("\n"));
+        let same = text("10.8.0.0 255.255.255.0 # the VPN");
+        assert_eq!(superseded(same.as_bytes()), Ok(Vec::new()));
+        assert_eq!(superseded(text("10.9.0.0 255.255.255.0").as_bytes()).unwrap(), pool);
+
+        let left = String::from_utf8(without(same.as_bytes()).unwrap().to_vec()).unwrap();
+        assert!(left.ends_with(&format!("VPN\n{}\n{KEPT_POOL}\n{}\n", pool[0], pool[1])), "{left}");
     }
 
     #[test]

@@ -12,17 +12,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::x509::{Certificate, Crl, name_hash};
 use jeton_openvpn::pki::{ca_certificate_file, certificates_at, read_certificates};
-use jeton_openvpn::probe::openvpn_program;
-use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{PemSource, VpnServer};
 use jeton_service::node::config::Config;
 
 use super::server_file::WRITABLE;
+use super::server_program::ProgramTitle;
 
 pub(super) const NAME: &str = "jeton-cas";
-
-/// The most bytes of the program `openvpn` that are searched. A static build has a few million.
-const PROGRAM_LEN_MAX: usize = 64 << 20;
 
 /// The most CAs of one name that the directory can have.
 const NAMESAKES_MAX: u32 = 100;
@@ -97,7 +93,7 @@ pub(super) fn check_harmless(server: &VpnServer) -> Result<(), CaPathObstacle> {
         Err(CaPathObstacle::Pkcs12)
     } else if server.crl_file().is_none() && has_crl_in_ca(server) {
         Err(CaPathObstacle::UnusedCrl)
-    } else if !supports_capath(server) {
+    } else if !ProgramTitle::read(server).is_some_and(|program| program.has_openssl()) {
         Err(CaPathObstacle::Unsupported)
     } else {
         Ok(())
@@ -112,16 +108,6 @@ fn has_crl_in_ca(server: &VpnServer) -> bool {
             input::regular_or_linked(file, input::LIST_MAX).is_ok_and(|pem| has_crl(&pem))
         }
     })
-}
-
-/// Returns `true` if the server's program uses OpenSSL. With mbed TLS, `capath` is a fatal error.
-///
-/// This searches the program for its version text, because root must not run a container's program.
-fn supports_capath(server: &VpnServer) -> bool {
-    let running = ServerProcess::find(server).map(|process| process.entry.join("exe"));
-    let Some(program) = running.or_else(openvpn_program) else { return false };
-    input::regular_or_linked(&program, PROGRAM_LEN_MAX)
-        .is_ok_and(|bytes| memchr::memmem::find(&bytes, b"[SSL (OpenSSL)]").is_some())
 }
 
 /// Writes the certificate of the CA of `config` into `dir`. Former CAs stay, as their devices do.

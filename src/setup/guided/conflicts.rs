@@ -5,11 +5,11 @@ use std::path::{Path, absolute};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::node::config::Config;
+use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::certificate_choice::CertificateChoice;
 use super::node::SetupRequest;
-use crate::setup::openvpn_server::quoted;
+use crate::setup::openvpn_server::{DevicesAtOnce, quoted};
 
 /// Fails if `config` has another address of the links than `url`, or a setting that `request`
 /// contradicts.
@@ -36,6 +36,20 @@ pub(super) fn check(
     if request.certificates.is_some_and(|wanted| (wanted == CertificateChoice::Device) != issues) {
         let remedy = "change [profiles] as docs/guide/authority.md says".to_owned();
         return conflict("a `profiles.source` that --certificates contradicts", remedy);
+    }
+
+    if let Some(ProfilesConfig::Issue { plain_names, duplicate_cn, .. }) = &config.profiles
+        && let Some(wanted) = request.devices
+        && (wanted == DevicesAtOnce::One) != (*plain_names && !*duplicate_cn)
+    {
+        let (option, remedy) = match wanted {
+            DevicesAtOnce::One => {
+                ("--one-device", "`common_name = \"user\"` without `duplicate_cn`")
+            }
+            DevicesAtOnce::Several => ("--several-devices", "`common_name = \"per-download\"`"),
+        };
+        let what = format!("common names that {option} contradicts");
+        return conflict(&what, format!("write {remedy} in [profiles]"));
     }
 
     let Some(acme) = &config.acme else { return Ok(()) };
@@ -87,5 +101,9 @@ pub(super) fn unused(request: &SetupRequest<'_>, config: &Config) -> Vec<String>
     let port = request.vpn_port.map(|_| {
         "--vpn-port applies only to the first run: change `remote` in the template.".to_owned()
     });
-    servers.chain(port).chain(options).collect()
+    let devices = request.devices.filter(|_| config.ca_cert().is_none()).map(|_| {
+        "Devices share their user's certificate, so only `duplicate-cn` lets several connect at once."
+            .to_owned()
+    });
+    servers.chain(port).chain(devices).chain(options).collect()
 }

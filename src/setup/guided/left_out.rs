@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use jeton_core::os::durable;
-use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::{PoolObstacle, VpnServer};
 use rustix::fs::{Access, access};
 
 use super::ca_directory::CaPathObstacle;
@@ -54,6 +54,12 @@ pub(super) enum LeftOut {
     CaPath,
     #[error(transparent)]
     CaDirectory(#[from] CaPathObstacle),
+    #[error(transparent)]
+    Pool(#[from] PoolObstacle),
+    #[error("that command is too long to share a line with jeton's script, or is not UTF-8")]
+    OwnCommand,
+    #[error("OpenVPN 2.7.0 to 2.7.4 do not start with it unless `proto` is TCP; 2.7.5 does")]
+    PortShareVersion,
     #[error("the server's command line has `--{0}`, and jeton does not override it")]
     CommandLine(&'static str),
 }

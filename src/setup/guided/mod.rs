@@ -7,10 +7,12 @@
 //! node          the configuration to create or complete; `conflicts` has contradicting options
 //! server_plan   the changes to one VPN server
 //! additions     the lines that a server lacks; `named_file` creates what they name
+//! gate_script   the script of the gate, which keeps the server's own check of keys in force
+//! pool_move     moves the pool away from fixed addresses
 //! ca_directory  the server's copy of jeton's CA; `certificate_choice` says if there is such a CA
 //! confinement   what would make such a line fail; see also `apparmor`, `sandbox` and `task_limit`
 //! server_file   edits jeton's `block` in a file, unless the file is `managed`
-//! systemd       starts the services and restarts the servers
+//! systemd       starts the services and restarts the servers; `restart_wait` says if that can wait
 //! proxy         notices a web server on the port of the links, and `firewall` a closed port
 //! undo          takes it all back, and says what stays
 //! ```
@@ -23,17 +25,23 @@ mod certificate_choice;
 mod confinement;
 mod conflicts;
 mod firewall;
+mod gate_script;
 mod left_out;
 mod managed;
 mod named_file;
 mod node;
+mod node_needs;
 mod pki_offer;
 mod plan;
+mod pool_move;
 mod program;
 mod proxy;
+mod public_host;
+mod restart_wait;
 mod sandbox;
 mod server_file;
 mod server_plan;
+mod server_program;
 mod systemd;
 mod task_limit;
 mod undo;

@@ -10,7 +10,6 @@ use jeton_core::failure::Failure;
 use jeton_core::os::account::Account;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
-use jeton_core::text::shell;
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::node::config::Config;
@@ -18,8 +17,8 @@ use jeton_service::node::opening;
 use rustix::fs::{Mode, OFlags, open};
 use rustix::process::geteuid;
 
-use super::ca_directory;
 use super::server_file::{ServerFile, WRITABLE};
+use super::{ca_directory, gate_script};
 
 /// The first CRL is dated so many seconds back, so that the node's own CRLs are newer.
 const BACKDATED: u64 = 3_600;
@@ -52,7 +51,9 @@ impl NamedFile {
                 durable::update(file, 0o644, empty_crl(config)?.as_bytes()).map_err(failed)
             }
             Self::CaDirectory(dir) => ca_directory::write(dir, config),
-            Self::Gate(file) => write_gate(file, &gate_script(server, config).map_err(failed)?),
+            Self::Gate(file) => {
+                write_gate(file, &gate_script::text(server, config).map_err(failed)?)
+            }
             Self::SocketDir(dir) => durable::create_dirs(dir, 0o700).map_err(failed),
             Self::Peers(dir) => {
                 create_peers_dir(dir, server, config.service_user()?).map_err(failed)
@@ -65,22 +66,6 @@ impl NamedFile {
 fn empty_crl(config: &Config) -> Result<String, Failure> {
     let issuer = opening::issuer(config)?.ok_or_else(|| config.missing("profiles.ca_key"))?;
     Ok(issuer.authority.crl(&BTreeMap::new(), SystemClock.now().minus(BACKDATED))?)
-}
-
-fn gate_script(server: &VpnServer, config: &Config) -> io::Result<String> {
-    let program = shell::path(&std::env::current_exe()?);
-    let directory = shell::path(&server.directory);
-    let rules = match &config.gate_rules {
-        Some(file) => format!(" --rules {}", shell::path(&std::path::absolute(file)?)),
-        None => String::new(),
-    };
-    Ok(format!(
-        "#!/bin/sh\n\
-         # OpenVPN refuses everyone if this script fails, so it admits clients when jeton is gone.\n\
-         [ -x {program} ] || exit 0\n\
-         cd {directory}\n\
-         exec {program} gate{rules}\n"
-    ))
 }
 
 /// Writes the script. Keeps a copy of a different script, which the administrator may have edited.

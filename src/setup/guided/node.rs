@@ -1,6 +1,6 @@
 //! The node that `jeton setup` creates, or the sections that an existing one lacks.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
@@ -10,16 +10,20 @@ use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::node::config::{Config, Environment, ProfilesConfig, source};
+use jeton_service::node::config::{Config, Environment, source};
 
-use super::additions::{self, NodeNeeds};
+use super::additions;
 use super::ca_directory::DeviceCa;
 use super::certificate_choice::{self, CertificateChoice};
+use super::node_needs::NodeNeeds;
+use super::public_host::is_public;
 use super::{managed, pki_offer, proxy};
 use crate::setup::check::is_self_signed;
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{self, Front, MintingKey, Plan, Vpn, admin_beside};
-use crate::setup::openvpn_server::{self, FoundServer, SearchError, ServerSearch, quoted};
+use crate::setup::openvpn_server::{
+    self, DevicesAtOnce, FoundServer, SearchError, ServerSearch, quoted,
+};
 
 /// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
 const SERVERS: &str = "/etc/openvpn";
@@ -30,22 +34,6 @@ const CERTIFICATE_DAYS: u32 = 3650;
 /// The first ports of loopback to try behind a web server, and behind `port-share`.
 const BEHIND_PROXY: u16 = 8080;
 const BEHIND_VPN: u16 = 8443;
-
-/// What no public CA certifies. Sources: RFC 2606, 6761, 6762 and 8375, and common use.
-const PRIVATE_DOMAINS: [&str; 12] = [
-    "example",
-    "example.com",
-    "example.net",
-    "example.org",
-    "home",
-    "home.arpa",
-    "internal",
-    "invalid",
-    "lan",
-    "local",
-    "localhost",
-    "test",
-];
 
 /// What the administrator has said.
 pub(crate) struct SetupRequest<'a> {
@@ -60,6 +48,10 @@ pub(crate) struct SetupRequest<'a> {
     pub(crate) template: Option<&'a Path>,
     /// Whether a new configuration gets `revoke_in_pki`, where that can work.
     pub(crate) revokes_in_pki: bool,
+    /// `None` leaves the choice to jeton.
+    pub(crate) devices: Option<DevicesAtOnce>,
+    /// Whether a pool is moved if it has fixed addresses.
+    pub(crate) moves_pool: bool,
     /// The port that VPN clients connect to, if it is not the server's own.
     pub(crate) vpn_port: Option<u16>,
     /// `None` leaves the certificate to a proxy or to files.
@@ -134,6 +126,12 @@ impl SetupRequest<'_> {
         matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))
     }
 
+    /// Returns `true` if the servers leave it open how many devices a user connects at once.
+    pub(crate) fn leaves_devices_open(&self) -> bool {
+        let is_open = |found: FoundServer| found.leaves_devices_open;
+        self.devices.is_none() && self.search("localhost", 0).is_ok_and(is_open)
+    }
+
     fn find(&self, host: &str, port: u16) -> Result<FoundServer, Failure> {
         self.search(host, port).map_err(|error| match error {
             SearchError::NoServer(failure) if self.openvpn.is_empty() => {
@@ -160,6 +158,7 @@ impl SetupRequest<'_> {
                 vpn_port: self.vpn_port,
                 issues,
                 certificate_days: Some(CERTIFICATE_DAYS),
+                devices: self.devices,
             };
             openvpn_server::find(&search, &self.layout)
         };
@@ -304,10 +303,10 @@ impl NodePlan {
         let (listen, front) = front(&servers, usual, found.shared_port);
 
         let mut steps = request.creation_steps(&found);
-        if request.revokes_in_pki {
-            steps.extend(pki_offer::add_to(&mut found));
-        }
         let mut notes = std::mem::take(&mut found.remarks);
+        if request.revokes_in_pki {
+            steps.extend(pki_offer::add_to(&mut found, &mut notes));
+        }
         if front == Front::Proxy {
             notes.push(format!(
                 "Another program has port {}, so jeton goes behind it.",
@@ -334,8 +333,9 @@ impl NodePlan {
         let config = request.preview(&plan.draft_settings(&request.layout)?);
         let work = NodeWork::Create(Box::new(plan));
         let mut node =
-            Self { work, servers, user, steps, notes, ..Self::without_work(config, url) };
+            Self { work, servers, user, steps, notes, ..Self::without_work(request, config, url) };
         node.needs.ca = ca;
+        node.needs.is_new = true;
         Ok(node)
     }
 
@@ -357,7 +357,7 @@ impl NodePlan {
         let sections = request.missing_sections(&old, config, &url)?;
         let text: String = sections.iter().flat_map(|section| ["\n", &section.text]).collect();
 
-        let mut plan = Self::without_work(request.preview(&format!("{old}{text}")), url);
+        let mut plan = Self::without_work(request, request.preview(&format!("{old}{text}")), url);
         if sections.is_empty() {
             return Ok(plan);
         }
@@ -373,19 +373,13 @@ impl NodePlan {
         Ok(plan)
     }
 
-    fn without_work(config: Config, url: PublicUrl) -> Self {
+    fn without_work(request: &SetupRequest<'_>, config: Config, url: PublicUrl) -> Self {
         let has_http_challenge =
             config.acme.as_ref().is_some_and(|acme| acme.http_listen.is_some());
         Self {
             work: NodeWork::None,
             servers: config.openvpn.config.clone(),
-            needs: NodeNeeds {
-                issues: matches!(config.profiles, Some(ProfilesConfig::Issue { .. })),
-                ca: DeviceCa::configured(&config),
-                port: url.port(),
-                listen: config.public.listen,
-                reads_peers: config.public.port_share_dir.is_some(),
-            },
+            needs: NodeNeeds::new(&config, url.port(), request.moves_pool),
             is_proxied: config.public.plain_http,
             check_port: has_http_challenge.then_some(80),
             user: "alice".to_owned(),
@@ -445,51 +439,5 @@ fn front(
             (target, front)
         }
         (_, Some(_)) => behind_proxy(),
-    }
-}
-
-/// Returns `false` if no public CA can reach or would certify `host`.
-fn is_public(host: &str) -> bool {
-    match host.parse() {
-        Ok(IpAddr::V4(address)) => {
-            let is_shared = matches!(address.octets(), [100, 64..128, ..]);
-            let is_local = address.is_private() || address.is_loopback() || address.is_link_local();
-            !(is_local || is_shared || address.is_documentation() || address.is_unspecified())
-        }
-        // Global unicast, without the addresses for documentation.
-        Ok(IpAddr::V6(address)) => {
-            matches!(address.segments(), [0x2000..0x4000, ..])
-                && !matches!(address.segments(), [0x2001, 0xdb8, ..])
-        }
-        Err(_) => {
-            let name = format!(".{}", host.trim_end_matches('.').to_ascii_lowercase());
-            host.contains('.')
-                && !PRIVATE_DOMAINS.iter().any(|domain| name.ends_with(&format!(".{domain}")))
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn knows_which_hosts_a_public_ca_certifies() {
-        for host in ["vpn.myexample.com", "8.8.8.8", "2a00::1", "100.128.0.1"] {
-            assert!(is_public(host), "{host}");
-        }
-        let private = [
-            "gateway",
-            "vpn.Example.com",
-            "vpn.lan",
-            "10.0.0.1",
-            "100.64.0.1",
-            "203.0.113.1",
-            "fd00::1",
-            "::1",
-        ];
-        for host in private {
-            assert!(!is_public(host), "{host}");
-        }
     }
 }

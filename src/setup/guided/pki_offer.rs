@@ -1,7 +1,7 @@
 //! Offers `openvpn.revoke_in_pki` in the plan of a first `jeton setup`.
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::enforce::pki::can_revoke_in;
+use jeton_service::enforce::pki::check_can_revoke_in;
 
 use crate::setup::openvpn_server::FoundServer;
 
@@ -10,8 +10,14 @@ const SETTING: &str =
     "# Root revokes the installer's certificates of blocked users.\nrevoke_in_pki = true\n";
 
 /// Adds the setting to the configuration of `found` if it can work there, and returns its step.
-pub(super) fn add_to(found: &mut FoundServer) -> Option<String> {
-    if !can_revoke_in(&found.pki, SystemClock.now()) {
+/// Otherwise adds a note that says why it cannot.
+pub(super) fn add_to(found: &mut FoundServer, notes: &mut Vec<String>) -> Option<String> {
+    if let Err(failure) = check_can_revoke_in(&found.pki, SystemClock.now()) {
+        notes.push(format!(
+            "jeton cannot revoke certificates in your PKI: {}.\n`jeton user block` prints the \
+             commands instead. If you change that, set `revoke_in_pki = true` in [openvpn].",
+            failure.reason()
+        ));
         return None;
     }
     let start = found.section.find(SECTION)? + SECTION.len();

@@ -12,6 +12,7 @@ use jeton_service::certificates::acme::AcmeSettings;
 use jeton_service::node::config::Config;
 
 use super::node::{NodePlan, NodeWork, SetupRequest};
+use super::restart_wait::RestartWait;
 use super::server_plan::ServerPlan;
 use super::systemd::{self, SERVICES};
 use super::{conflicts, firewall, proxy, wording};
@@ -43,6 +44,8 @@ pub(crate) struct SetupOutcome {
     pub(crate) checks: Vec<DoctorCheck>,
     /// What the administrator has to do, in paragraphs.
     pub(crate) left: Vec<String>,
+    /// What the administrator can do later, in paragraphs.
+    pub(crate) later: Vec<String>,
     /// The command that mints a link.
     pub(crate) mint: String,
     /// Whether a handshake needs a download, which a run that changes nothing does not make.
@@ -211,6 +214,18 @@ impl<'a> SetupPlan<'a> {
             .collect()
     }
 
+    /// Returns whether the restarts of VPN servers can wait, and what waiting costs.
+    pub(crate) fn restart_advice(&self) -> Option<String> {
+        let waiting = self.servers.iter().filter(|plan| plan.needs_restart);
+        waiting.fold(RestartWait::default(), |all, plan| all.and(&plan.restart_wait)).advice()
+    }
+
+    /// Returns the question whether to move the pools that have fixed addresses.
+    pub(crate) fn pool_question(&self) -> Option<String> {
+        let questions = self.servers.iter().filter_map(|plan| plan.pool_question.as_deref());
+        Some(questions.collect::<Vec<_>>().join("\n")).filter(|all| !all.is_empty())
+    }
+
     /// Carries out the plan, and checks the result. Restarts VPN servers only if it `may_restart`.
     pub(crate) fn carry_out(
         mut self,
@@ -226,8 +241,10 @@ impl<'a> SetupPlan<'a> {
         let config = work.carry_out(self.request)?;
         let mut left = self.lines_for_templates();
         let awaits_template = !left.is_empty();
+        let mut later = Vec::new();
         for plan in &self.servers {
-            left.extend(plan.carry_out(&config, may_restart)?);
+            let list = if plan.restart_wait.is_harmless() { &mut later } else { &mut left };
+            list.extend(plan.carry_out(&config, may_restart)?);
         }
         if self.has_services {
             start_services(&config, is_changed)?;
@@ -263,7 +280,7 @@ impl<'a> SetupPlan<'a> {
 
         let is_passive = is_finished && self.node.needs.issues;
         let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
-        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, mint, is_passive })
+        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, later, mint, is_passive })
     }
 
     /// Returns what a web server and the firewall need.
@@ -337,7 +354,8 @@ mod tests {
     fn outcome(results: &[(&'static str, CheckResult)]) -> SetupOutcome {
         let checks =
             results.iter().map(|(name, result)| DoctorCheck::new(*result, name, "")).collect();
-        SetupOutcome { checks, left: Vec::new(), mint: String::new(), is_passive: false }
+        let (left, later) = (Vec::new(), Vec::new());
+        SetupOutcome { checks, left, later, mint: String::new(), is_passive: false }
     }
 
     #[test]

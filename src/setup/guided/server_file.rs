@@ -33,10 +33,10 @@ impl ServerFile {
         block::lines(&self.text).map_err(|error| self.damaged(&error))
     }
 
-    /// Returns `true` if the file has a block, or the line that outlasts a block.
+    /// Returns `true` if the file has a block, or a line that outlasts a block.
     pub(super) fn has_lines_of_jeton(&self) -> bool {
         let has = |marker: &&str| memchr::memmem::find(&self.text, marker.as_bytes()).is_some();
-        [block::BEGIN, block::KEPT].iter().any(has)
+        [block::BEGIN, block::KEPT, block::KEPT_POOL].iter().any(has)
     }
 
     /// Returns jeton's lines that have to give way to lines of the administrator.

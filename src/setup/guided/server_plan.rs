@@ -4,18 +4,22 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_openvpn::findings::ServerInspection;
-use jeton_openvpn::server::VpnServer;
+use jeton_openvpn::server::{GATE_SCRIPT, KeyHandover, VpnServer};
 use jeton_service::enforce::gate::ROOT_RULES;
 use jeton_service::node::config::Config;
 
-use super::additions::{self, Addition, NodeNeeds};
+use super::additions::{self, Addition};
 use super::apparmor::LocalRules;
 use super::confinement::Confinement;
+use super::left_out::{LeftOut, unchangeable};
 use super::named_file::NamedFile;
+use super::node_needs::NodeNeeds;
+use super::pool_move::{PoolChoice, PoolMove};
+use super::restart_wait::RestartWait;
 use super::server_file::ServerFile;
 use super::systemd::{self, ServerStart};
 use super::task_limit::TaskLimitDropIn;
-use super::{block, ca_directory, wording};
+use super::{block, ca_directory, gate_script, wording};
 
 pub(super) struct ServerPlan {
     pub(super) server: VpnServer,
@@ -30,6 +34,9 @@ pub(super) struct ServerPlan {
     task_limit: Option<TaskLimitDropIn>,
     /// Whether the server runs without lines that it has or will have.
     pub(super) needs_restart: bool,
+    pub(super) restart_wait: RestartWait,
+    /// The question whether to move the pool, if that is needed, possible, and not decided.
+    pub(super) pool_question: Option<String>,
     /// The unit that runs the server now.
     pub(super) unit: Option<String>,
 }
@@ -46,18 +53,31 @@ impl ServerPlan {
         let facts = ServerInspection::read(VpnServer::read(path)?);
         let confinement = Confinement::detect(&facts.server);
 
+        let block = file.block()?;
+        let mut additions =
+            additions::beside_own_key_check(&facts.server, &confinement, needs, notes)?;
+        additions.extend(additions::missing(&facts.server, &confinement, needs, notes));
+
         let mut plan = Self {
-            has_block: file.block()?.is_some(),
-            additions: additions::missing(&facts.server, &confinement, needs, notes),
-            superseded: file.superseded_lines()?,
+            has_block: block.is_some(),
+            additions,
+            superseded: superseded_lines(&file, &facts.server)?,
             outdated_cas: needs.ca.as_ref().and_then(|ca| ca.outdated_directory(&facts.server)),
             apparmor: confinement.apparmor_rules,
             task_limit: TaskLimitDropIn::missing(&facts.server, &confinement),
             unit: confinement.unit.filter(|unit| systemd::is_active(unit)),
             needs_restart: false,
-            server: facts.server,
+            restart_wait: RestartWait::default(),
+            pool_question: None,
+            server: facts.server.clone(),
             file,
         };
+        let block = block.unwrap_or_default();
+        if needs.pool != PoolChoice::Ignore
+            && let Some(needed) = PoolMove::needed(&facts)
+        {
+            plan.offer(needed, needs.pool, &block, notes);
+        }
         if !plan.will_have_gate() {
             plan.task_limit = None;
         }
@@ -67,7 +87,45 @@ impl ServerPlan {
             || plan.outdated_cas.is_some()
             || (plan.server.asks_gate() && plan.task_limit.is_some());
         plan.needs_restart = is_running && (is_behind || plan.edits_file());
+
+        let added = plan.additions.iter().map(|addition| addition.line.as_str());
+        let unread = block.iter().filter(|_| facts.is_older).map(String::as_str);
+        plan.restart_wait =
+            RestartWait::without(added.chain(unread), plan.server.own_key_check().is_some());
         Ok(plan)
+    }
+
+    /// Adds the lines that move the pool, or else a warning. jeton's earlier lines are in `block`.
+    fn offer(
+        &mut self,
+        mut needed: PoolMove<'_>,
+        choice: PoolChoice,
+        block: &[String],
+        notes: &mut Vec<String>,
+    ) {
+        let (option, place) = (needed.pool.option(), &needed.pool.place);
+        // That pool is going away, and the next run looks at the administrator's new one.
+        if self.superseded.iter().any(|line| block::option(line) == option) {
+            return;
+        }
+        if place.is_command_line() {
+            needed.target = Err(LeftOut::CommandLine(option));
+        } else if unchangeable(&self.server).is_some() {
+            needed.target = Err(LeftOut::Container);
+        }
+
+        let name = self.server.name();
+        if choice == PoolChoice::Move
+            && let Ok(target) = needed.target
+        {
+            let addition = |line| Addition::overriding(place, line, "moves the pool");
+            self.additions.extend(target.lines.into_iter().map(addition));
+            self.superseded
+                .extend(block.iter().filter(|old| block::option(old) == option).cloned());
+        } else {
+            self.pool_question = needed.question(&name);
+            notes.push(needed.warning(&name));
+        }
     }
 
     const fn needs_other_lines(&self) -> bool {
@@ -100,9 +158,17 @@ impl ServerPlan {
             let lines = wording::indented(self.additions.iter().map(Addition::commented));
             steps.push(format!("add to {name}, in effect after a restart:{lines}"));
         }
+        if self.named_files().any(|file| matches!(file, NamedFile::Gate(_)))
+            && let Some(own) = self.server.own_key_check()
+        {
+            steps.push(format!(
+                "let jeton judge its own keys, and hand all others to {}",
+                own.value
+            ));
+        }
         if self.edits_file() && !self.superseded.is_empty() {
-            let lines = wording::indented(&self.superseded);
-            steps.push(format!("remove from {name}, which now has your own line for this:{lines}"));
+            let lines = self.shown_superseded();
+            steps.push(format!("remove from {name} what a newer line replaces:{lines}"));
         }
         if let Some(dir) = &self.outdated_cas {
             steps
@@ -117,6 +183,10 @@ impl ServerPlan {
         }
         steps.extend(self.task_limit.as_ref().map(TaskLimitDropIn::step));
         steps
+    }
+
+    fn shown_superseded(&self) -> String {
+        wording::indented(self.superseded.iter().map(|line| gate_script::shown(line)))
     }
 
     /// Returns the files and directories that will be created.
@@ -158,23 +228,34 @@ impl ServerPlan {
         let mut text = vec![format!(
             "{name} says in line {notice} that it is managed by a tool, so jeton does not edit it."
         )];
-        if !self.additions.is_empty() {
+        for group in self.template_groups() {
             let mut lines = vec![block::BEGIN.to_owned()];
-            lines.extend(self.additions.iter().map(Addition::commented));
+            lines.extend(group.iter().map(|addition| addition.for_template()));
             lines.push(block::END.to_owned());
-            text.push(format!(
-                "Put these lines at the top of its template:{}",
-                wording::indented(lines)
-            ));
+            let place = match group.first().and_then(|addition| addition.overridden()) {
+                None => "at the top of its template".to_owned(),
+                Some(old) => format!("into its template, below the line for {old}"),
+            };
+            text.push(format!("Put these lines {place}:{}", wording::indented(lines)));
         }
         if !self.superseded.is_empty() {
-            text.push(format!("Remove from its template:{}", wording::indented(&self.superseded)));
+            text.push(format!("Remove from its template:{}", self.shown_superseded()));
         }
         text.push(
             "After `jeton setup`, deploy the template, restart the VPN server, and run `jeton doctor`."
                 .to_owned(),
         );
         Some(text.join("\n"))
+    }
+
+    /// Returns the new lines, grouped by the line that they have to follow.
+    fn template_groups(&self) -> Vec<Vec<&Addition>> {
+        let mut additions: Vec<_> = self.additions.iter().collect();
+        additions.sort_by_key(|addition| addition.position(&self.server));
+        additions
+            .chunk_by(|one, next| one.overridden() == next.overridden())
+            .map(Vec::from)
+            .collect()
     }
 
     /// Fails if the server's file was edited since the plan was made.
@@ -205,13 +286,16 @@ impl ServerPlan {
         if !self.needs_restart {
             return Ok(None);
         }
+        let advice = self.restart_wait.advice().map(|text| format!("\n{text}")).unwrap_or_default();
         let Some(unit) = &self.unit else {
             let name = self.server.file.display();
-            return Ok(Some(format!("Restart the VPN server for the new lines in {name}.")));
+            return Ok(Some(format!(
+                "Restart the VPN server for the new lines in {name}.{advice}"
+            )));
         };
         if !may_restart {
             return Ok(Some(format!(
-                "Restart the VPN server for its new lines: systemctl restart {unit}"
+                "Restart the VPN server for its new lines: systemctl restart {unit}{advice}"
             )));
         }
 
@@ -269,4 +353,20 @@ impl ServerPlan {
             start.again()
         ))
     }
+}
+
+/// Returns jeton's lines in `file` that give way to lines of the administrator. The gate's line
+/// stands beside the administrator's line as long as it hands keys to that line's command.
+fn superseded_lines(file: &ServerFile, server: &VpnServer) -> Result<Vec<String>, Failure> {
+    let is_gate = |line: &String| line.contains(GATE_SCRIPT);
+    let mut lines = file.superseded_lines()?;
+
+    let gives_way = match server.gate.handover {
+        Some(handover) => handover == KeyHandover::Outdated,
+        None => server.gate.own_command.is_some(),
+    };
+    if gives_way {
+        lines.extend(file.block()?.into_iter().flatten().filter(is_gate));
+    }
+    Ok(lines)
 }

@@ -1,8 +1,10 @@
 //! What a profile needs to accept the server's certificate.
 
+use std::path::Path;
+
 use jeton_core::x509::{Certificate, SERVER_AUTH, SignatureCheck};
 use jeton_openvpn::client::handshake;
-use jeton_openvpn::pki::certificates_at;
+use jeton_openvpn::pki::{certificates_at, issued_files, read_certificates};
 use jeton_openvpn::server::VpnServer;
 
 pub(super) fn to_pem<'a>(certificates: impl IntoIterator<Item = &'a Certificate>) -> String {
@@ -65,4 +67,11 @@ pub(super) fn has_weak_signatures(server: &VpnServer) -> bool {
     let counts_roots = handshake::accepts_weak_signatures(server);
     let mut chain = cas_above(leaf, &known).into_iter().chain([leaf]);
     chain.any(|link| link.is_weakly_signed() && (counts_roots || !link.is_self_issued()))
+}
+
+/// Returns `true` if `server` admits a certificate of `pki` that is signed with SHA-1 or MD5. A
+/// client refuses to load such a certificate by default.
+pub(super) fn admits_weak_users(server: &VpnServer, pki: &Path) -> bool {
+    let mut issued = issued_files(pki).flat_map(|file| read_certificates(&file));
+    handshake::accepts_weak_signatures(server) && issued.any(|own| own.is_weakly_signed())
 }

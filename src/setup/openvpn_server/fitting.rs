@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use jeton_core::profile::server::syntax::ConfigOption;
-use jeton_core::profile::{ClientOptions, Rule, Subject, lint, with_blank_tls_auth};
+use jeton_core::profile::{ClientOptions, Rule, Subject, groups, lint, with_blank_tls_auth};
 use jeton_openvpn::client::data_channel::{COMPRESSION_OPTIONS, server_digest};
 use jeton_openvpn::client::{ProfileFix, RULES, handshake};
 use jeton_openvpn::server::{
@@ -17,8 +17,8 @@ use zeroize::Zeroizing;
 
 use super::template::ClientTemplate;
 
-/// The TLS groups that every client offers.
-const USUAL_GROUPS: [&str; 3] = ["x25519", "secp256r1", "secp384r1"];
+/// The TLS groups that a client offers by itself, if it can use them at all.
+const USUAL_GROUPS: [&str; 4] = ["x25519", "secp256r1", "secp384r1", "x25519mlkem768"];
 
 const SERVER_HAS_IT: &str = "the server has this setting";
 
@@ -122,14 +122,11 @@ fn add_advisable_lines(template: &mut ClientTemplate, server: &VpnServer) {
         add_unless_set(COMPRESSION_OPTIONS, line);
     }
 
-    if let Some(spelled) = &options.groups
-        && let Some(groups) = handshake::server_groups(server)
-        && !groups.iter().any(|group| USUAL_GROUPS.contains(&group.as_str()))
+    if let Some(allowed) = handshake::server_groups(server)
+        && !allowed.is_empty()
+        && !allowed.iter().any(|group| USUAL_GROUPS.contains(&group.as_str()))
     {
-        add_unless_set(&["tls-groups"], &format!("tls-groups {}", spelled.value.join(":")));
-    }
-    if options.cert_profile.as_ref().is_some_and(|profile| profile.value == "insecure") {
-        add_unless_set(&["tls-cert-profile"], "tls-cert-profile insecure");
+        add_unless_set(&["tls-groups"], &format!("tls-groups {}", groups::portable(&allowed)));
     }
 }
 

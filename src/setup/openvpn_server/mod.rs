@@ -50,7 +50,7 @@ use crate::setup::authority::parent::Parent;
 
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
-pub(crate) use names::one_device_remark;
+pub(crate) use names::{DevicesAtOnce, is_of_pivpn, one_device_remark};
 pub(super) use settings::quoted;
 
 /// What the administrator says about the servers.
@@ -70,6 +70,8 @@ pub(crate) struct ServerSearch<'a> {
     pub(crate) issues: bool,
     /// The lifetime of such a certificate; `None` leaves the default.
     pub(crate) certificate_days: Option<u32>,
+    /// `None` leaves the choice to jeton.
+    pub(crate) devices: Option<DevicesAtOnce>,
 }
 
 /// OpenVPN servers whose profiles can be served.
@@ -98,6 +100,8 @@ pub(crate) struct FoundServer {
     pub(crate) remote_host: Option<String>,
     /// Whether each device gets a certificate.
     pub(crate) issues: bool,
+    /// Whether the servers leave it to the administrator how many devices a user connects at once.
+    pub(crate) leaves_devices_open: bool,
     /// The name of a user for examples.
     pub(crate) user: String,
     /// A new CA for `source = "issue"`.
@@ -190,6 +194,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         pki: &pki,
         key,
         passwords,
+        issues: search.issues,
         host: search.host,
         is_service,
         vpn_port: search.vpn_port,
@@ -214,6 +219,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         crl: crl.as_deref(),
         issues: search.issues,
         certificate_days: search.certificate_days,
+        devices: search.devices,
         is_service,
         has_server_files,
     };
@@ -235,6 +241,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         servers: servers.iter().map(|server| server.file.clone()).collect(),
         remote_host,
         issues: search.issues,
+        leaves_devices_open: search.issues && names::is_open_choice(&servers),
         user: example_user(server, &mut remarks),
         authority: None,
         remarks,

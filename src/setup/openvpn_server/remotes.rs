@@ -152,13 +152,16 @@ impl RemoteTargets<'_> {
         }
     }
 
-    /// Adds a `remote` for each server that the template does not reach.
+    /// Adds a `remote` for each socket that the template does not reach.
     fn add_missing(&self, template: &mut ClientTemplate) {
         for server in self.servers {
-            let remotes = template.remotes();
-            if let Some(listener) = server.listeners.first()
-                && !reach(&remotes, server)
-            {
+            for listener in &server.listeners {
+                let remotes = template.remotes();
+                let is_reached =
+                    |to: &ClientRemote| to.port.is_some() && to.fit(listener) == Fit::Port;
+                if remotes.iter().any(is_reached) || is_internal(listener, server, &remotes) {
+                    continue;
+                }
                 let known_host = remotes.first().map_or(self.link_host, |remote| &remote.host);
                 let host = host(listener, known_host);
                 let line =
@@ -167,4 +170,11 @@ impl RemoteTargets<'_> {
             }
         }
     }
+}
+
+/// Returns `true` for a socket that clients cannot reach, of a server that they reach by `remotes`.
+fn is_internal(listener: &VpnListener, server: &VpnServer, remotes: &[ClientRemote]) -> bool {
+    let is_local = listener.local.as_deref().is_some_and(is_loopback);
+    let is_unpublished = server.has_own_network && listener.published_port.is_none();
+    (is_local || is_unpublished || listener.port == 0) && reach(remotes, server)
 }

@@ -9,6 +9,7 @@ use jeton_openvpn::pki;
 use jeton_openvpn::server::{ControlChannelKind, VpnServer};
 use jeton_service::node::config::GATE_RULES;
 
+use super::names::DevicesAtOnce;
 use super::tls_key::{KeySupply, is_in_a_home};
 use super::{container, names};
 use crate::setup::authority::files::{CERTIFICATE, DIR, KEY};
@@ -50,6 +51,7 @@ pub(super) struct ServerSettings<'a> {
     /// Whether each device gets a certificate.
     pub(super) issues: bool,
     pub(super) certificate_days: Option<u32>,
+    pub(super) devices: Option<DevicesAtOnce>,
     /// Whether jeton runs as the packaged service.
     pub(super) is_service: bool,
     /// Whether jeton finds the server's files, and so can compare profiles with the server.
@@ -78,7 +80,7 @@ impl ServerSettings<'_> {
     /// Returns the lines that say where certificates come from.
     fn source(&self, remarks: &mut Vec<String>) -> Result<String, Failure> {
         if self.issues {
-            let name = names::choose(self.servers, remarks);
+            let name = names::choose(self.servers, self.devices, remarks)?;
             let days = self
                 .certificate_days
                 .map(|days| format!("certificate_days = {days}\n"))
@@ -88,6 +90,7 @@ impl ServerSettings<'_> {
             ));
         }
 
+        names::check_possible(self.servers, self.devices, false)?;
         if self.is_service && is_in_a_home(self.pki) {
             let pki = self.pki.display();
             return Err(Failure::say(

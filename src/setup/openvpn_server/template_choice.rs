@@ -9,7 +9,9 @@ use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
 use zeroize::Zeroizing;
 
-use super::certificates::{has_weak_signatures, missing_authorities, name_without_server_usage};
+use super::certificates::{
+    admits_weak_users, has_weak_signatures, missing_authorities, name_without_server_usage,
+};
 use super::fitting;
 use super::instances::Instances;
 use super::remotes::{self, RemoteTargets};
@@ -19,6 +21,9 @@ use super::tls_key::{KeySupply, is_in_a_home};
 /// The name of a new template in the directory of jeton.toml.
 pub(super) const TEMPLATE: &str = "client-template.txt";
 
+/// The name of the template that PiVPN keeps in its PKI.
+pub(super) const PIVPN_TEMPLATE: &str = "Default.txt";
+
 const NAME_ANOTHER: &str =
     "correct the template, or name another client configuration with --template FILE";
 
@@ -27,7 +32,7 @@ const NAME_ANOTHER: &str =
 const NAMES: [&str; 6] = [
     "client-template.txt",
     "client-common.txt",
-    "Default.txt",
+    PIVPN_TEMPLATE,
     "client-configs/base.conf",
     "base.conf",
     "config/client.ovpn",
@@ -118,6 +123,8 @@ pub(super) struct TemplateNeeds<'a> {
     pub(super) pki: &'a Path,
     pub(super) key: Option<&'a KeySupply>,
     pub(super) passwords: Passwords,
+    /// Whether each device gets a certificate.
+    pub(super) issues: bool,
     /// The host of the links.
     pub(super) host: &'a str,
     /// Whether jeton runs as the packaged service.
@@ -209,7 +216,8 @@ impl TemplateNeeds<'_> {
         fitting::fit_key(template, server.control_keys.first(), digest.as_deref(), inline);
         fitting::fit(template, server);
 
-        if has_weak_signatures(server)
+        // The core of OpenVPN 3 refuses this fix, unless it was built to allow it.
+        if (has_weak_signatures(server) || (!self.issues && admits_weak_users(server, self.pki)))
             && let Some(mismatch) = handshake::weak_signatures(&template.options())
         {
             template.apply(&mismatch.fix, &mismatch.cause);

@@ -33,9 +33,20 @@ impl Machine {
     }
 
     fn search(&self, path: &str, issues: bool, service: bool) -> Result<FoundServer, SearchError> {
+        self.search_for(None, path, issues, service)
+    }
+
+    fn search_for(
+        &self,
+        devices: Option<DevicesAtOnce>,
+        path: &str,
+        issues: bool,
+        service: bool,
+    ) -> Result<FoundServer, SearchError> {
         let paths = &[self.path(path)];
         let search = ServerSearch {
             certificate_days: None,
+            devices,
             vpn_port: None,
             paths,
             pki: None,
@@ -424,4 +435,74 @@ fn serves_no_point_to_point_tunnel() {
     machine.write("server/branch.conf", "tls-server\ndev tun\nca ca.crt\n");
     assert_eq!(machine.found(false).servers, [machine.path("server/server.conf")]);
     assert_has(&machine.failure("server/branch.conf", false), "is a point-to-point tunnel");
+}
+
+#[test]
+fn leaves_the_number_of_devices_open_only_beside_an_empty_directory() {
+    use DevicesAtOnce::{One, Several};
+    const CCD: &str = "client-config-dir ccd\nifconfig-pool-persist ipp.txt";
+    for (lines, file, wanted, is_open, expected) in [
+        (CCD, "ccd/DEFAULT", None, true, "\"user\"\ntemplate"),
+        (CCD, "ipp.txt", Some(Several), true, "\"per-download\""),
+        (CCD, "ipp.txt", Some(One), true, "\"user\"\ntemplate"),
+        (CCD, "Default.txt", None, false, "\"user\"\ntemplate"),
+        (CCD, "ccd/olga", None, false, "\"user\"\ntemplate"),
+        (CCD, "ccd/olga", Some(Several), false, "would bypass `client-config-dir`"),
+        ("client-config-dir ccd\nccd-exclusive", "x", Some(Several), false, "`ccd-exclusive`"),
+        ("client-config-dir ccd\nduplicate-cn", "x", Some(Several), false, "duplicate_cn = true"),
+        ("duplicate-cn", "x", Some(One), false, "contradicts `duplicate-cn`"),
+        ("", "x", Some(One), false, "\"user\"\ntemplate"),
+    ] {
+        let machine = Machine::with(lines);
+        machine.write(&format!("server/{file}"), &format!("{CLIENT}# olga,10.8.0.2\n"));
+        let by_default = machine.found(true);
+        assert_eq!(by_default.leaves_devices_open, is_open, "{lines} {file}");
+        assert_eq!(by_default.summary("").contains("--several-devices"), is_open);
+
+        let found = machine.search_for(wanted, "server", true, false);
+        let said =
+            found.map_or_else(|error| Failure::from(error).to_string(), |found| found.section);
+        assert_has(&said, expected);
+    }
+    let shared = Machine::with("").search_for(Some(Several), "server", false, false);
+    assert_has(&Failure::from(shared.unwrap_err()).to_string(), "a certificate for each device");
+}
+
+#[test]
+fn gives_profiles_a_remote_for_each_socket_that_clients_can_reach() {
+    for (lines, template, expected) in [
+        ("local * 8443 tcp\nlocal * 1194 udp", None, "h.example 8443 tcp, h.example 1194 udp"),
+        (
+            "local * 1195 tcp\nlocal *",
+            Some(CLIENT),
+            "vpn.example.com 1195 udp, vpn.example.com 1195 tcp",
+        ),
+        ("local 0.0.0.0\nlocal ::", None, "h.example 1195 udp"),
+        ("local * 1195\nlocal 127.0.0.1 1196 tcp", None, "h.example 1195 udp"),
+    ] {
+        let machine = Machine::with(lines);
+        template.map(|text| machine.write("server/base.conf", text));
+        let expected =
+            format!("Profiles connect to:\n  remote {}", expected.replace(", ", "\n  remote "));
+        assert_eq!(machine.found(false).remarks[0], expected);
+    }
+}
+
+#[test]
+fn adds_no_line_that_openvpn_3_refuses_if_clients_connect_without_it() {
+    for (server, added) in [
+        ("tls-groups X25519MLKEM768", ""),
+        ("tls-groups ?*X25519MLKEM768/secp521r1", ""),
+        ("tls-groups DEFAULT:-X25519", ""),
+        ("tls-cert-profile insecure", ""),
+        ("tls-groups ?SecP384r1MLKEM1024/*P-521", "tls-groups secp521r1\n"),
+    ] {
+        let machine = Machine::with(server);
+        let found = machine.write("server/base.conf", CLIENT).found(false);
+        assert_eq!(
+            file(&found, TEMPLATE).unwrap_or(CLIENT),
+            format!("{CLIENT}{added}"),
+            "{server}"
+        );
+    }
 }

@@ -173,13 +173,30 @@ class Setup(Case):
         dialogue = (
             ("links [https://vpn.example.com]: ", "https://two words\n"),
             ("links [https://vpn.example.com]: ", f"{place.url.removeprefix('https://')}\n"),
+            ("do not apply. [Y/n] ", "\n"),
             ("Go ahead? [y/N] ", "Y\n"),
             ("--qr\r\n", ""),
         )
         code, screen = converse(place.command, ENVIRONMENT, dialogue)
         self.assertEqual(code, 0, screen)
         self.assertIn(f'public_url = "{place.url}"', place.config.read_text())
+        self.assertIn('common_name = "per-download"', place.config.read_text())
         self.assertLessEqual(rows(screen[screen.rindex("Address") : screen.index("Go ahead")]), 24, screen)
+
+    def test_only_an_option_lets_yes_allow_several_devices(self):
+        for options, name in ([], "user"), (["--one-device"], "user"), (["--several-devices"], "per-download"):
+            place = Place(self, self.installed)
+            done = place.setup("--yes", *options)
+            self.assertEqual("--several-devices" in done.stderr, not options, done)
+            self.assertEqual(tomllib.loads(place.config.read_text())["profiles"]["common_name"], name)
+        self.assert_failed(place.setup("--yes", "--one-device"), "--one-device contradicts")
+
+    def test_says_why_it_cannot_revoke_in_the_pki(self):
+        place = Place(self, self.installed)
+        (place.server / "easy-rsa/pki/index.txt").chmod(0o666)
+        done = place.setup("--yes")
+        self.assertRegex(done.stderr, "cannot revoke certificates in your PKI: other users can write")
+        self.assertNotIn("revoke_in_pki", tomllib.loads(place.config.read_text())["openvpn"])
 
     def test_asks_for_the_passphrase_of_a_ca_key_with_any_name(self):
         place = Place(self, self.installed)

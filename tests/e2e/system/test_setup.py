@@ -214,6 +214,7 @@ class Trouble(Installed):
         self.assertEqual((code, self.must(process)), (0, before), screen)
         self.assertLessEqual(rows(screen[: screen.index(question)]), 23, screen)
         self.assertIn(f"systemctl restart {self.unit}", screen)
+        self.assertIn("The restart can wait. Until then,", screen[: screen.index(question)])
 
         # The packaged service can read its minting key.
         request = """curl -sS -H @- --json '{"user": "dora"}' http://127.0.0.1:8444/api/v1/tokens"""

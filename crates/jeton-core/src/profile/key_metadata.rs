@@ -11,12 +11,6 @@
 use super::Download;
 use crate::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UserName};
 
-/// Metadata that begins with the time at which the key was made.
-const TIMESTAMP: u8 = 1;
-
-/// The mark of jeton's metadata, version 1.
-const MARK: [u8; 3] = *b"jt1";
-
 /// What the key of a download says of it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct KeyMetadata {
@@ -33,12 +27,24 @@ pub struct KeyMetadata {
 }
 
 impl KeyMetadata {
+    /// OpenVPN's type for metadata that begins with the time at which the key was made.
+    #[doc(hidden)]
+    pub const TYPE: u8 = 1;
+
+    /// The mark of jeton's metadata, version 1.
+    #[doc(hidden)]
+    pub const MARK: &str = "jt1";
+
+    /// The number of bytes between the type and the mark.
+    #[doc(hidden)]
+    pub const MARK_OFFSET: usize = size_of::<u64>();
+
     /// Reads what OpenVPN hands to `tls-crypt-v2-verify`, which is everything after the type. Returns
     /// `None` for the metadata of other keys.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let (time, rest) = bytes.split_first_chunk()?;
-        let (key_id, rest) = rest.strip_prefix(&MARK)?.split_first_chunk()?;
+        let (key_id, rest) = rest.strip_prefix(Self::MARK.as_bytes())?.split_first_chunk()?;
         let (nonce, rest) = rest.split_first_chunk()?;
         let (number, rest) = rest.split_first_chunk()?;
         let (kind, user) = rest.split_first()?;
@@ -55,9 +61,9 @@ impl KeyMetadata {
 /// Returns the metadata for the key of `download`, with its type.
 pub(super) fn write(download: &Download<'_>) -> Vec<u8> {
     [
-        &[TIMESTAMP][..],
+        &[KeyMetadata::TYPE][..],
         &download.at.get().to_be_bytes(),
-        &MARK,
+        KeyMetadata::MARK.as_bytes(),
         &download.key_id.0,
         &download.name.token.0,
         &download.name.number.get().to_be_bytes(),

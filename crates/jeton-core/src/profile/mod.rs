@@ -25,6 +25,8 @@ mod file;
 mod finding;
 #[doc(hidden)]
 pub mod fuzzing;
+#[doc(hidden)]
+pub mod groups;
 mod index;
 #[cfg(feature = "server")]
 mod index_editor;

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 
 use super::clients::Clients;
 use super::document::{Directive, OvpnDocument};
+use super::groups;
 use super::kind::USERNAME_ONLY;
 
 const PROTOCOLS: &[&str] = &[
@@ -96,10 +97,6 @@ const DIGESTS: &[&str] = &[
 /// The beginnings of the names of ciphers in OpenSSL 3. It no longer has Blowfish and CAST5.
 const CIPHERS: &[&str] = &["AES-", "ARIA-", "CAMELLIA-", "CHACHA20-POLY1305", "DES-EDE3", "SM4-"];
 
-/// The beginnings of the names of groups for the key exchange.
-const GROUPS: &[&str] =
-    &["BRAINPOOL", "FFDHE", "MLKEM", "P-", "PRIME", "SECP", "SECT", "X25519", "X448"];
-
 /// Returns the clients that refuse a value of the directive.
 pub(super) fn refusal(directive: &Directive) -> Clients {
     let name = directive.name();
@@ -129,7 +126,7 @@ pub(super) fn refusal(directive: &Directive) -> Clients {
             let is_known = ciphers.all(|cipher| among(CIPHERS, cipher) || cipher == "DEFAULT");
             (is_known && !is_new, if is_known { Clients::V2_6 } else { Clients::V2 })
         }
-        "tls-groups" => (upper.split(':').all(|group| among(GROUPS, group)), Clients::ALL),
+        "tls-groups" => return groups::refusal(first),
         "redirect-gateway" | "redirect-private" => {
             (directive.args().all(|flag| REDIRECT_FLAGS.contains(&flag)), Clients::V2)
         }

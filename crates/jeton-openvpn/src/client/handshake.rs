@@ -3,7 +3,7 @@
 //!
 //! Source: OpenVPN 2.6, `options.c` and `ssl_openssl.c`.
 
-use jeton_core::profile::ClientOptions;
+use jeton_core::profile::{ClientOptions, groups};
 
 use super::mismatch::{Mismatch, ProfileFix};
 use crate::server::{ControlChannelKind, VpnServer};
@@ -115,31 +115,14 @@ fn iana_names(list: &str) -> Option<Vec<String>> {
     list.split(':').map(|name| name.starts_with("TLS").then(|| name.replace('_', "-"))).collect()
 }
 
-/// Returns one spelling for all names of a group.
-fn group_name(name: &str) -> String {
-    match name.trim_start_matches(['?', '*']).to_ascii_lowercase().as_str() {
-        "prime256v1" | "p-256" => "secp256r1",
-        "p-384" => "secp384r1",
-        "p-521" => "secp521r1",
-        other => other,
-    }
-    .to_owned()
-}
-
-/// Returns the groups in a value of `tls-groups`; `None` if it includes the library's defaults.
-fn group_names(list: &str) -> Option<Vec<String>> {
-    let names: Vec<_> = list.split([':', '/']).map(group_name).collect();
-    if names.iter().any(|name| name == "default") { None } else { Some(names) }
-}
-
 /// Returns the groups to which `tls-groups` limits `server`.
 pub(crate) fn server_groups(server: &VpnServer) -> Option<Vec<String>> {
-    group_names(&server.negotiation.groups.as_ref()?.value.join(":"))
+    groups::allowed(&server.negotiation.groups.as_ref()?.value.join(":"))
 }
 
 /// Returns the groups to which `tls-groups` limits `client`.
 pub(crate) fn client_groups(client: &ClientOptions) -> Option<Vec<String>> {
-    group_names(client.value(&["tls-groups"])?)
+    groups::allowed(client.value(&["tls-groups"])?)
 }
 
 /// Checks that both sides have a group for the key exchange in common.

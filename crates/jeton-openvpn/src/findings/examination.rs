@@ -19,7 +19,7 @@ use super::loading::{GRANT, LoadedServers};
 use super::pair::{Calendar, ClientSide, IssuedLeaf, ServerSide};
 use super::revocation::{self, RevocationMethod, check_revocation};
 use super::users::{self, UserProfiles};
-use super::{authority, instance, login, lost_revocations, negotiation, stopping};
+use super::{authority, gate, instance, login, lost_revocations, negotiation, stopping};
 use crate::findings::Stops;
 use crate::server::{ControlChannelKind, key_digest};
 
@@ -265,6 +265,9 @@ impl Examiner<'_> {
         let inspection = side.inspection;
         let mut found = instance::findings(inspection, self.service.as_ref());
         found.extend(lost_revocations::findings(side, baseline.calendar));
+        if self.source.is_ok_and(ProfileSource::has_download_keys) {
+            found.extend(gate::own_key_check(side.server));
+        }
 
         if let Some(issued) = &baseline.issued {
             found.extend(self.check_own_crl(side, issued, baseline.calendar));

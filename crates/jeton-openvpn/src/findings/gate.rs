@@ -9,7 +9,7 @@ use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::Pairing;
 use crate::findings::permissions::{cannot_run, open_up};
-use crate::server::{ControlChannelKind, VpnServer};
+use crate::server::{ControlChannelKind, KeyHandover, VpnServer};
 
 /// Where `jeton gate` looks for its rules by default.
 pub(crate) const GATE_RULES: &str = "/var/cache/jeton/gate.rules";
@@ -25,6 +25,10 @@ const RULES_AGE_MAX_S: u64 = 60;
 
 /// The end of a cause that says why revoking has no effect.
 pub(super) const REVOKED_DEVICES_CONNECT: &str = "so revoked devices still connect";
+
+/// The remedy for a server with a `tls-crypt-v2-verify` of its own, which a further line would drop.
+const SHARE_THE_LINE: &str = "run `jeton setup`, and restart the server. The gate then judges \
+                              jeton's keys, and hands all others to the server's own command";
 
 /// Returns why the gate would not refuse a revoked device. The node writes the rules to `written`.
 pub(super) fn check(inspection: &ServerInspection, written: Option<&Path>) -> Option<VpnFinding> {
@@ -64,6 +68,32 @@ pub(super) fn check_profile(pair: &Pairing<'_>) -> Option<VpnFinding> {
     command_cannot_run(pair.side.inspection)
 }
 
+/// Reports a `tls-crypt-v2-verify` of the administrator's that also judges jeton's keys, or that
+/// jeton's line overrides. Only a handshake shows what the command answers, so this is a warning.
+pub(super) fn own_key_check(server: &VpnServer) -> Option<VpnFinding> {
+    server.control_key(ControlChannelKind::CryptV2)?;
+    let cause = match server.gate.handover {
+        Some(KeyHandover::Current) => return None,
+        Some(KeyHandover::Outdated) => format!(
+            "the gate at {} hands keys to a command that your `tls-crypt-v2-verify` no longer names",
+            server.gate.command.as_ref()?.place
+        ),
+        None if server.asks_gate() => format!(
+            "the gate's line overrides `tls-crypt-v2-verify` at {}, so that command does not run",
+            server.own_key_check()?.place
+        ),
+        None => {
+            let own = server.own_key_check()?;
+            format!(
+                "{} ({}) judges the keys that jeton makes. If it admits only the keys that it \
+                 knows, as PiVPN's script does, no device from jeton connects",
+                own.value, own.place
+            )
+        }
+    };
+    Some(VpnFinding::warning(FindingName::OwnKeyCheck, cause, SHARE_THE_LINE))
+}
+
 /// Returns the file that the gate of a server reads, which is the default for a script. Returns
 /// `None` if the server asks no gate, or if the file exists only in the server's container.
 pub(crate) fn gate_rules(server: &VpnServer) -> Option<PathBuf> {
@@ -97,6 +127,11 @@ fn command_cannot_run(inspection: &ServerInspection) -> Option<VpnFinding> {
 }
 
 fn missing(server: &VpnServer, written: Option<&Path>) -> VpnFinding {
+    let cause = format!("the server does not ask `jeton gate`, {REVOKED_DEVICES_CONNECT}");
+    if server.own_key_check().is_some() {
+        return VpnFinding::fault(FindingName::GateMissing, cause, SHARE_THE_LINE);
+    }
+
     let program = std::env::current_exe().unwrap_or_else(|_| "/usr/bin/jeton".into());
     let mut command = format!("{} gate", program.display());
     if let Some(path) = written
@@ -105,7 +140,6 @@ fn missing(server: &VpnServer, written: Option<&Path>) -> VpnFinding {
         command += &format!(" --rules {}", std::path::absolute(path).unwrap_or_default().display());
     }
 
-    let cause = format!("the server does not ask `jeton gate`, {REVOKED_DEVICES_CONNECT}");
     let remedy = format!(
         "add `script-security 2` and `tls-crypt-v2-verify \"{command}\"` to {}, and restart the \
          server",

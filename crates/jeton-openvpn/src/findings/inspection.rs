@@ -13,12 +13,14 @@ use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::tmp_dir;
 use super::x509::{certificates_in, crls_in, decimal_serial};
+use super::{addresses, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
-use crate::server::{ConfigLine, CrlVerify, PemSource, ServerError, VpnServer, key_digest};
+use crate::server::{
+    ConfigLine, CrlVerify, FixedAddress, PemSource, ServerError, VpnServer, key_digest,
+};
 
 /// The most entries of a directory that are looked at.
 const ENTRIES_MAX: usize = 200_000;
@@ -84,6 +86,9 @@ pub(crate) struct ServerInspection {
     /// The names of all closed files there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) closed_client_names: Vec<String>,
+    /// The addresses in those files, if the server also gives addresses from a pool.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) fixed_addresses: Vec<FixedAddress>,
     /// The first closed path of `capath`, which the server reads when a client connects.
     #[serde(rename = "closed_authority_file")]
     pub(super) closed_ca_file: Option<PathBuf>,
@@ -142,6 +147,7 @@ impl ServerInspection {
         inspection.read_ignored_crls(&server);
         inspection.read_ca_directory(&server);
         inspection.read_client_files(&server);
+        inspection.fixed_addresses = addresses::read(&server);
         inspection.check_programs(&server);
         inspection.read_pki(&server);
         if server.gate.command.is_some() {

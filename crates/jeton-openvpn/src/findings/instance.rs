@@ -5,6 +5,7 @@ use std::path::Path;
 use jeton_core::os::account::Account;
 use jeton_core::os::acl::{self, ENTER};
 
+use super::addresses::fixed_addresses_in_pool;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use crate::server::process::path_in_container;
@@ -19,6 +20,7 @@ pub(super) fn findings(
     [unknown_option(inspection), not_restarted(inspection), full_tmp_dir(inspection), socket]
         .into_iter()
         .flatten()
+        .chain(fixed_addresses_in_pool(inspection))
         .collect()
 }
 

@@ -14,6 +14,7 @@
 //!   login              passwords, and rules for a common name
 //! checks of one server
 //!   instance, access   its process, its management socket, and what its user can open
+//!   addresses          whether its pool has the fixed address of a user
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
@@ -31,6 +32,7 @@
 //! packet. What jeton cannot judge, such as a signature of an unknown algorithm, gives no finding.
 
 mod access;
+mod addresses;
 mod admission;
 mod authority;
 mod comparison;
@@ -58,6 +60,7 @@ mod trust;
 mod users;
 mod x509;
 
+pub(crate) use addresses::fixed_addresses_in_pool;
 pub(crate) use admission::read_admission;
 pub(crate) use comparison::check_profile;
 pub(crate) use examination::{Examination, Examiner, IssuedTerms, Sampling};

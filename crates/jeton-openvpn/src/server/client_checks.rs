@@ -1,11 +1,11 @@
-//! Which clients a server admits: logins, checks of certificates, the gate, and rules for names. Pure.
+//! Which clients a server admits: logins, checks of certificates, and rules for names. Pure.
 
 use jeton_core::profile::server::option_list::{OptionList, plugin_checks_passwords};
 use jeton_core::profile::server::syntax::{ConfigOption, RefusedLine, split_words};
 
-use super::argument::{last_parsed, line, located, number, text};
+use super::argument::{last_parsed, line, located, text};
 use super::known::may_key_on_name;
-use super::value::{GateLines, LoginRules, NameRule, PeerChecks};
+use super::value::{LoginRules, NameRule, PeerChecks};
 
 pub(super) fn login(list: &OptionList) -> Result<LoginRules, RefusedLine> {
     let plugin = |checks: Option<bool>| {
@@ -107,20 +107,6 @@ pub(super) fn peer(list: &OptionList) -> Result<PeerChecks, RefusedLine> {
 
 fn is_common_name(fields: &ConfigOption) -> bool {
     fields.arg(1).is_none() && matches!(fields.value(), "CN" | "cn" | "commonName")
-}
-
-pub(super) fn gate(list: &OptionList) -> GateLines {
-    let command = list.last(&["tls-crypt-v2-verify"]).map(|option| {
-        let words = split_words(option.value().as_bytes()).unwrap_or_default();
-        let is_gate = words.get(1).is_some_and(|second| second.as_str() == "gate");
-        let kept = words.iter().take(if is_gate { words.len() } else { 1 });
-        located(option, kept.map(|word| word.as_str().to_owned()).collect::<Vec<_>>())
-    });
-    GateLines {
-        command,
-        script_security: number(list, "script-security"),
-        max_age_days: number(list, "tls-crypt-v2-max-age"),
-    }
 }
 
 pub(super) fn name_rules(list: &OptionList) -> Vec<NameRule> {

@@ -62,18 +62,6 @@ impl VpnServer {
         self.control_keys.iter().find(|key| key.kind == kind)
     }
 
-    /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
-    /// `gate` in its path, and `script-security` allows that.
-    pub(crate) fn asks_gate(&self) -> bool {
-        let is_gate = |words: &[String]| match words {
-            [_, second, ..] => second == "gate",
-            [script] => script.contains("jeton") && script.contains("gate"),
-            [] => false,
-        };
-        self.gate.command.as_ref().is_some_and(|command| is_gate(&command.value))
-            && self.gate.script_security.as_ref().is_some_and(|level| level.value >= 2)
-    }
-
     /// Returns what `profiles.passwords` should be. An unknown plugin counts as checking passwords.
     pub(crate) const fn passwords(&self) -> Passwords {
         let login = &self.login;

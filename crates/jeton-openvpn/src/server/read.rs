@@ -13,11 +13,12 @@ use zeroize::Zeroizing;
 use super::argument::{last_parsed, line, located, map_last, number, text};
 use super::key_digest::key_digest;
 use super::paths::{PathMapping, ServerPaths, UnitFiles};
+use super::pool::AddressPool;
 use super::value::{
-    ControlChannelKey, ControlChannelKind, CrlVerify, Located, ManagementAddress,
+    ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, Located, ManagementAddress,
     ManagementInterface, ManagementPassword, PemSource, StatusOutput, VpnServer,
 };
-use crate::server::{client_checks, transport};
+use crate::server::{client_checks, key_check, transport};
 
 /// The default of `reneg-sec` and of `tran-window`, in seconds.
 const HOUR: u32 = 3600;
@@ -71,12 +72,17 @@ pub(super) fn interpret(
         None => unit.status.map(|file| StatusOutput { file, place: None }),
     };
 
+    let listeners = transport::listeners(list)?;
+    let device = transport::device(list)?;
+    let is_tap = device.as_ref().is_some_and(|device| device.value == DeviceType::Tap);
+
     Ok(VpnServer {
         file,
         files: list.files.clone(),
         directory: list.directory.clone(),
-        listeners: transport::listeners(list)?,
-        device: transport::device(list)?,
+        listeners,
+        has_tcp_proto: text(list, "proto").is_some_and(|proto| proto.value.starts_with("tcp")),
+        device,
         negotiation: transport::negotiation(list)?,
         control_keys: control_keys(list, &paths)?,
         ca: pem("ca")?,
@@ -95,13 +101,14 @@ pub(super) fn interpret(
         chroot: paths.last_at_start("chroot")?,
         tmp_dir: paths.last_while_running("tmp-dir")?,
         management: map_last(list, "management", |line| management(line, list, &paths))?,
-        gate: admission::gate(list),
+        gate: key_check::read(list),
         login: admission::login(list)?,
         peer: admission::peer(list)?,
         name_rules: admission::name_rules(list),
         duplicate_cn: line(list, "duplicate-cn"),
         client_config_dir: paths.last_while_running("client-config-dir")?,
         ccd_exclusive: line(list, "ccd-exclusive"),
+        pool: AddressPool::read(list, is_tap),
         pool_file: paths.last_at_start("ifconfig-pool-persist")?,
         status,
         port_share: port_share(list),

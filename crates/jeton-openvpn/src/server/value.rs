@@ -11,6 +11,8 @@ use std::path::{Path, PathBuf};
 use jeton_core::profile::server::syntax::ConfigLine;
 use serde::{Deserialize, Serialize};
 
+use super::key_check::GateLines;
+use super::pool::AddressPool;
 use super::process::ProcessId;
 
 /// One instance of OpenVPN. It has no secret.
@@ -40,6 +42,9 @@ pub(crate) struct VpnServer {
     pub(crate) unknown_options: Vec<ConfigLine>,
     /// The sockets of the server: at least one, and several only in 2.7.
     pub(crate) listeners: Vec<VpnListener>,
+    /// Whether `proto` names TCP. A `local` line may name another protocol for its socket.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_tcp_proto: bool,
     /// From `dev-type`, or else from the name in `dev`.
     pub(crate) device: Option<Located<DeviceType>>,
     /// Ciphers and the like.
@@ -94,6 +99,9 @@ pub(crate) struct VpnServer {
     pub(crate) client_config_dir: Option<Located<PathBuf>>,
     /// `ccd-exclusive`.
     pub(crate) ccd_exclusive: Option<ConfigLine>,
+    /// The IPv4 addresses for clients without `ifconfig-push`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pool: Option<AddressPool>,
     /// `ifconfig-pool-persist`, which has an address for each common name.
     pub(crate) pool_file: Option<Located<PathBuf>>,
     /// `status`, or else the file that the systemd unit of this configuration names.
@@ -412,18 +420,6 @@ pub(crate) enum ManagementPassword {
     File(PathBuf),
     /// The password was typed when the server started.
     Typed,
-}
-
-/// The options that the gate needs.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct GateLines {
-    /// `tls-crypt-v2-verify`, split into words. If the second word is not `gate`, only the program
-    /// is kept: the arguments of other programs may be secrets. See [`VpnServer::asks_gate`].
-    pub(crate) command: Option<Located<Vec<String>>>,
-    /// `script-security`; the default is 1, and the gate needs 2.
-    pub(crate) script_security: Option<Located<u32>>,
-    /// `tls-crypt-v2-max-age` of 2.7, in days.
-    pub(crate) max_age_days: Option<Located<u32>>,
 }
 
 /// What the server asks of a login. See [`VpnServer::passwords`].

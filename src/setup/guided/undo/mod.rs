@@ -21,7 +21,7 @@ use self::issued::{CaCertificate, entries};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
 use super::task_limit::TaskLimitDropIn;
-use super::{apparmor, block, ca_directory, wording};
+use super::{apparmor, block, ca_directory, gate_script, wording};
 use crate::setup::grant;
 use crate::setup::layout::Layout;
 
@@ -51,6 +51,29 @@ struct BlockRemoval {
     file: ServerFile,
     /// The lines that go.
     lines: Vec<String>,
+    /// Whether the block has a moved pool, which stays.
+    has_pool: bool,
+}
+
+impl BlockRemoval {
+    fn steps(&self) -> Vec<String> {
+        let pool = if self.has_pool { " and the moved pool" } else { "" };
+        let mut steps = vec![format!(
+            "take jeton's block out of {}, except for `crl-verify`{pool}{}",
+            self.server.file.display(),
+            wording::indented(self.lines.iter().map(|line| gate_script::shown(line)))
+        )];
+        if self.server.gate.handover.is_some()
+            && let Some(own) = self.server.own_key_check()
+        {
+            steps.push(format!(
+                "let {} judge all keys again. If it admits only the keys that it knows,\n  as \
+                 PiVPN's script does, DEVICES FROM JETON NO LONGER CONNECT",
+                own.value
+            ));
+        }
+        steps
+    }
 }
 
 impl UndoPlan {
@@ -126,8 +149,9 @@ impl UndoPlan {
                 server.name()
             ));
         }
+        let has_pool = lines.iter().any(|line| block::sets_pool(line));
         lines.retain(|line| !block::outlasts(line));
-        self.blocks.push(BlockRemoval { server, file, lines });
+        self.blocks.push(BlockRemoval { server, file, lines, has_pool });
         Ok(())
     }
 
@@ -141,13 +165,7 @@ impl UndoPlan {
                 .push(format!("copy the certificate of jeton's CA to {}", wording::paths(&copies)));
         }
 
-        for BlockRemoval { server, lines, .. } in &self.blocks {
-            steps.push(format!(
-                "take jeton's block out of {}, except for `crl-verify`{}",
-                server.file.display(),
-                wording::indented(lines)
-            ));
-        }
+        steps.extend(self.blocks.iter().flat_map(BlockRemoval::steps));
 
         if !self.units.is_empty() {
             let units = self.units.join(" and ");

@@ -1,7 +1,7 @@
 //! Whether the server asks the gate, and the gate can answer.
 
-use super::{Case, Site, absent, fault, stops};
-use crate::findings::FindingName::{GateCannotRun, GateMissing, GateRulesUnread, GateTmpDirFull};
+use super::{Case, Site, absent, fault, stops, warning};
+use crate::findings::FindingName::{GateCannotRun, GateMissing, GateRulesUnread, GateTmpDirFull, OwnKeyCheck};
 
 const SERVER_KEY: &str =
     include_str!("../../../../../tests/data/unsafe-test-tls-crypt-v2-server.key");
@@ -11,7 +11,20 @@ pub(super) const CASES: &[Case] = &[
     fault(GateMissing, "another command", |site| {
         add_gate(site);
         site.server("tls-crypt-v2-verify \"program other\"");
+    })
+    .saying("run `jeton setup`"),
+    warning(OwnKeyCheck, "it judges all keys", |site| verify_with(site, &["program"]))
+        .saying("as PiVPN's script does"),
+    warning(OwnKeyCheck, "the gate overrides it", |site| verify_with(site, &["program", "jeton-gate.sh"]))
+        .saying("does not run"),
+    warning(OwnKeyCheck, "its line has changed", |site| verify_with(site, &["new", "jeton-gate.sh old"]))
+        .saying("no longer names"),
+    absent(OwnKeyCheck, "it gets the other keys", |site| verify_with(site, &["program", "jeton-gate.sh program"])),
+    absent(OwnKeyCheck, "jeton makes no keys", |site| {
+        verify_with(site, &["program"]);
+        site.has_device_keys = false;
     }),
+    absent(OwnKeyCheck, "there is only the gate", add_gate),
     absent(GateMissing, "the gate is asked", add_gate),
     absent(GateMissing, "all devices share a key", |site| {
         use_device_keys(site);
@@ -76,4 +89,11 @@ fn add_gate(site: &mut Site) {
     site.write("rules", "");
     site.written_rules = Some(site.path("rules"));
     site.server("script-security 2\ntls-crypt-v2-verify \"program gate --rules rules\"");
+}
+
+fn verify_with(site: &mut Site, commands: &[&str]) {
+    add_gate(site);
+    for command in commands {
+        site.server(&format!("tls-crypt-v2-verify \"{command}\""));
+    }
 }

@@ -24,6 +24,7 @@ macro_rules! tables {
 }
 
 tables! {
+    addresses,
     authority,
     crls,
     gate,

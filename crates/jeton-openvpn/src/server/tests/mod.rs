@@ -7,7 +7,7 @@ use jeton_core::profile::Passwords;
 use tempfile::TempDir;
 
 use super::value::*;
-use super::{ServerError, key_digest};
+use super::{KeyHandover, ServerError, key_digest};
 
 const KEY: &str =
     "-----BEGIN OpenVPN Static key V1-----\nab12\n-----END OpenVPN Static key V1-----\n";
@@ -200,4 +200,25 @@ fn asks_the_gate_only_with_both_lines() {
     );
     assert!(!read(&format!("script-security 2\n{line}\nscript-security 1")).asks_gate());
     assert!(!read("script-security 2\ntls-crypt-v2-verify /usr/bin/other").asks_gate());
+}
+
+#[test]
+fn knows_whether_the_gate_hands_other_keys_to_the_own_command() {
+    use KeyHandover::{Current, Outdated};
+    let gate = "/vpn/jeton-gate.sh /own 'c2VjcmV0'";
+    for (commands, own, handover, asks_gate) in [
+        (&["/own c2VjcmV0"][..], Some("/own"), None, false),
+        (&["/own c2VjcmV0", gate], Some("/own"), Some(Current), true),
+        (&["/own other", gate], Some("/own"), Some(Outdated), true),
+        (&[gate], None, Some(Outdated), true),
+        (&["/own c2VjcmV0", gate, "/later"], Some("/later"), None, false),
+        (&["/own c2VjcmV0", "/usr/bin/jeton gate"], None, None, true),
+        (&["/vpn/jeton-gate.sh"], None, None, true),
+    ] {
+        let lines = commands.iter().map(|command| format!("tls-crypt-v2-verify \"{command}\"\n"));
+        let server = read(&format!("script-security 2\n{}", lines.collect::<Vec<_>>().concat()));
+        let found = server.own_key_check().map(|check| check.value);
+        assert_eq!((found, server.gate.handover, server.asks_gate()), (own, handover, asks_gate));
+        assert!(!serde_json::to_string(&server).unwrap().contains("c2VjcmV0"));
+    }
 }

@@ -23,6 +23,6 @@ mod revoker;
 mod service;
 mod tunnels;
 
-pub(crate) use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, can_revoke_in};
+pub(crate) use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke_in};
 pub(crate) use service::PkiService;
 pub(crate) use tunnels::disconnect_users;

@@ -80,11 +80,11 @@ pub(crate) struct PkiRevoker {
     pkis: Vec<(PathBuf, Result<PkiRecords, Failure>)>,
 }
 
-/// Returns `true` if `jeton enforce` can revoke in `pki` without help.
-pub(crate) fn can_revoke_in(pki: &Path, now: UnixSeconds) -> bool {
-    check_owner(pki).is_ok()
-        && read_index(pki).is_ok()
-        && open_authority(pki, Authorization::Service, now).is_ok()
+/// Fails unless `jeton enforce` can revoke in `pki` without help.
+pub(crate) fn check_can_revoke_in(pki: &Path, now: UnixSeconds) -> Result<(), Failure> {
+    read_index(pki)?;
+    open_authority(pki, Authorization::Service, now)?;
+    check_owner(pki)
 }
 
 impl PkiRevoker {
