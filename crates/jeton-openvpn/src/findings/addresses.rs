@@ -35,7 +35,7 @@ pub(super) fn read(server: &VpnServer) -> Vec<FixedAddress> {
 }
 
 /// Reports fixed addresses that the pool gives to other devices, too.
-pub(crate) fn fixed_addresses_in_pool(inspection: &ServerInspection) -> Option<VpnFinding> {
+pub fn fixed_addresses_in_pool(inspection: &ServerInspection) -> Option<VpnFinding> {
     let fixed = &inspection.fixed_addresses;
     let pool = inspection.server.pool.as_ref()?;
     let overlap = pool.overlap(fixed);

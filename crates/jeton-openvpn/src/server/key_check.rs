@@ -14,22 +14,22 @@ use super::argument::{located, number};
 use super::value::{Located, VpnServer};
 
 /// The name of the script through which `jeton setup` has a server ask the gate.
-pub(crate) const GATE_SCRIPT: &str = "jeton-gate.sh";
+pub const GATE_SCRIPT: &str = "jeton-gate.sh";
 
 /// The options that the gate needs.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct GateLines {
+pub struct GateLines {
     /// `tls-crypt-v2-verify`, split into words. If the second word is not `gate`, only the program
     /// is kept: the arguments of other programs may be secrets. See [`VpnServer::asks_gate`].
-    pub(crate) command: Option<Located<Vec<String>>>,
+    pub command: Option<Located<Vec<String>>>,
     /// The last such line that does not run [`GATE_SCRIPT`], in the same form.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) own_command: Option<Located<Vec<String>>>,
+    pub own_command: Option<Located<Vec<String>>>,
     /// What `command` does with keys that jeton did not make, if it is [`GATE_SCRIPT`] with arguments.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) handover: Option<KeyHandover>,
+    pub handover: Option<KeyHandover>,
     /// `script-security`; the default is 1, and the gate needs 2.
-    pub(crate) script_security: Option<Located<u32>>,
+    pub script_security: Option<Located<u32>>,
     /// `tls-crypt-v2-max-age` of 2.7, in days.
     pub(crate) max_age_days: Option<Located<u32>>,
 }
@@ -37,7 +37,7 @@ pub(crate) struct GateLines {
 /// The command to which jeton's script hands the keys that jeton did not make.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum KeyHandover {
+pub enum KeyHandover {
     /// It is the command in the administrator's line.
     Current,
     /// The administrator has changed or removed that line since.
@@ -47,13 +47,13 @@ pub(crate) enum KeyHandover {
 impl VpnServer {
     /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
     /// `gate` in its path, and `script-security` allows that.
-    pub(crate) fn asks_gate(&self) -> bool {
+    pub fn asks_gate(&self) -> bool {
         self.gate.command.as_ref().is_some_and(|command| is_gate(&command.value))
             && self.gate.script_security.as_ref().is_some_and(|level| level.value >= 2)
     }
 
     /// Returns the program of the administrator's `tls-crypt-v2-verify`, unless that is a gate.
-    pub(crate) fn own_key_check(&self) -> Option<Located<&str>> {
+    pub fn own_key_check(&self) -> Option<Located<&str>> {
         let own = self.gate.own_command.as_ref().filter(|own| !is_gate(&own.value))?;
         Some(Located { value: own.value.first()?.as_str(), place: own.place.clone() })
     }

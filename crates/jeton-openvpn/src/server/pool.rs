@@ -18,14 +18,14 @@ const MOVED_MIN: u32 = 8;
 
 /// The lines that define the pool.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct AddressPool {
+pub struct AddressPool {
     source: PoolSource,
     /// `None` if the version decides: 2.6 has `net30`, and 2.7 has `subnet`.
     topology: Option<Topology>,
     /// Whether the server has `server-ipv6`, beside which OpenVPN refuses `nopool`.
     has_ipv6_helper: bool,
     /// The line of `source`.
-    pub(crate) place: ConfigLine,
+    pub place: ConfigLine,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -47,7 +47,7 @@ enum Topology {
 
 /// The addresses from `first` to `last`, with both. It displays as `FIRST to LAST`.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct AddressRange {
+pub struct AddressRange {
     first: Ipv4Addr,
     last: Ipv4Addr,
 }
@@ -75,10 +75,10 @@ impl fmt::Display for AddressRange {
 
 /// The `ifconfig-push` in a file of `client-config-dir`.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct FixedAddress {
+pub struct FixedAddress {
     /// The name of the file, which is a common name.
     pub(crate) name: String,
-    pub(crate) address: Ipv4Addr,
+    pub address: Ipv4Addr,
     /// Whether the second argument is a netmask, and not the address of a peer.
     has_netmask: bool,
 }
@@ -95,17 +95,17 @@ impl FixedAddress {
 
 /// A smaller pool without any fixed address.
 #[derive(Debug, Eq, PartialEq)]
-pub(crate) struct MovedPool {
-    pub(crate) range: AddressRange,
+pub struct MovedPool {
+    pub range: AddressRange,
     /// The number of clients that it has addresses for.
-    pub(crate) clients: u32,
+    pub clients: u32,
     /// The lines that override the line of the present pool.
-    pub(crate) lines: Vec<String>,
+    pub lines: Vec<String>,
 }
 
 /// Why no line can move a pool.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
-pub(crate) enum PoolObstacle {
+pub enum PoolObstacle {
     #[error("the fixed addresses leave no room for a pool in its network")]
     NoRoom,
     #[error("OpenVPN does not start with both `server-ipv6` and `nopool`")]
@@ -139,7 +139,7 @@ impl AddressPool {
     }
 
     /// Returns the name of the option that defines the pool.
-    pub(crate) const fn option(&self) -> &'static str {
+    pub const fn option(&self) -> &'static str {
         match self.source {
             PoolSource::Server { .. } => "server",
             PoolSource::ServerBridge { .. } => "server-bridge",
@@ -175,13 +175,13 @@ impl AddressPool {
     }
 
     /// Returns those of the `fixed` addresses that the pool can give to another client.
-    pub(crate) fn overlap<'a>(&self, fixed: &'a [FixedAddress]) -> Vec<&'a FixedAddress> {
+    pub fn overlap<'a>(&self, fixed: &'a [FixedAddress]) -> Vec<&'a FixedAddress> {
         let range = self.range(fixed);
         fixed.iter().filter(|fixed| range.contains(fixed.address)).collect()
     }
 
     /// Returns the address that an installer which counts upward gives to its first user.
-    pub(crate) fn first_fixed_address(&self) -> Option<FixedAddress> {
+    pub fn first_fixed_address(&self) -> Option<FixedAddress> {
         let PoolSource::Server { network, .. } = self.source else { return None };
         let address = Ipv4Addr::from_bits(network.to_bits().checked_add(2)?);
         Some(FixedAddress { name: String::new(), address, has_netmask: true })
@@ -189,7 +189,7 @@ impl AddressPool {
 
     /// Returns the pool in the widest gap between the `fixed` addresses. It stays within the present
     /// pool, so routes and firewall rules still apply.
-    pub(crate) fn moved(&self, fixed: &[FixedAddress]) -> Result<MovedPool, PoolObstacle> {
+    pub fn moved(&self, fixed: &[FixedAddress]) -> Result<MovedPool, PoolObstacle> {
         let whole = self.range(fixed);
         let spare = spare_bits(self.topology(fixed));
         let taken = self.overlap(fixed).into_iter().map(|fixed| fixed.address.to_bits());

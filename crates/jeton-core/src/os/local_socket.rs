@@ -22,7 +22,7 @@ const BACKLOG: i32 = 128;
 /// # Errors
 ///
 /// [`io::ErrorKind::AddrInUse`] if a process listens there, or if it is another kind of file.
-pub(crate) fn listen(path: &Path) -> io::Result<UnixListener> {
+pub fn listen(path: &Path) -> io::Result<UnixListener> {
     with_address(path, |at| {
         let is_socket = at.symlink_metadata().is_ok_and(|found| found.file_type().is_socket());
         if is_socket && is_abandoned(at)? {
@@ -42,7 +42,7 @@ pub(crate) fn listen(path: &Path) -> io::Result<UnixListener> {
 /// # Errors
 ///
 /// [`io::ErrorKind::NotFound`] or [`io::ErrorKind::ConnectionRefused`] if no process listens.
-pub(crate) fn connect(path: &Path, time: Duration) -> io::Result<UnixStream> {
+pub fn connect(path: &Path, time: Duration) -> io::Result<UnixStream> {
     with_address(path, |at| {
         let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
         socket.set_write_timeout(Some(time))?;
