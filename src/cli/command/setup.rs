@@ -191,9 +191,8 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         Some(config) => TargetNode::Existing(Box::new(config)),
         None => TargetNode::New(args.ask_about_new_node(&mut request)?),
     };
-    if args.may_ask()
-        && let Some(offer) = args.plan(&request, &node)?.pool_question()
-    {
+    let offer = if args.may_ask() { args.plan(&request, &node)?.pool_question() } else { None };
+    if let Some(offer) = offer {
         request.moves_pool = question::offer(&lines_of(&offer))?;
     }
 

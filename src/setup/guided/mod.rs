@@ -44,6 +44,8 @@ mod server_plan;
 mod server_program;
 mod systemd;
 mod task_limit;
+#[cfg(test)]
+mod tests;
 mod undo;
 mod wording;
 

@@ -303,10 +303,10 @@ impl NodePlan {
         let (listen, front) = front(&servers, usual, found.shared_port);
 
         let mut steps = request.creation_steps(&found);
-        let mut notes = std::mem::take(&mut found.remarks);
         if request.revokes_in_pki {
-            steps.extend(pki_offer::add_to(&mut found, &mut notes));
+            steps.extend(pki_offer::add_to(&mut found));
         }
+        let mut notes = std::mem::take(&mut found.remarks);
         if front == Front::Proxy {
             notes.push(format!(
                 "Another program has port {}, so jeton goes behind it.",

@@ -8,6 +8,7 @@
 
 mod argument;
 mod client_checks;
+mod client_list;
 mod fault;
 pub mod fuzzing;
 mod key_check;
@@ -26,6 +27,8 @@ mod transport;
 mod tunnel_names;
 mod value;
 
+pub(crate) use client_list::listed_clients;
+pub use client_list::{ListedClient, admitted_clients};
 pub use fault::{ServerFault, ServerFaultKind};
 pub use key_check::{GATE_SCRIPT, KeyHandover};
 pub use key_digest::key_digest;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiSerial;
+use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
 use super::binding::AdoptionError;
@@ -29,6 +30,8 @@ pub struct People {
     pub(crate) pki_doubts: Vec<String>,
     /// The valid client certificates that belong to no user, by their common names.
     pub(crate) odd_names: Vec<String>,
+    /// The client certificates that a PKI has as files, although its index lacks them.
+    pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub serves_any_user: bool,
     pub(super) has_plain_names: bool,
@@ -120,7 +123,12 @@ impl People {
         found.extend(owner.into_iter().flat_map(|owner| self.devices_named_after(owner)));
 
         match found.as_slice() {
-            [only] => Ok(only),
+            // Certificates of two PKIs with the same user and serial number are revoked together.
+            [first, rest @ ..]
+                if rest.iter().all(|other| other.id == first.id && other.user == first.user) =>
+            {
+                Ok(found.iter().copied().find(|device| device.is_working()).unwrap_or(first))
+            }
             [] => {
                 let devices = owner.into_iter().flat_map(Person::working_devices);
                 Err(PeopleError::NoDevice { similar: devices.map(Device::name).collect() })

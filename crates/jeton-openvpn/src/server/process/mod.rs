@@ -13,6 +13,6 @@ mod view;
 pub(crate) use entry::ProcessId;
 pub use entry::ServerProcess;
 pub use launch::container_configs;
-pub(crate) use launch::{ServerLaunch, WantedServer};
+pub(crate) use launch::{OptionSource, ServerLaunch, WantedServer};
 pub(crate) use view::FileView;
 pub use view::path_in_container;

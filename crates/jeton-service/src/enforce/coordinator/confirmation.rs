@@ -223,7 +223,10 @@ fn judge(
         }
         ServerVerdict::Probing => {
             let cause = "its files are written, but the test handshake has not finished yet";
-            unconfirmed(name, ServerState::Pending, cause, "wait a few seconds")
+            ServerInfo {
+                no_proof: Some("the test handshake has not finished yet".to_owned()),
+                ..unconfirmed(name, ServerState::Pending, cause, "wait a few seconds")
+            }
         }
         ServerVerdict::Written { reason, remedy } => ServerInfo {
             no_proof: Some(reason),
@@ -286,6 +289,21 @@ mod tests {
             let range = (RevocationPosition(6), RevocationPosition(8));
             let info = judge(String::new(), Some(&report), range, UnixSeconds::new(100));
             assert_eq!((info.state, info.is_settled, info.tunnels_cut), (state, is_settled, 4));
+        }
+    }
+
+    #[test]
+    fn a_file_is_done_once_it_has_the_position_without_a_fault() {
+        let fault = ServerFault::new(ServerFaultKind::Passing, "cause", "remedy");
+        for (position, fault, expected) in [
+            (8, None, None),
+            (7, None, Some(ServerState::Pending)),
+            (8, Some(fault), Some(ServerState::Failed)),
+        ] {
+            let facts = ServerFacts { fault, ..ServerFacts::default() };
+            let file = GateFile { position: RevocationPosition(position), facts };
+            let info = judge_file(String::new(), &file, RevocationPosition(8));
+            assert_eq!(info.map(|info| info.state), expected);
         }
     }
 }

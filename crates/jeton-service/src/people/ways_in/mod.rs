@@ -17,3 +17,4 @@ mod tests;
 pub(crate) use facts::{
     AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
 };
+pub(crate) use judge::NAME_IT;
