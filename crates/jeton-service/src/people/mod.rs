@@ -6,6 +6,7 @@
 //! ```text
 //! evidence         what the view is built from
 //! build            builds the view
+//! names            which users a name may mean
 //! sightings        when a user or a device was last connected
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
@@ -18,6 +19,7 @@ pub(crate) mod binding;
 mod build;
 mod device;
 mod evidence;
+pub(crate) mod names;
 mod person;
 pub(crate) mod renewal;
 mod sightings;

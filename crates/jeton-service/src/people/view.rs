@@ -9,6 +9,7 @@ use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
+use super::names::NameIndex;
 use super::person::Person;
 use crate::base::api::people::DeviceSource;
 
@@ -85,6 +86,11 @@ impl People {
     pub(crate) fn user(&self, name: &UserName) -> Option<&Person> {
         let index = self.persons.binary_search_by(|person| person.name.cmp(name)).ok()?;
         self.persons.get(index)
+    }
+
+    /// Returns the index of the users' names and mail addresses. Looks at all users.
+    pub(crate) fn name_index(&self) -> NameIndex {
+        NameIndex::new(self.users().map(|person| (&person.name, person.settings.email.as_ref())))
     }
 
     /// Returns a user, or an error that suggests other spellings.

@@ -1,6 +1,7 @@
 //! Table tests of the view.
 
 mod devices;
+mod names;
 mod office;
 mod sightings;
 

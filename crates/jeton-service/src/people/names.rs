@@ -1,0 +1,387 @@
+//! Which known users a name may mean. Pure.
+//!
+//! One person has many names: `mira`, `Mira`, `mira@example.com`, `CORP\mira`, `mira-laptop`. This
+//! is the only rule that relates them. It never merges users: each caller decides what a
+//! [`NameRelation`] means for it.
+
+use std::collections::{BTreeMap, HashMap};
+
+use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::plain_text::{is_invisible, steers};
+use jeton_core::token::UserName;
+use strsim::damerau_levenshtein;
+
+/// What stands between a name and its suffix.
+const SEPARATORS: [char; 5] = ['-', '_', '.', '+', ' '];
+
+/// What programs write for a character that their encoding lacks.
+const LOST: [char; 2] = ['?', '\u{fffd}'];
+
+/// The letters whose accent is not a character of its own in Unicode, and their plain forms.
+const PLAIN_LETTERS: [(char, &str); 9] = [
+    ('\u{df}', "ss"),
+    ('\u{e6}', "ae"),
+    ('\u{f0}', "d"),
+    ('\u{f8}', "o"),
+    ('\u{fe}', "th"),
+    ('\u{111}', "d"),
+    ('\u{131}', "i"),
+    ('\u{142}', "l"),
+    ('\u{153}', "oe"),
+];
+
+/// The letters that are also written as two. Source: ICAO Doc 9303, part 3, section 6.
+const DIGRAPHS: [(char, &str); 5] =
+    [('\u{e4}', "ae"), ('\u{e5}', "aa"), ('\u{f6}', "oe"), ('\u{f8}', "oe"), ('\u{fc}', "ue")];
+
+/// Texts that readers confuse, each with the text that stands for both.
+const CONFUSED: [(&str, &str); 4] = [("0", "o"), ("1", "l"), ("rn", "m"), ("vv", "w")];
+
+/// How a name is related to that of a user, the closest relation first.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum NameRelation {
+    /// The user's own name.
+    Identical,
+    /// `Mira` and `mira`.
+    LetterCase,
+    /// The names differ in accents, blanks or invisible characters, or one has `?` for a lost
+    /// character.
+    Spelling,
+    /// `mira`, `mira@example.com` and `CORP\mira`. Names in different domains are not related.
+    Domain,
+    /// One name is the mail address that is stored for the other.
+    Address,
+    /// `mira` and `mira-laptop`, but not `mira-laptop` and `mira-phone`.
+    Suffix,
+    /// `rnira` and `mira`: a reader could take one for the other, but they are not one person.
+    Imitation,
+}
+
+impl NameRelation {
+    /// Returns `true` if both names may be one login.
+    pub(crate) const fn is_same_login(self) -> bool {
+        !matches!(self, Self::Suffix | Self::Imitation)
+    }
+}
+
+/// A user whom a name may mean.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct RelatedUser<'a> {
+    pub(crate) user: &'a UserName,
+    pub(crate) relation: NameRelation,
+}
+
+/// The known users. Build it once: the cost of a question does not grow with their number.
+#[derive(Debug, Default)]
+pub(crate) struct NameIndex {
+    names: Vec<KnownName>,
+    /// Positions in `names`. Related names share a key, but so may others.
+    by_key: HashMap<(NamePart, NameKey), Vec<usize>>,
+}
+
+/// The name or the stored address of a user.
+#[derive(Debug)]
+struct KnownName {
+    user: UserName,
+    name: ParsedName,
+    is_address: bool,
+}
+
+impl NameIndex {
+    /// Indexes `users`, each with the stored mail address. A user may occur more than once.
+    pub(crate) fn new<'a>(
+        users: impl IntoIterator<Item = (&'a UserName, Option<&'a MailAddress>)>,
+    ) -> Self {
+        let mut index = Self::default();
+        for (user, address) in users {
+            index.add(user, user.as_str(), false);
+            if let Some(address) = address {
+                index.add(user, address.as_str(), true);
+            }
+        }
+        index
+    }
+
+    /// Indexes `users` without mail addresses.
+    pub(crate) fn of_names<'a>(users: impl IntoIterator<Item = &'a UserName>) -> Self {
+        Self::new(users.into_iter().map(|user| (user, None)))
+    }
+
+    fn add(&mut self, user: &UserName, text: &str, is_address: bool) {
+        let name = ParsedName::new(text);
+        let stems = name.stems.iter().map(|stem| (NamePart::Stem, stem));
+        for (part, spelling) in stems.chain([(NamePart::Account, &name.account)]) {
+            for key in spelling.keys(NameKey::Lost, NameKey::Losable) {
+                self.by_key.entry((part, key)).or_default().push(self.names.len());
+            }
+        }
+        self.names.push(KnownName { user: user.clone(), name, is_address });
+    }
+
+    /// Returns each user who is related to `name` in any way, the closest first.
+    pub(crate) fn find(&self, name: &str) -> Vec<RelatedUser<'_>> {
+        let asked = ParsedName::new(name);
+        let mut relations = BTreeMap::new();
+        let mut note = |user, relation: NameRelation| {
+            let closest = relations.entry(user).or_insert(relation);
+            *closest = relation.min(*closest);
+        };
+
+        for known in self.candidates(&asked) {
+            if !known.is_address {
+                if let Some(relation) = asked.relation(&known.name) {
+                    note(&known.user, relation);
+                }
+            } else if asked.is_address(&known.name) {
+                note(&known.user, NameRelation::Address);
+            }
+        }
+        for address in self.addresses_of(name, &asked) {
+            for known in self.candidates(address) {
+                if !known.is_address && known.name.is_address(address) {
+                    note(&known.user, NameRelation::Address);
+                }
+            }
+        }
+
+        let related = relations.into_iter().map(|(user, relation)| RelatedUser { user, relation });
+        let mut related: Vec<_> = related.collect();
+        related.sort_by_key(|one| one.relation);
+        related
+    }
+
+    /// Returns the other users who may be the same person as `name`, the closest first.
+    pub(crate) fn related(&self, name: &str) -> Vec<RelatedUser<'_>> {
+        let mut found = self.find(name);
+        found.retain(|one| {
+            !matches!(one.relation, NameRelation::Identical | NameRelation::Imitation)
+        });
+        found
+    }
+
+    /// Returns the user who is called `login`, or else the only user whose login it may be.
+    pub(crate) fn only_fit(&self, login: &str) -> Option<&UserName> {
+        let mut found = self.find(login);
+        found.retain(|one| one.relation.is_same_login());
+        match found.as_slice() {
+            [one] | [one @ RelatedUser { relation: NameRelation::Identical, .. }, ..] => {
+                Some(one.user)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the other users whom a typed `name` may have meant: the related users, or else the
+    /// users whom a typo explains, the nearest first. Only this question looks at all users.
+    pub(crate) fn near(&self, name: &str) -> Vec<&UserName> {
+        let related = self.find(name).into_iter().map(|one| one.user);
+        let related: Vec<_> = related.filter(|user| user.as_str() != name).collect();
+        if !related.is_empty() {
+            return related;
+        }
+
+        let users = self.names.iter().map(|known| &known.user);
+        let typos = users.filter_map(|user| Some((typo_distance(name, user.as_str())?, user)));
+        let mut typos: Vec<_> = typos.collect();
+        typos.sort_unstable();
+        typos.dedup();
+        typos.into_iter().map(|(_, user)| user).collect()
+    }
+
+    /// Returns the names that share a key with `name`. Some occur more than once.
+    fn candidates(&self, name: &ParsedName) -> impl Iterator<Item = &KnownName> {
+        let stems = name.stems.iter().map(|stem| (NamePart::Account, stem));
+        let whole = [NamePart::Account, NamePart::Stem].map(|part| (part, &name.account));
+        let mut positions = Vec::new();
+        for (part, spelling) in stems.chain(whole) {
+            // A name that has lost a character finds the names that could lose one, and vice versa.
+            for key in spelling.keys(NameKey::Losable, NameKey::Lost) {
+                positions.extend(self.by_key.get(&(part, key)).into_iter().flatten().copied());
+            }
+        }
+        positions.into_iter().filter_map(|position: usize| self.names.get(position))
+    }
+
+    /// Returns the stored addresses of the user who is called `text`, which is parsed as `name`.
+    fn addresses_of(&self, text: &str, name: &ParsedName) -> Vec<&ParsedName> {
+        let keys = name.account.keys(NameKey::Lost, NameKey::Losable).into_iter();
+        let positions = keys.filter_map(|key| self.by_key.get(&(NamePart::Account, key))).take(1);
+        // An address follows its user's name.
+        let next = positions.flatten().filter_map(|position| self.names.get(position + 1));
+        let own = next.filter(|known| known.is_address && known.user.as_str() == text);
+        own.map(|known| &known.name).collect()
+    }
+}
+
+/// Returns the number of typos that turn `meant` into `typed`, if it is small but the texts differ.
+pub(crate) fn typo_distance(typed: &str, meant: &str) -> Option<usize> {
+    let typos_max = if typed.len() < 5 { 1 } else { 2 };
+    if typed == meant || typed.len().abs_diff(meant.len()) > typos_max {
+        return None;
+    }
+    let distance = damerau_levenshtein(&typed.to_lowercase(), &meant.to_lowercase());
+    (distance <= typos_max).then_some(distance)
+}
+
+/// Returns `name` without `CORP\` before it and `@example.com` after it.
+pub(crate) fn without_domain(name: &str) -> &str {
+    split_domain(name).0
+}
+
+fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
+    if let Some((domain, account)) = name.rsplit_once('\\') {
+        let (account, mail_domain) = split_domain(account);
+        return (account, mail_domain.or_else(|| Some(NameDomain::Windows(domain.to_lowercase()))));
+    }
+    match name.rsplit_once('@') {
+        Some((account, domain)) if !account.is_empty() && !domain.is_empty() => {
+            (account, Some(NameDomain::Mail(domain.to_lowercase())))
+        }
+        _ => (name, None),
+    }
+}
+
+/// Returns `text` without the accents that are characters of their own in Unicode.
+pub(crate) fn without_accents(text: &str) -> String {
+    let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(text);
+    decomposed.replace(|c| matches!(c, '\u{300}'..='\u{36f}'), "")
+}
+
+#[derive(Debug, Eq, PartialEq)]
+enum NameDomain {
+    /// `CORP\`, which may be the short name of any mail domain.
+    Windows(String),
+    Mail(String),
+}
+
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+enum NamePart {
+    Account,
+    Stem,
+}
+
+#[derive(Debug, Eq, Hash, PartialEq)]
+enum NameKey {
+    /// A plain form, with one text for the texts that readers confuse.
+    Outline(String),
+    /// The mask of a name that has lost a character.
+    Lost(String),
+    /// The mask of a name that has a character to lose.
+    Losable(String),
+}
+
+#[derive(Debug)]
+struct ParsedName {
+    text: String,
+    /// The name without its domain.
+    account: Spelling,
+    /// What stands before each separator of the account.
+    stems: Vec<Spelling>,
+    domain: Option<NameDomain>,
+}
+
+impl ParsedName {
+    fn new(text: &str) -> Self {
+        let (account, domain) = split_domain(text.trim());
+        let ends = account.match_indices(SEPARATORS).map(|(end, _)| end).filter(|end| *end > 0);
+        let stems = ends.filter_map(|end| account.get(..end)).map(Spelling::new).collect();
+        Self { text: text.to_owned(), account: Spelling::new(account), stems, domain }
+    }
+
+    fn relation(&self, other: &Self) -> Option<NameRelation> {
+        if self.text == other.text {
+            return Some(NameRelation::Identical);
+        }
+        if self.text.to_lowercase() == other.text.to_lowercase() {
+            return Some(NameRelation::LetterCase);
+        }
+        if let (Some(NameDomain::Mail(left)), Some(NameDomain::Mail(right)))
+        | (Some(NameDomain::Windows(left)), Some(NameDomain::Windows(right))) =
+            (&self.domain, &other.domain)
+            && !Spelling::new(left).fits(&Spelling::new(right))
+        {
+            let is_imitation = self.account.imitates(&other.account)
+                && Spelling::new(left).imitates(&Spelling::new(right));
+            return is_imitation.then_some(NameRelation::Imitation);
+        }
+
+        let extends =
+            |long: &Self, short: &Self| long.stems.iter().any(|stem| stem.fits(&short.account));
+        if self.account.fits(&other.account) {
+            let kind = |name: &Self| name.domain.as_ref().map(std::mem::discriminant);
+            let has_same_domain = kind(self) == kind(other);
+            Some(if has_same_domain { NameRelation::Spelling } else { NameRelation::Domain })
+        } else if self.account.imitates(&other.account) {
+            Some(NameRelation::Imitation)
+        } else {
+            (extends(self, other) || extends(other, self)).then_some(NameRelation::Suffix)
+        }
+    }
+
+    /// Returns `true` if this name is all of `address`, in any spelling.
+    fn is_address(&self, address: &Self) -> bool {
+        self.relation(address).is_some_and(|relation| relation <= NameRelation::Spelling)
+    }
+}
+
+/// The forms of a text in which it is compared, all in lower case and without blanks.
+#[derive(Debug)]
+struct Spelling {
+    /// The text without accents, and with [`DIGRAPHS`] if that is another text.
+    plain: Vec<String>,
+    /// The text with one `?` for each run of characters that ASCII lacks, if it has any.
+    mask: Option<String>,
+    has_lost_characters: bool,
+}
+
+impl Spelling {
+    fn new(text: &str) -> Self {
+        if text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'?') {
+            let plain = vec![text.to_ascii_lowercase()];
+            return Self { plain, mask: None, has_lost_characters: false };
+        }
+
+        let composed = ComposingNormalizerBorrowed::new_nfkc().normalize(text);
+        let shown = composed.chars().filter(|c| *c != ' ' && !is_invisible(*c) && !steers(*c));
+        let shown: String = shown.flat_map(char::to_lowercase).collect();
+        let replaced = |text: &str, letters: &[(char, &str)]| {
+            letters.iter().fold(text.to_owned(), |text, (from, to)| text.replace(*from, to))
+        };
+        let forms = [replaced(&shown, &DIGRAPHS), shown.clone()];
+        let mut plain =
+            Vec::from(forms.map(|form| replaced(&without_accents(&form), &PLAIN_LETTERS)));
+        plain.dedup();
+
+        let mut mask: Vec<_> = shown.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect();
+        mask.dedup_by(|left, right| *left == '?' && *right == '?');
+        let mask = mask.contains(&'?').then(|| String::from_iter(mask));
+        Self { plain, mask, has_lost_characters: shown.contains(LOST) }
+    }
+
+    /// Returns `true` if both may be spellings of one text.
+    fn fits(&self, other: &Self) -> bool {
+        self.plain.iter().any(|plain| other.plain.contains(plain))
+            || (self.has_lost_characters != other.has_lost_characters && self.mask == other.mask)
+    }
+
+    fn imitates(&self, other: &Self) -> bool {
+        self.outlines().any(|own| other.outlines().any(|outline| outline == own))
+    }
+
+    fn outlines(&self) -> impl Iterator<Item = String> {
+        self.plain.iter().map(|plain| {
+            CONFUSED.into_iter().fold(plain.clone(), |text, (from, to)| text.replace(from, to))
+        })
+    }
+
+    /// Returns the outlines, and then the mask as the key `if_lost` or `if_whole`.
+    fn keys(
+        &self,
+        if_lost: fn(String) -> NameKey,
+        if_whole: fn(String) -> NameKey,
+    ) -> Vec<NameKey> {
+        let mask = self.mask.clone().map(if self.has_lost_characters { if_lost } else { if_whole });
+        self.outlines().map(NameKey::Outline).chain(mask).collect()
+    }
+}

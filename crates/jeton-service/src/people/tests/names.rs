@@ -1,0 +1,100 @@
+use super::user;
+use crate::people::names::NameRelation::{
+    Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix,
+};
+use crate::people::names::{NameIndex, without_domain};
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::UserName;
+
+fn index(names: &str) -> NameIndex {
+    NameIndex::of_names(&names.split(',').map(user).collect::<Vec<_>>())
+}
+
+#[test]
+fn relates_two_names_in_both_directions() {
+    for (name, known, expected) in [
+        ("mira", "mira", Some(Identical)),
+        ("MIRA", "mira", Some(LetterCase)),
+        ("J\u{d6}RG", "j\u{f6}rg", Some(LetterCase)),
+        ("Mira@Example.com", "mira@example.com", Some(LetterCase)),
+        ("jorg", "j\u{f6}rg", Some(Spelling)),
+        ("Joerg", "j\u{f6}rg", Some(Spelling)),
+        ("jo\u{308}rg", "j\u{f6}rg", Some(Spelling)),
+        ("lukasz", "\u{141}ukasz", Some(Spelling)),
+        ("j?rg", "j\u{f6}rg", Some(Spelling)),
+        ("J??rg", "j\u{f6}rg", Some(Spelling)),
+        ("j\u{fffd}rg", "j\u{f6}rg", Some(Spelling)),
+        ("??", "\u{5c71}\u{7530}", Some(Spelling)),
+        ("mi\u{200b}ra ", "mira", Some(Spelling)),
+        ("j?rg", "jarg", None),
+        ("j\u{e4}rg", "j\u{f6}rg", None),
+        ("\u{5c71}", "\u{7530}", None),
+        ("mira@example.com", "Mira", Some(Domain)),
+        ("CORP\\mira", "mira", Some(Domain)),
+        ("CORP\\mira", "mira@example.com", Some(Domain)),
+        ("j?rg@example.com", "j\u{f6}rg", Some(Domain)),
+        ("mira@example.com", "mira@example.org", None),
+        ("mira-laptop", "mira", Some(Suffix)),
+        ("Mira_Phone.2", "mira", Some(Suffix)),
+        ("mira.holt-laptop", "mira.holt@example.com", Some(Suffix)),
+        ("mira-laptop", "mira-phone", None),
+        ("miranda", "mira", None),
+        ("mira2", "mira", None),
+        ("rnira", "mira", Some(Imitation)),
+        ("mira@examp1e.com", "mira@example.com", Some(Imitation)),
+    ] {
+        let relation = |name, known| index(known).find(name).first().map(|one| one.relation);
+        assert_eq!(relation(name, known), expected, "{name} {known}");
+        if UserName::new(name).is_ok() {
+            assert_eq!(relation(known, name), expected, "{known} {name}");
+        }
+    }
+}
+
+#[test]
+fn a_stored_address_relates_its_user_to_that_name() {
+    let (mira, signed_in) = (user("mira"), user("m.holt@example.com"));
+    let address: MailAddress = "M.Holt@example.com".parse().unwrap();
+    let index = NameIndex::new([(&mira, Some(&address)), (&signed_in, None)]);
+    let related =
+        |name| index.related(name).iter().map(|one| (one.user, one.relation)).collect::<Vec<_>>();
+
+    assert_eq!(related("m.holt@example.com"), [(&mira, Address)]);
+    assert_eq!(related("mira"), [(&signed_in, Address)]);
+    assert_eq!(related("m.holt"), [(&signed_in, Domain)]);
+    assert_eq!(related("m.holt@example.org"), []);
+}
+
+#[test]
+fn a_login_counts_only_if_one_user_fits() {
+    for (login, users, expected) in [
+        ("Mira", "mira,mira-laptop", Some("mira")),
+        ("Mira", "mira,Mira", Some("Mira")),
+        ("MIRA", "mira,Mira", None),
+        ("mira", "mira@example.com,mira@example.org", None),
+        ("mira-laptop", "mira", None),
+    ] {
+        assert_eq!(index(users).only_fit(login).map(UserName::as_str), expected, "{login}");
+    }
+}
+
+#[test]
+fn offers_related_names_before_typos() {
+    for (typed, users, expected) in [
+        ("mira", "mira,mira-laptop,Mira,mina", "Mira,mira-laptop"),
+        ("mria", "mira,maria,bob", "maria,mira"),
+        ("carol", "mira,bob", ""),
+    ] {
+        let index = index(users);
+        let near: Vec<_> = index.near(typed).into_iter().map(UserName::as_str).collect();
+        assert_eq!(near.join(","), expected);
+    }
+}
+
+#[test]
+fn drops_either_kind_of_domain() {
+    for name in ["anna", "anna@corp.test", "CORP\\anna"] {
+        assert_eq!(without_domain(name), "anna");
+    }
+    assert_eq!(without_domain("@anna"), "@anna");
+}
