@@ -1,16 +1,18 @@
 //! Warnings of names that may be mistyped, from the node's answers. The change is made all the same.
 
 use jeton_core::problem::Problem;
-use jeton_core::token::{UserName, look_alike};
+use jeton_core::token::UserName;
 use jeton_service::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::base::api::users::UserInfo;
+use jeton_service::people::names::NameIndex;
 
-/// Returns a warning if the name of a known user looks like `user`.
+/// Returns a warning if `user` may be the login of another known user.
 pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<Problem> {
-    let alike = users.iter().find(|known| look_alike(&known.user, user))?;
-    let cause = format!("{user} is not the user {}, who is unchanged", alike.user);
+    let index = NameIndex::of_names(users.iter().map(|known| &known.user));
+    let alike = index.namesakes(user.as_str()).next()?;
+    let cause = format!("{user} is not the user {alike}, who is unchanged");
     Some(Problem::warning(cause).with_remedy(
         "a shell reads the escapes in a name within $'...'; `jeton user list` lists the users",
     ))

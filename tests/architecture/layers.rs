@@ -35,7 +35,7 @@ const LAYERS: &Layers = &[
         ("share", &[]),
     ],
     &[
-        ("mint", &[]),
+        ("mint", &["people"]),
         ("mail", &["mint"]),
         ("issuing", &[]),
         ("acme", &[]),

@@ -4,25 +4,26 @@
 //! This prevents useless links and is not a security check: the nodes check again when a link is
 //! used.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jeton_core::failure::Failure;
 use jeton_core::profile::{Passwords, ProfileError, ProfileSource};
 use jeton_core::text::shell;
-use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName, look_alike, skeleton};
+use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
 use crate::base::api::users::UserList;
 use crate::mint::Order;
+use crate::people::names::{NameIndex, NameRelation};
 
 /// What is known about the users.
 #[derive(Debug)]
 pub(crate) struct OrderCheck {
     /// Users with a profile; `None` if no node was asked.
     known: Option<BTreeSet<UserName>>,
-    /// All users that a node has named, by the text that look-alikes have in common.
-    listed: BTreeMap<String, Vec<UserName>>,
+    /// All users that a node has named.
+    listed: Option<NameIndex>,
     permissions: Permissions,
     passwords: Passwords,
     /// The profiles on this machine, and the time by which they are checked.
@@ -49,8 +50,7 @@ pub(crate) enum OrderError {
 impl OrderCheck {
     /// Checks permissions only.
     pub(crate) const fn offline(permissions: Permissions) -> Self {
-        let listed = BTreeMap::new();
-        Self { known: None, listed, permissions, passwords: Passwords::Asked, profiles: None }
+        Self { known: None, listed: None, permissions, passwords: Passwords::Asked, profiles: None }
     }
 
     /// Returns the check for a server that asks for passwords or does not.
@@ -79,11 +79,7 @@ impl OrderCheck {
             Permissions::Vouched | Permissions::Listed(_) => given,
         };
 
-        let mut listed = BTreeMap::<_, Vec<_>>::new();
-        for user in &users {
-            listed.entry(skeleton(&user.user)).or_default().push(user.user.clone());
-        }
-
+        let listed = Some(NameIndex::of_names(users.iter().map(|user| &user.user)));
         let known = users.into_iter().filter(|user| user.profile).map(|user| user.user);
         let known = (!any_user).then(|| known.collect());
         Self { known, listed, ..Self::offline(permissions) }
@@ -91,7 +87,9 @@ impl OrderCheck {
 
     /// Returns the user of the node for whom `user` may be a typing error.
     pub(crate) fn look_alike(&self, user: &UserName) -> Option<&UserName> {
-        self.listed.get(&skeleton(user)).filter(|listed| !listed.contains(user))?.first()
+        let closest = *self.listed.as_ref()?.find(user.as_str()).first()?;
+        let is_other = closest.relation != NameRelation::Identical;
+        (is_other && closest.relation.is_same_login()).then_some(closest.user)
     }
 
     /// Rejects an order whose link would be refused, and says what to do.
@@ -108,8 +106,8 @@ impl OrderCheck {
     fn hint(&self, error: &OrderError) -> String {
         let alike = |user: &UserName| {
             let listed = self.profiles.as_ref().and_then(|(source, _)| source.users().ok());
-            let mut known = listed.iter().flatten().chain(self.known.iter().flatten());
-            known.find(|known| look_alike(known, user)).cloned()
+            let known = listed.iter().flatten().chain(self.known.iter().flatten());
+            NameIndex::of_names(known).namesakes(user.as_str()).next().cloned()
         };
         match error {
             OrderError::UnknownUser(user) => match alike(user) {

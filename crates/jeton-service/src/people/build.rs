@@ -26,10 +26,12 @@ impl People {
         let watched_since = sightings::watched_since(evidence);
         let mut persons: Vec<_> = by_name.0.into_values().collect();
         persons.sort_unstable_by(|left, right| left.name.cmp(&right.name));
+        let other_logins = sightings::other_logins(&persons, evidence.clients);
         for person in &mut persons {
             person.has_profile |= evidence.serves_any_user && !person.is_former();
             judge_devices(person, evidence);
-            sightings::add(person, evidence, watched_since);
+            let logins = other_logins.get(&person.name).map_or(&[][..], Vec::as_slice);
+            sightings::add(person, logins, evidence, watched_since);
         }
 
         let pkis = evidence.pkis;

@@ -160,6 +160,14 @@ impl NameIndex {
         found
     }
 
+    /// Returns the other users whose login `name` may be, the closest first.
+    pub(crate) fn namesakes(&self, name: &str) -> impl Iterator<Item = &UserName> + use<'_> {
+        self.related(name)
+            .into_iter()
+            .filter(|one| one.relation.is_same_login())
+            .map(|one| one.user)
+    }
+
     /// Returns the user who is called `login`, or else the only user whose login it may be.
     pub(crate) fn only_fit(&self, login: &str) -> Option<&UserName> {
         let mut found = self.find(login);

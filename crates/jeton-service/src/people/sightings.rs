@@ -2,12 +2,16 @@
 //!
 //! A server lists common names. A name such as `alice.4f3c2a10` stands for one device and its user.
 //! A plain name stands only for the user, because any certificate of that user could have it.
+//! With `username-as-common-name`, a server lists what the user has typed, such as `CORP\Alice`.
 
-use jeton_core::token::UnixSeconds;
+use std::collections::{HashMap, HashSet};
+
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{DeviceId, DownloadRecord, RegistryChange, State};
 
 use super::device::{DAY_S, Device, Sighting};
 use super::evidence::{ClientNames, Evidence};
+use super::names::NameIndex;
 use super::person::Person;
 use super::view::People;
 
@@ -27,17 +31,50 @@ pub(super) fn watched_since(evidence: &Evidence<'_>) -> Option<UnixSeconds> {
     if is_watching { registry.watched_since() } else { None }
 }
 
+/// Returns the listed names that name no user and no device, under the only user whom each fits.
+/// `persons` are sorted by name.
+pub(super) fn other_logins<'a>(
+    persons: &[Person],
+    clients: &'a ClientNames,
+) -> HashMap<UserName, Vec<&'a str>> {
+    let find = |name: &str| {
+        persons.get(persons.binary_search_by(|person| person.name.as_str().cmp(name)).ok()?)
+    };
+    let is_known = |name: &str| {
+        let owner = name.rsplit_once('.').and_then(|(user, _)| find(user));
+        find(name).is_some()
+            || owner.is_some_and(|owner| owner.devices.iter().any(|device| device.name() == name))
+    };
+    let listed = clients.last_listed.keys().chain(clients.connected.iter().flatten());
+    let unknown: HashSet<_> = listed.map(String::as_str).filter(|name| !is_known(name)).collect();
+
+    let mut logins = HashMap::<_, Vec<_>>::new();
+    if unknown.is_empty() {
+        return logins;
+    }
+    let users = persons.iter().filter(|person| !person.name.is_doctor());
+    let index = NameIndex::new(users.map(|person| (&person.name, person.settings.email.as_ref())));
+    for login in unknown {
+        if let Some(user) = index.only_fit(login) {
+            logins.entry(user.clone()).or_default().push(login);
+        }
+    }
+    logins
+}
+
 /// Sets whether `person` and each device are connected, and when they last were.
 pub(super) fn add(
     person: &mut Person,
+    other_logins: &[&str],
     evidence: &Evidence<'_>,
     watched_since: Option<UnixSeconds>,
 ) {
     let clients = evidence.clients;
     let is_connected =
         |name: &str| clients.connected.as_ref().is_some_and(|all| all.contains(name));
-    person.is_connected = is_connected(person.name.as_str());
-    let listed_at = clients.last_listed.get(person.name.as_str()).copied();
+    let logins = || other_logins.iter().copied().chain([person.name.as_str()]);
+    let listed_at = logins().filter_map(|login| clients.last_listed.get(login).copied()).max();
+    person.is_connected = logins().any(is_connected);
     let mut user_time = listed_at.max(person.settings.last_seen);
 
     for device in &mut person.devices {

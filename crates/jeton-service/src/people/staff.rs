@@ -3,10 +3,12 @@
 //! A block revokes devices for good. So every doubt about a user spares that user, and every doubt
 //! about the list refuses the plan.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use jeton_core::token::{NewUserName, UserName};
 
+use super::device::Device;
+use super::names::{NameIndex, NameRelation, RelatedUser};
 use super::person::Person;
 use super::view::People;
 use crate::base::api::people::DeviceSource;
@@ -29,28 +31,33 @@ enum StaffEntry {
     Missing,
 }
 
-/// The names of a list, in the spelling in which they are compared.
-struct StaffIndex {
-    enabled: HashSet<String>,
-    disabled: HashSet<String>,
-    /// All names, in lower case.
-    folded: HashSet<String>,
+/// Whether a list has a name as enabled, and as disabled.
+#[derive(Clone, Copy, Default)]
+struct Listings {
+    is_enabled: bool,
+    is_disabled: bool,
+}
+
+/// The names of a list that may mean one user.
+#[derive(Clone, Copy, Default)]
+struct Mentions<'a> {
+    exact: Listings,
+    in_any_case: Listings,
+    /// The closest further name of someone on the staff.
+    other: Option<(NameRelation, &'a UserName)>,
 }
 
 /// Returns the users to block so that only the staff has access.
 pub(crate) fn plan(people: &People, list: &StaffList) -> StaffPlan {
-    let index = StaffIndex::new(list, composed);
-    let lower_case_index = StaffIndex::new(list, |name| composed(name).to_lowercase());
+    let index = people.name_index();
+    let all_mentions = mentions(&index, list);
     let patterns: Vec<_> = list.keep.iter().map(composed).collect();
     let mut plan = StaffPlan { warnings: people.pki_doubts.clone(), ..StaffPlan::default() };
 
     for person in people.users() {
         let name = composed(&person.name);
-        let mut entry = index.find(&name);
-        // Signing in has put the name into lower case, and the list has the provider's spelling.
-        if entry == StaffEntry::Doubtful(SparingReason::LetterCase) && person.is_bound() {
-            entry = lower_case_index.find(&name);
-        }
+        let mentions = all_mentions.get(&person.name).copied().unwrap_or_default();
+        let entry = mentions.entry(person);
         if person.is_blocked {
             if entry == StaffEntry::Enabled {
                 plan.listed_but_blocked.push(person.name.clone());
@@ -60,7 +67,7 @@ pub(crate) fn plan(people: &People, list: &StaffList) -> StaffPlan {
 
         let is_kept = patterns.iter().any(|pattern| matches(pattern, &name));
         let is_protected = !list.include_pki && has_only_pki_certificates(person);
-        let is_listed = entry != StaffEntry::Missing;
+        let is_listed = mentions.is_match();
         if !is_kept && (is_listed || !is_protected) {
             plan.users += 1;
             plan.matched += usize::from(is_listed);
@@ -78,7 +85,9 @@ pub(crate) fn plan(people: &People, list: &StaffList) -> StaffPlan {
                 continue;
             }
         };
-        plan.spared.push(SparedUser { user, reason });
+        let other = mentions.other.filter(|_| reason == SparingReason::OtherName);
+        let listed_as = other.map(|(_, name)| name.clone());
+        plan.spared.push(SparedUser { user, reason, listed_as });
     }
 
     for (given, pattern) in list.keep.iter().zip(&patterns) {
@@ -97,24 +106,76 @@ pub(crate) fn plan(people: &People, list: &StaffList) -> StaffPlan {
     plan
 }
 
-impl StaffIndex {
-    fn new(list: &StaffList, spell: fn(&UserName) -> String) -> Self {
-        let enabled: HashSet<_> = list.staff.iter().map(spell).collect();
-        let disabled: HashSet<_> = list.disabled.iter().map(spell).collect();
-        let folded = enabled.union(&disabled).map(|name| name.to_lowercase()).collect();
-        Self { enabled, disabled, folded }
+/// Returns what `list` has for each user whom one of its names may mean.
+fn mentions<'a>(index: &'a NameIndex, list: &'a StaffList) -> HashMap<&'a UserName, Mentions<'a>> {
+    let mut all = HashMap::<_, Mentions<'_>>::new();
+    let users_of = |name: &UserName| {
+        index.find(name.as_str()).into_iter().filter(|one| one.relation.is_same_login())
+    };
+    for (names, is_enabled) in [(&list.staff, true), (&list.disabled, false)] {
+        for name in names {
+            for RelatedUser { user, relation } in users_of(name) {
+                let mentions = all.entry(user).or_default();
+                let (listed, own) = (composed(name), composed(user));
+                if listed == own {
+                    mentions.exact.add(is_enabled);
+                }
+                if listed.to_lowercase() == own.to_lowercase() {
+                    mentions.in_any_case.add(is_enabled);
+                } else if is_enabled {
+                    // A disabled name spares no one: the user is that person, or is not listed.
+                    mentions.add_other(relation, name);
+                }
+            }
+        }
+    }
+    for address in &list.addresses {
+        for RelatedUser { user, .. } in users_of(address) {
+            all.entry(user).or_default().add_other(NameRelation::Address, address);
+        }
+    }
+    all
+}
+
+impl Listings {
+    const fn add(&mut self, is_enabled: bool) {
+        self.is_enabled |= is_enabled;
+        self.is_disabled |= !is_enabled;
     }
 
-    fn find(&self, name: &str) -> StaffEntry {
-        match (self.enabled.contains(name), self.disabled.contains(name)) {
-            (true, true) => StaffEntry::Doubtful(SparingReason::ListedTwice),
-            (true, false) => StaffEntry::Enabled,
-            (false, true) => StaffEntry::Disabled,
-            (false, false) if self.folded.contains(&name.to_lowercase()) => {
-                StaffEntry::Doubtful(SparingReason::LetterCase)
-            }
-            (false, false) => StaffEntry::Missing,
+    const fn entry(self) -> Option<StaffEntry> {
+        match (self.is_enabled, self.is_disabled) {
+            (true, true) => Some(StaffEntry::Doubtful(SparingReason::ListedTwice)),
+            (true, false) => Some(StaffEntry::Enabled),
+            (false, true) => Some(StaffEntry::Disabled),
+            (false, false) => None,
         }
+    }
+}
+
+impl<'a> Mentions<'a> {
+    fn add_other(&mut self, relation: NameRelation, name: &'a UserName) {
+        if self.other.is_none_or(|(closest, _)| relation < closest) {
+            self.other = Some((relation, name));
+        }
+    }
+
+    fn entry(&self, person: &Person) -> StaffEntry {
+        match (self.exact.entry(), self.in_any_case.entry(), self.other) {
+            (Some(entry), ..) => entry,
+            // Signing in has put the name into lower case, and the list has the provider's spelling.
+            (None, Some(entry), _) if person.is_bound() => entry,
+            (None, Some(_), _) => StaffEntry::Doubtful(SparingReason::LetterCase),
+            (None, None, Some(_)) => StaffEntry::Doubtful(SparingReason::OtherName),
+            (None, None, None) => StaffEntry::Missing,
+        }
+    }
+
+    /// Returns `true` if the list names the user in any spelling. A domain or an address does not
+    /// count, so that a list with the wrong column is refused.
+    fn is_match(&self) -> bool {
+        self.in_any_case.entry().is_some()
+            || self.other.is_some_and(|(relation, _)| relation <= NameRelation::Spelling)
     }
 }
 
@@ -130,9 +191,13 @@ fn composed(name: &UserName) -> String {
 /// Returns `true` if all of a user's access comes from the installer, whose names need not be
 /// logins: `mira-laptop`, `branch-office`. A renewal link only repeats the certificate's name.
 fn has_only_pki_certificates(person: &Person) -> bool {
+    let is_pki = |device: &Device| device.source() == DeviceSource::Pki;
+    let has_working_certificate = person.working_devices().any(is_pki);
+    // A revoked device, such as that of a test download, gives no access.
+    let is_left_over = |device: &Device| has_working_certificate && device.revoked_at.is_some();
     !person.is_bound()
         && !person.devices.is_empty()
-        && person.devices.iter().all(|device| device.source() == DeviceSource::Pki)
+        && person.devices.iter().all(|device| is_pki(device) || is_left_over(device))
         && person.live_links().all(|link| link.renews.is_some())
 }
 
@@ -161,10 +226,10 @@ fn matches(pattern: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use jeton_ledger::RegistryChange;
+    use jeton_ledger::{Command, DownloadRule, RegistryChange};
 
     use super::*;
-    use crate::people::tests::{Office, user};
+    use crate::people::tests::{Office, day, user};
 
     fn list(staff: &str, disabled: &str, keep: &str) -> StaffList {
         let names = |text: &str| text.split_whitespace().map(user).collect();
@@ -253,6 +318,44 @@ mod tests {
         ] {
             assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
         }
+    }
+
+    #[test]
+    fn spares_the_staff_under_their_other_names() {
+        let mut office = Office::new();
+        for name in ["ann", "bob", "cem", "j\u{f6}rg", "dora@corp.test"] {
+            office.issue(name, 100);
+        }
+        let email = Some("c.kaya@corp.test".parse().unwrap());
+        office.register(RegistryChange::SetEmail { user: user("cem"), email });
+
+        for (staff, disabled, address, expected) in [
+            ("cem j?rg dora@corp.test", "", "x@y.test", "j\u{f6}rg:OtherName"),
+            ("cem j\u{f6}rg dora", "", "x@y.test", "dora@corp.test:OtherName"),
+            ("cem j\u{f6}rg dlund", "", "Dora@corp.test", "dora@corp.test:OtherName"),
+            ("kaya j\u{f6}rg dora@corp.test", "", "c.kaya@corp.test", "cem:OtherName"),
+            ("cem j\u{f6}rg dora@other.test", "", "x@y.test", "dora@corp.test:Block"),
+            ("cem j\u{f6}rg", "dora", "x@y.test", "dora@corp.test:Block"),
+            ("cem-laptop j\u{f6}rg dora@corp.test", "", "x@y.test", "cem:Block"),
+        ] {
+            let list = list(&format!("ann bob {staff}"), disabled, "");
+            let plan = plan(&office.view(), &StaffList { addresses: vec![user(address)], ..list });
+            assert_eq!((&*fates(&plan), plan.refusal), (expected, None), "{staff}");
+        }
+
+        let addresses = list("ann@corp.test bob@corp.test cem@corp.test", "", "");
+        assert_eq!(plan(&office.view(), &addresses).refusal, Some(StaffRefusal::FewMatches));
+    }
+
+    #[test]
+    fn a_revoked_device_does_not_end_the_protection_of_a_router() {
+        let mut office = Office::new();
+        office.pki("branch", 100, None);
+        let test = office.issue("branch", 100);
+        office.now = day(1);
+        assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), "branch:Block");
+        office.apply(Command::EndDownloads(DownloadRule::Token(test.token.nonce)));
+        assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), "branch:PkiOnly");
     }
 
     #[test]

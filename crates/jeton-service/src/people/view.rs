@@ -97,16 +97,18 @@ impl People {
     pub(crate) fn find_user(&self, name: &UserName) -> Result<&Person, PeopleError> {
         self.user(name).ok_or_else(|| PeopleError::NoUser {
             name: name.clone(),
-            similar: self.namesakes(name).iter().map(|person| person.name.to_string()).collect(),
+            similar: self
+                .name_index()
+                .near(name.as_str())
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
         })
     }
 
-    /// Returns the users whose names differ from `name` only by letter case. Looks at all users.
+    /// Returns the other users whose login `name` may be. Looks at all users.
     pub(crate) fn namesakes(&self, name: &UserName) -> Vec<&Person> {
-        let lower = name.as_str().to_lowercase();
-        self.users()
-            .filter(|person| person.name != *name && person.name.as_str().to_lowercase() == lower)
-            .collect()
+        self.name_index().namesakes(name.as_str()).filter_map(|user| self.user(user)).collect()
     }
 
     /// Returns the device that `text` names: by its listed name, its serial number, the first line

@@ -4,25 +4,21 @@
 use std::collections::BTreeSet;
 
 use actix_web::web;
-use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName, look_alike};
+use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName};
 use jeton_ledger::{DownloadRule, State, StateFilter, TokenQuery};
-use strsim::damerau_levenshtein;
 
 use crate::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
 use crate::listeners::admin::listener::AdminListener;
+use crate::people::names::{NameIndex, typo_distance};
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;
 
 /// Returns the candidate that is nearest to `typed`, if a typo explains the difference.
 fn nearest(typed: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
-    let lower = typed.to_lowercase();
-    let typos = if typed.len() < 5 { 1 } else { 2 };
-    let near = candidates.filter(|one| one != typed && one.len().abs_diff(typed.len()) <= typos);
-    let near = near.map(|one| (damerau_levenshtein(&lower, &one.to_lowercase()), one));
-    near.filter(|(distance, _)| *distance <= typos).min().map(|(_, one)| one)
+    candidates.filter_map(|one| Some((typo_distance(typed, &one)?, one))).min().map(|(_, one)| one)
 }
 
 impl NewRevocation {
@@ -134,11 +130,8 @@ impl AdminListener {
             NewRevocation::User(RevokeUser { user, .. }) => {
                 let mut users = self.known_users().await;
                 users.extend(links.iter().map(|link| link.token.record.user.clone()));
-                let alike = users.iter().find(|known| look_alike(known, user));
-                let names = users.iter().map(|known| known.as_str().to_owned());
-                alike
-                    .map(|known| known.as_str().to_owned())
-                    .or_else(|| nearest(user.as_str(), names))
+                let index = NameIndex::of_names(&users);
+                index.near(user.as_str()).first().map(|known| known.as_str().to_owned())
             }
         }
     }

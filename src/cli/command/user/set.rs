@@ -144,7 +144,7 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
         )));
     }
     for namesake in &changed.namesakes {
-        let cause = format!("names are case-sensitive, so nothing has changed for {namesake}");
+        let cause = format!("{namesake} is another user, for whom nothing has changed");
         warnings.push(Problem::warning(cause));
     }
     if !changed.ending_early.is_empty() {

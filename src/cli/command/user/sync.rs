@@ -137,6 +137,7 @@ impl SyncArgs {
         Ok(StaffList {
             staff: table.enabled,
             disabled: table.disabled,
+            addresses: Vec::new(),
             keep: self.keep.clone(),
             include_pki: self.include_pki,
             at_most: self.at_most,

@@ -153,7 +153,7 @@ pub(crate) struct ChangedUserSettings {
     pub(crate) account: Option<String>,
     /// Whether jeton did not know the user before.
     pub(crate) is_new: bool,
-    /// The users whose names differ only by letter case.
+    /// The other users who may be the same person, such as `Mira` for `mira`.
     pub(crate) namesakes: Vec<UserName>,
     /// After an extension: the devices that expire on the former last day, and need a new link.
     #[serde(deserialize_with = "plain")]

@@ -8,6 +8,9 @@ use utoipa::ToSchema;
 /// The most enabled accounts of a list, and the most disabled ones.
 pub(crate) const STAFF_MAX: usize = 200_000;
 
+/// The most bytes of a list: 200,000 names of the length of a mail address.
+pub(crate) const LIST_LEN_MAX: usize = 8 << 20;
+
 /// The most patterns of users to keep.
 pub(crate) const KEEP_MAX: usize = 100;
 
@@ -21,6 +24,10 @@ pub(crate) struct StaffList {
     /// The people whose accounts are disabled.
     #[schema(max_items = 200_000, required = false)]
     pub(crate) disabled: Vec<UserName>,
+    /// The mail addresses of the staff. A user who has such a name or address keeps access.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 200_000, required = false)]
+    pub(crate) addresses: Vec<UserName>,
     /// The users who are never blocked. `*` stands for any characters, and `?` for one.
     #[schema(max_items = 100, required = false)]
     pub(crate) keep: Vec<UserName>,
@@ -38,7 +45,7 @@ pub(crate) struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, and unlisted
     /// ones who are spared for having only a certificate of the PKI.
     pub(crate) users: usize,
-    /// How many of these users the list names, in any letter case.
+    /// How many of these users the list names, in any spelling.
     pub(crate) matched: usize,
     /// The most users that the plan may block.
     pub(crate) at_most: usize,
@@ -71,6 +78,9 @@ pub(crate) struct Leaver {
 pub(crate) struct SparedUser {
     pub(crate) user: UserName,
     pub(crate) reason: SparingReason,
+    /// With the reason `other_name`, the name or the address that the list has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) listed_as: Option<UserName>,
 }
 
 /// Why a user is spared.
@@ -81,6 +91,9 @@ pub(crate) enum SparingReason {
     Kept,
     /// The list has the name only in another letter case.
     LetterCase,
+    /// The list has the name with other accents, with a lost character, with or without a domain,
+    /// or as a mail address.
+    OtherName,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,
     /// The user has only a certificate of the PKI.

@@ -14,6 +14,8 @@ fn tells_never_from_unknown() {
         ("a name for each device", true, false, "LAPTOP", [seen, seen, Never]),
         ("plain names", true, true, "alice", [seen, Unknown, Unknown]),
         ("username-as-common-name", true, false, "alice", [seen, Unknown, Unknown]),
+        ("a login as it was typed", true, false, "CORP\\Alice", [seen, Unknown, Unknown]),
+        ("a suffix", true, false, "alice-laptop", [Never, Never, Never]),
     ] {
         let mut office = Office::new();
         office.has_plain_names = has_plain_names;

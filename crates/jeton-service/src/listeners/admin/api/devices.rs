@@ -59,7 +59,7 @@ pub(super) async fn list(
 
     let mut warnings = people.warnings();
     for namesake in user.iter().flat_map(|user| people.namesakes(user)) {
-        warnings.push(format!("names are case-sensitive, and {} is another user", namesake.name));
+        warnings.push(format!("{} is another user, with a similar name", namesake.name));
     }
     Ok(Json(DeviceList { devices: devices.into_iter().map(Device::to_api).collect(), warnings }))
 }
