@@ -18,6 +18,9 @@ use super::setting::{FromSetting, Raw};
 /// The variables that are not settings.
 const OTHER_VARIABLES: [&str; 3] = ["JETON_CONFIG", "JETON_MAIL_PASSWORD", "JETON_PASSPHRASE"];
 
+/// The keys whose misspelled variable is a fault.
+const GUARDED_KEYS: &str = include_str!("guarded_keys.txt");
+
 /// An unknown variable that is at most this many edits from a real one is taken for a typing error.
 const TYPO_EDITS_MAX: usize = 2;
 
@@ -152,27 +155,23 @@ impl<'a> Settings<'a> {
         self.known.iter().copied()
     }
 
-    /// Returns a warning for each unknown variable that is unlike any real one, such as one of a
-    /// script. Call this after all keys are taken.
+    /// Returns a warning for each unknown variable that is no fault, such as one of a script. Call
+    /// this after all keys are taken.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let ignored = self.unknown_variables().into_iter().filter(|(_, meant)| meant.is_none());
-        let warning = |(name, _): (String, _)| {
-            format!("{}: no setting has this name, so it is ignored", name.escape_debug())
+        let ignored = self.unknown_variables().filter(|name| misspelled(name).is_none());
+        let warning = |name: &String| {
+            let meant = closest(name, self.known.iter().map(|key| variable(key)));
+            let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
+            format!("{}: no setting has this name, so it is ignored{hint}", name.escape_debug())
         };
         ignored.map(warning).collect()
     }
 
-    /// Returns the variables that were not taken, each with the real name that it is close to.
-    fn unknown_variables(&self) -> Vec<(String, Option<String>)> {
+    /// Returns the variables that were not taken.
+    fn unknown_variables(&self) -> impl Iterator<Item = &String> {
         let known = self.known.iter().map(|key| variable(key));
         let known: BTreeSet<_> = known.chain(OTHER_VARIABLES.map(String::from)).collect();
-        let meant = |name: &str| {
-            let name = name.to_ascii_uppercase();
-            let closest = known.iter().map(|real| (damerau_levenshtein(&name, real), real)).min();
-            closest.filter(|(edits, _)| *edits <= TYPO_EDITS_MAX).map(|(_, real)| real.clone())
-        };
-        let unknown = self.environment.0.keys().filter(|name| !known.contains(*name));
-        unknown.map(|name| (name.clone(), meant(name))).collect()
+        self.environment.0.keys().filter(move |name| !known.contains(*name))
     }
 
     /// Returns all faults, sorted by origin, with one for each key that was not taken and for each
@@ -187,8 +186,8 @@ impl<'a> Settings<'a> {
             };
             self.fault(key, Origin::Line(line), what);
         }
-        for (name, meant) in self.unknown_variables() {
-            let Some(meant) = meant else { continue };
+        for name in Vec::from_iter(self.unknown_variables().cloned()) {
+            let Some(meant) = misspelled(&name) else { continue };
             let what = format!("no setting has this name; did you mean {meant}?");
             self.faults.push(ConfigFault { key: None, origin: Origin::Environment(name), what });
         }
@@ -224,6 +223,20 @@ impl<'a> Settings<'a> {
 /// Returns the name of the environment variable that overrides `key`.
 pub(super) fn variable(key: &str) -> String {
     format!("JETON_{}", key.replace('.', "_").to_ascii_uppercase())
+}
+
+/// Returns the variable that `name` misspells, if that is a fault.
+fn misspelled(name: &str) -> Option<String> {
+    let guarded = GUARDED_KEYS.lines().filter(|line| !line.starts_with('#'));
+    let guarded = guarded.flat_map(str::split_whitespace).map(variable);
+    closest(name, guarded.chain(OTHER_VARIABLES.map(String::from)))
+}
+
+/// Returns the one of `variables` that a typing error may have turned into `name`.
+fn closest(name: &str, variables: impl Iterator<Item = String>) -> Option<String> {
+    let name = name.to_ascii_uppercase();
+    let closest = variables.map(|real| (damerau_levenshtein(&name, &real), real)).min();
+    closest.filter(|(edits, _)| *edits <= TYPO_EDITS_MAX).map(|(_, real)| real)
 }
 
 fn is_below(key: &str, section: &str) -> bool {
@@ -292,7 +305,7 @@ mod tests {
 
     #[test]
     fn every_fault_has_its_origin() {
-        let set = environment(&[("JETON_A_X", "many"), ("JETON_AX", ""), ("JETON_CONFIG", "x")]);
+        let set = environment(&[("JETON_A_X", "many"), ("JETON_CONFI", ""), ("JETON_CONFIG", "x")]);
         let mut settings = settings("top = 1\n[a]\nb = \"5\"\nbb = 5\n[c]\n", &set);
         assert_eq!(settings.take::<NonZeroU32>("a.b"), None);
         assert_eq!(settings.take::<NonZeroU32>("a.x"), None);
@@ -304,8 +317,8 @@ mod tests {
                 "line 3: `a.b` must be a whole number without quotes",
                 "line 4: unknown setting `a.bb`; known settings of [a]: b, x",
                 "line 5: unknown setting `c`",
-                "JETON_AX: no setting has this name; did you mean JETON_A_X?",
                 "JETON_A_X: `a.x` must be a whole number from 1 to 4294967295",
+                "JETON_CONFI: no setting has this name; did you mean JETON_CONFIG?",
             ]
         );
     }

@@ -99,12 +99,22 @@ impl FromSetting for bool {
 
 impl FromSetting for NonZeroU32 {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
+        UpTo::<{ u32::MAX }>::from_setting(raw).map(|UpTo(number)| number)
+    }
+}
+
+/// A whole number from 1 to `MAX`.
+pub(super) struct UpTo<const MAX: u32>(pub(super) NonZeroU32);
+
+impl<const MAX: u32> FromSetting for UpTo<MAX> {
+    fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let digits = match raw {
             Raw::File(DeValue::Integer(number)) if number.radix() == 10 => number.as_str(),
             Raw::File(_) => return Err("must be a whole number without quotes".to_owned()),
             Raw::Variable(text) => text.trim(),
         };
-        digits.parse().map_err(|_| format!("must be a whole number from 1 to {}", u32::MAX))
+        let number = digits.parse().ok().filter(|number: &NonZeroU32| number.get() <= MAX);
+        number.map(Self).ok_or_else(|| format!("must be a whole number from 1 to {MAX}"))
     }
 }
 

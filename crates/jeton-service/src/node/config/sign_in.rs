@@ -9,11 +9,15 @@ use url::Url;
 use super::document::Settings;
 use super::error::Origin;
 use super::profiles::ProfilesConfig;
-use super::setting::{FromSetting, Raw, list};
+use super::setting::{FromSetting, Raw, UpTo, list};
 use crate::sign_in::{AccountRule, SignInSettings, is_confidential};
 
 const DEVICES: u32 = 3;
 const CERTIFICATE_DAYS: NonZeroU32 = NonZeroU32::new(90).unwrap();
+
+/// The limits of these two settings. They are far above any use, so that they only catch a slip.
+const DEVICES_MAX: u32 = 1_000_000;
+const CERTIFICATE_DAYS_MAX: u32 = 100_000;
 
 const ROLES: [(&str, AdminRole); 3] = [
     ("sign_in.viewers", AdminRole::Viewer),
@@ -64,8 +68,12 @@ pub(super) fn read(
         users: settings.take("sign_in.users").unwrap_or_default(),
         roles: roles(settings),
         limits: SignInLimits {
-            devices: settings.take("sign_in.devices").map_or(DEVICES, NonZeroU32::get),
-            certificate_days: settings.take("sign_in.certificate_days").unwrap_or(CERTIFICATE_DAYS),
+            devices: settings
+                .take("sign_in.devices")
+                .map_or(DEVICES, |UpTo::<DEVICES_MAX>(count)| count.get()),
+            certificate_days: settings
+                .take("sign_in.certificate_days")
+                .map_or(CERTIFICATE_DAYS, |UpTo::<CERTIFICATE_DAYS_MAX>(days)| days),
         },
         adopt_existing: settings.take("sign_in.adopt_existing").unwrap_or_default(),
     };

@@ -222,11 +222,20 @@ fn a_misspelled_variable_is_a_fault() {
 }
 
 #[test]
+fn a_variable_that_is_close_to_a_newer_setting_only_warns() {
+    let (config, faults) = parse_with("JETON_OPENVPN_PROTO");
+    assert_eq!(faults, [""; 0]);
+    assert!(config.warnings[0].ends_with("ignored; did you mean JETON_OPENVPN_PROBE?"));
+}
+
+#[test]
 fn sign_in_needs_a_safe_issuer_and_well_formed_rules() {
     let https = "https://login.example.com/realm/";
     for (issuer, more, fault) in [
         (https, "users = ['group:a:b', 'domain:a.test', 'subject:1']", None),
         ("http://127.0.0.2:80", "", None),
+        (https, "devices = 4000000000", Some("from 1 to 1000000")),
+        (https, "certificate_days = 100001", Some("from 1 to 100000")),
         ("http://login.example.com", "", Some("only for this machine")),
         ("http://localhost@login.example.com", "", Some("only for this machine")),
         ("https://a.test/.well-known/openid-configuration", "", Some("must end before")),

@@ -5,6 +5,7 @@
 //! otherwise once a minute, if there is no status file.
 
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -170,6 +171,14 @@ impl ConnectionReporter {
 }
 
 fn read_status(file: &Path) -> Option<Vec<String>> {
-    let bytes = input::regular_or_linked(file, input::LIST_MAX).ok()?;
+    let bytes = input::regular_or_linked(file, input::LIST_MAX).inspect_err(|error| {
+        // The server rewrites the file every minute, so one warning has to do.
+        static WARNED: Once = Once::new();
+        if input::remedy(error).is_some() {
+            let file = file.display();
+            WARNED.call_once(|| tracing::warn!(%file, %error, "the status file is ignored"));
+        }
+    });
+    let bytes = bytes.ok()?;
     client_names(&String::from_utf8_lossy(&bytes))
 }
