@@ -1,14 +1,16 @@
 //! Writes results to stdout and remarks for people to stderr. Only terminals get colors, unless
 //! `NO_COLOR` is set.
 
+use std::borrow::Cow;
 use std::fmt::Display;
 use std::fs::File;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 use std::ops::ControlFlow;
 use std::os::fd::AsFd as _;
 
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
+use jeton_core::text::plain_text::steers;
 use serde::Serialize;
 
 use super::format::ChangeFormat;
@@ -23,6 +25,7 @@ pub(crate) fn show(result: &str) -> Result<(), Failure> {
 /// Writes a part of a result to stdout, and returns `Break` if the pipe is closed, so that the rest
 /// need not be made.
 pub(crate) fn show_part(part: &str) -> Result<ControlFlow<()>, Failure> {
+    let part = if io::stdout().is_terminal() { for_terminal(part) } else { part.into() };
     // Removing colors from a long list that has none would take a tenth of its time.
     let mut stdout: Box<dyn Write> =
         if part.contains('\x1b') { Box::new(anstream::stdout()) } else { Box::new(io::stdout()) };
@@ -67,5 +70,37 @@ pub(crate) fn warn(cause: impl Display) {
 /// Writes a remark and a line feed to stderr.
 pub(crate) fn remark(remark: &str) {
     // There is no other place to report an error of stderr.
-    let _ = writeln!(anstream::stderr().lock(), "{remark}");
+    let _ = writeln!(anstream::stderr().lock(), "{}", for_terminal(remark));
+}
+
+/// Returns `text` without what could steer a terminal, other than tabs, line ends and colors.
+pub(super) fn for_terminal(text: &str) -> Cow<'_, str> {
+    let is_harmless = |(at, c): (usize, char)| {
+        let rest = || text.get(at + 1..).unwrap_or_default();
+        match c {
+            '\t' | '\n' => true,
+            '\r' => rest().starts_with('\n'),
+            '\x1b' => rest().strip_prefix('[').is_some_and(|style| {
+                style.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m')
+            }),
+            _ => !steers(c),
+        }
+    };
+    if text.char_indices().all(is_harmless) {
+        return text.into();
+    }
+    text.char_indices().map(|(at, c)| if is_harmless((at, c)) { c } else { '\u{fffd}' }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::for_terminal;
+
+    #[test]
+    fn only_layout_and_colors_reach_a_terminal() {
+        let styled = "\x1b[1;97ma\tb\x1b[0m\r\n";
+        assert_eq!(for_terminal(styled), styled);
+        let shown = for_terminal("a\x1b[2J\x1b]0;t\x07\rb\u{202e}\u{9b}").replace('\u{fffd}', "?");
+        assert_eq!(shown, "a?[2J?]0;t??b??");
+    }
 }

@@ -4,6 +4,8 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use jeton_core::failure::Failure;
 
+use super::output::for_terminal;
+
 /// Returns `true` if someone can see a question and answer it.
 pub(crate) fn is_possible() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
@@ -12,7 +14,7 @@ pub(crate) fn is_possible() -> bool {
 /// Returns the answer, without the blanks around it.
 pub(crate) fn ask(question: &str) -> Result<String, Failure> {
     // An error of stderr shows as a missing answer.
-    let _ = write!(io::stderr(), "{question} ");
+    let _ = write!(io::stderr(), "{} ", for_terminal(question));
     let answer = io::stdin().lines().next().and_then(Result::ok);
     let answer = answer
         .ok_or_else(|| Failure::say("the question was not answered", "nothing was changed"))?;

@@ -16,9 +16,9 @@ use super::format::ListFormat;
 /// The blanks between two columns.
 const GAP: usize = 2;
 
-/// The columns with text that people wrote. An id may begin with a hyphen as well, but programs
-/// need it unchanged.
-const FREE_TEXT: [&str; 5] = ["user", "note", "email", "name", "label"];
+/// The columns whose cells jeton alone makes, and that may begin with a hyphen. Programs need them
+/// unchanged. Each other cell is treated as a user's text.
+const VERBATIM: [&str; 6] = ["id", "key_id", "batch", "token", "download", "link"];
 
 /// The columns in which an empty cell would stand for one use, because `mint --csv` reads it so.
 const USES: [&str; 2] = ["uses", "uses_left"];
@@ -146,11 +146,12 @@ impl Table {
             line.clear();
             for (at, (name, cell)) in self.head.iter().zip(row).enumerate() {
                 let text = match shown(cell) {
-                    text if self.own <= at || FREE_TEXT.contains(&&**name) => as_text(text),
+                    text if self.own <= at => as_text(text),
                     text if text.is_empty() && USES.contains(&&**name) => {
                         UseLimit::Unlimited.to_string().into()
                     }
-                    text => text,
+                    text if cell.is_number() || VERBATIM.contains(&&**name) => text,
+                    text => as_text(text),
                 };
                 line.push_field(text.as_bytes());
             }
@@ -276,11 +277,11 @@ mod tests {
     }
 
     #[test]
-    fn only_text_replaces_steering_characters() {
+    fn no_format_has_steering_characters() {
         let table = Table::row([("user", "\u{1b}[31m\u{202e}eve".into()), ("live", true.into())]);
         let plain = anstream::adapter::strip_str(&table.to_text()).to_string();
         assert_eq!(plain, "USER       LIVE\n\u{fffd}[31m\u{fffd}eve  yes\n");
-        assert_eq!(table.to_csv().unwrap(), "user,live\n\u{1b}[31m\u{202e}eve,true\n");
+        assert_eq!(table.to_csv().unwrap(), "user,live\n\u{fffd}[31m\u{fffd}eve,true\n");
         assert!(table.to_json().unwrap().contains(r#""\u001b[31m\u202eeve""#));
     }
 
@@ -316,9 +317,10 @@ mod tests {
         for begin in ["=", "+", "-", "@", "\t", "\r"] {
             let text = format!("{begin}1");
             let free = Value::from(text.as_str());
-            let table = Table::row([("id", "-T3c".into()), ("user", free.clone()), ("note", free)]);
+            let table =
+                Table::row([("id", "-T3c".into()), ("user", free.clone()), ("device", free)]);
             let csv = table.to_csv().unwrap();
-            assert!(csv.starts_with("id,user,note\n-T3c,"), "{csv:?}");
+            assert!(csv.starts_with("id,user,device\n-T3c,"), "{csv:?}");
             assert_eq!(csv.matches(&format!("'{text}")).count(), 2, "{csv:?}");
             assert!(!table.to_json().unwrap().contains('\''));
         }

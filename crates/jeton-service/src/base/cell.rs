@@ -2,12 +2,25 @@
 
 use std::borrow::Cow;
 
+use jeton_core::text::plain_text::steers;
+
 /// The first characters of a cell that a spreadsheet evaluates as a formula. Source: OWASP, CSV
 /// Injection.
 const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
-/// Returns a cell that a spreadsheet shows as it is: a formula gets an apostrophe.
+/// The characters that steer, but are part of ordinary text: tabs, line breaks, and the marks in
+/// Hebrew and Arabic names.
+const LAYOUT: [char; 6] = ['\t', '\n', '\r', '\u{61c}', '\u{200e}', '\u{200f}'];
+
+/// Returns a cell that a spreadsheet and a terminal show as text: a formula gets an apostrophe, and
+/// characters that steer are replaced.
 pub(crate) fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
+    let is_replaced = |c: char| !matches!(c, ' '..='~') && steers(c) && !LAYOUT.contains(&c);
+    let cell = if cell.contains(is_replaced) {
+        cell.replace(is_replaced, "\u{fffd}").into()
+    } else {
+        cell
+    };
     if is_formula(&cell) { format!("'{cell}").into() } else { cell }
 }
 

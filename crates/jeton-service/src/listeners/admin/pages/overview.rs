@@ -4,6 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
+use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::devices::ShownDevices;
@@ -172,7 +173,7 @@ fn leaving(people: &People) -> OverviewCard {
 
 fn label_or_name(device: &Device) -> String {
     match device.details.label.as_str() {
-        "" => device.name(),
+        "" => without_steering(&device.name()).into_owned(),
         label => label.to_owned(),
     }
 }

@@ -1,6 +1,7 @@
 //! Users, devices and problems, worded for the reader of a page.
 
 use jeton_core::problem::{Level, Problem};
+use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::ProfileChange;
 
@@ -52,6 +53,8 @@ pub(super) struct DeviceRow {
     pub(super) name: String,
     /// The serial number, and the name in the first line of the profile.
     pub(super) other_names: String,
+    /// The name without characters that change the direction of text.
+    pub(super) shown_name: String,
     pub(super) user: UserName,
     /// As in [`UserRow`].
     pub(super) email: String,
@@ -165,6 +168,7 @@ impl DeviceRow {
         let is_renewable = !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         Self {
             name: device.name(),
+            shown_name: without_steering(&device.name()).into_owned(),
             other_names: format!(
                 "serial number {}{}",
                 device.serial(),
