@@ -133,6 +133,16 @@ async function compareStaff(page, options) {
   await auditState(page, options, 'staff-list');
 
   await compare('dora\n Erik \n');
+  await dialog.getByRole('button', { name: 'Block 1 user' }).waitFor();
+  await page.keyboard.press('Escape');
+
+  await page.getByRole('button', { name: 'Compare with staff list' }).click();
+  await compare('Login\tStatut\ndora\tActif\nErik\tActif\nfinn\tSorti\n');
+  await dialog.getByLabel('The column "Statut"').selectOption('status_column');
+  await dialog.getByLabel('"Actif"').selectOption('active');
+  await dialog.getByLabel('"Sorti"').selectOption('leaving');
+  await auditState(page, options, 'staff-question');
+  await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByRole('button', { name: 'Block 1 user' }).click();
   await close(await outcome(page));
   await row(page, 'finn').getByText('Blocked', { exact: true }).waitFor();

@@ -99,3 +99,4 @@ class MintingBesideTheService(unittest.TestCase):
         said(self.mint("--csv", "-", "--access-until", "2091-01-01T00:00Z", table=table), 0)
         expected = {"alice": "2090-03-31T12:00:00Z", "bob": "2091-01-01T00:00:00Z"}
         self.assertEqual(self.settings("until"), expected)
+        self.assertIn("6m means minutes", said(self.world.jeton("user", "set", "bob", "--until", "6m"), 0))

@@ -70,13 +70,6 @@ impl Expiry {
         Lifetime::from_seconds(self.seconds_from(now)?).map_err(|_| ExpiryError::TooLate)
     }
 
-    /// Returns the moment at which a user's access ends, which is after `now`.
-    pub(crate) fn access_end(&self, now: UnixSeconds) -> Result<UnixSeconds, ExpiryError> {
-        self.seconds_from(now)
-            .map(|seconds| now.plus(seconds.into()))
-            .map_err(ExpiryError::for_access)
-    }
-
     /// Returns the number of seconds from `now`, which is at least 1.
     pub(crate) fn seconds_from(&self, now: UnixSeconds) -> Result<u32, ExpiryError> {
         let issued_at = i64::try_from(now.get()).map_err(|_| ExpiryError::TooLate)?;
@@ -169,7 +162,7 @@ fn day(text: &str) -> Result<Option<civil::Date>, ExpiryError> {
 }
 
 /// Returns the day for which a spreadsheet stores the number `text`. A fraction is a time of day.
-fn serial_day(text: &str) -> Option<civil::Date> {
+pub(super) fn serial_day(text: &str) -> Option<civil::Date> {
     let (days, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let days: i32 = days.parse().ok()?;
     if !SERIALS.contains(&days) || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -226,15 +219,6 @@ pub(crate) enum ExpiryError {
     Past,
     #[error("a link can be valid for at most 366 days")]
     TooLate,
-    #[error("a last day must be within 136 years; `jeton user set NAME --until never` removes one")]
-    AccessTooLong,
-}
-
-impl ExpiryError {
-    /// Returns the error for a last day of access, to which the limit of links does not apply.
-    pub(crate) fn for_access(self) -> Self {
-        if self == Self::TooLate { Self::AccessTooLong } else { self }
-    }
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 //! Minting needs a private key, a time and random bytes, but no network and no node. The command
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
+pub(crate) mod access_end;
 pub(crate) mod bulk;
 pub(crate) mod expiry;
 pub(crate) mod order_check;

@@ -92,6 +92,12 @@ impl OrderCheck {
         (is_other && closest.relation.is_same_login()).then_some(closest.user)
     }
 
+    /// Returns the users who are known to have a profile. This may read all profiles.
+    pub(crate) fn users_with_profiles(&self) -> Vec<UserName> {
+        let listed = self.profiles.as_ref().and_then(|(source, _)| source.users().ok());
+        listed.into_iter().flatten().chain(self.known.iter().flatten().cloned()).collect()
+    }
+
     /// Rejects an order whose link would be refused, and says what to do.
     pub(crate) fn accept(&self, order: &Order) -> Result<(), Failure> {
         self.check(order).map_err(|error| self.explain(&error))
@@ -105,9 +111,10 @@ impl OrderCheck {
     /// Returns what to do about an error. It may name a user whose name looks the same.
     fn hint(&self, error: &OrderError) -> String {
         let alike = |user: &UserName| {
-            let listed = self.profiles.as_ref().and_then(|(source, _)| source.users().ok());
-            let known = listed.iter().flatten().chain(self.known.iter().flatten());
-            NameIndex::of_names(known).namesakes(user.as_str()).next().cloned()
+            NameIndex::of_names(&self.users_with_profiles())
+                .namesakes(user.as_str())
+                .next()
+                .cloned()
         };
         match error {
             OrderError::UnknownUser(user) => match alike(user) {

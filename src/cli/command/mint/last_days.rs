@@ -6,27 +6,24 @@ use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::base::api::people::{ChangedUserSettings, NewUserSettings};
 use jeton_service::base::humanize::local_time;
+use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::bulk::orders_csv::Orders;
-use jeton_service::mint::expiry::{Expiry, ExpiryError};
 
-use crate::cli::command::user::set::warnings;
+use crate::cli::command::user::set::{check_unit, revoked_then, warnings};
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
-
-pub(super) fn parse(text: &str) -> Result<Expiry, ExpiryError> {
-    text.parse().map_err(ExpiryError::for_access)
-}
 
 /// Returns the first second without access for each user who gets a last day. The option `given`
 /// applies to the users for whom the table has no date.
 pub(super) fn collect(
     orders: &Orders<'_>,
-    given: Option<&Expiry>,
+    given: Option<&AccessEnd>,
     now: UnixSeconds,
 ) -> Result<BTreeMap<UserName, UnixSeconds>, Failure> {
+    given.into_iter().chain(&orders.unclear_last_day).try_for_each(check_unit)?;
     let mut last_days = orders.last_days.clone();
     let Some(given) = given else { return Ok(last_days) };
-    let until = given.access_end(now).map_err(|error| {
+    let until = given.moment(now).map_err(|error| {
         Failure::new(&error, "--access-until takes a day in the future, or a span such as 90d")
     })?;
     for row in orders.rows() {
@@ -43,7 +40,8 @@ pub(super) fn store(
     for (user, until) in last_days {
         let new = NewUserSettings { until: Some(Some(*until)), ..NewUserSettings::default() };
         let stored = node.set_user(user, &new).map_err(|error| not_stored(&error.into()))?;
-        output::remark(&format!("The access of {user} ends at {}.", local_time::local(*until)));
+        let until = local_time::local(*until);
+        output::remark(&format!("The access of {user} ends at {until}{}.", revoked_then(&stored)));
 
         // A first link makes a new user, which is no sign of a typing error here.
         warnings(&ChangedUserSettings { is_new: false, ..stored }).iter().for_each(output::report);

@@ -5,29 +5,28 @@ mod last_days;
 pub(super) mod mailing;
 mod refused;
 mod service;
+mod sheet_file;
 pub(super) mod show;
 
 use std::io::ErrorKind::PermissionDenied;
 use std::iter;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::{ArgGroup, ValueHint};
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{processors, random};
-use jeton_core::problem::Problem;
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{
     Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit, UserName,
 };
 use jeton_service::base::share::{Language, Sender};
+use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::bulk::orders_csv::Orders;
 use jeton_service::mint::bulk::sheet::SheetDesign;
-use jeton_service::mint::bulk::{
-    MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv, sheet,
-};
+use jeton_service::mint::bulk::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv};
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
@@ -117,8 +116,8 @@ pub(crate) struct MintArgs {
 
     /// Last day on which the users can connect, with any device: a day such as 2027-03-31, a span
     /// such as 90d, or a time. Needs the running service
-    #[arg(long, value_name = "WHEN", conflicts_with = "offline", value_parser = last_days::parse)]
-    access_until: Option<Expiry>,
+    #[arg(long, value_name = "WHEN", conflicts_with = "offline")]
+    access_until: Option<AccessEnd>,
 
     /// Number of uses, or `unlimited`
     #[arg(long, value_name = "N", default_value_t = UseLimit::ONCE)]
@@ -275,7 +274,7 @@ impl MintArgs {
     ) -> Result<(), Failure> {
         // Write the sheet first: if this fails, no link was shown.
         if let Some(path) = &self.sheet {
-            let minted = write_sheet(path, parts, orders.count, &self.design(global)?)?;
+            let minted = sheet_file::write(path, parts, orders.count, &self.design(global)?)?;
             parts = Box::new(iter::once(Ok(minted)));
         }
         let shown = self.show(parts, orders.count, &orders.other_columns, service.is_some());
@@ -352,12 +351,15 @@ impl MintArgs {
             network: self.network,
         };
 
+        let is_user = |name: &str| service::is_user(name, service, check);
         let options = TableOptions {
             user_column: self.user_column.clone(),
             has_no_header: self.no_header,
             worksheet: self.worksheet.clone(),
             has_notes: service.is_some(),
             skips_bad_notes: service.is_some_and(|service| !service.is_required),
+            is_user: Some(&is_user),
+            drops_domain: false,
         };
         let mut orders = match &self.csv {
             Some(path) => orders_csv::read(path, &options, order, check, now)?,
@@ -457,43 +459,6 @@ impl MintArgs {
             (None, None, None) => Some(MintFormat::Text),
         }
     }
-}
-
-/// Mints all `count` links and writes them to a sheet.
-fn write_sheet(
-    path: &Path,
-    parts: MintedParts<'_>,
-    count: usize,
-    design: &SheetDesign,
-) -> Result<MintedPart, Failure> {
-    let bar = progress::bar(count, "minting");
-    let mut minted = MintedPart::default();
-    for part in parts {
-        minted.append(part?);
-        bar.set_position(minted.links.len() as u64);
-    }
-
-    bar.set_message("drawing");
-    bar.set_position(0);
-    sheet::write(path, &minted.links, &minted.recipients, design, &bar)?;
-    bar.finish_and_clear();
-
-    if let Some(warning) = sheet::unknown_languages(&minted.recipients, design.language) {
-        output::remark(&warning);
-    }
-    if count > sheet::CARDS_EASY_MAX {
-        output::report(&large_sheet(count));
-    }
-    Ok(minted)
-}
-
-fn large_sheet(cards: usize) -> Problem {
-    let cause = format!(
-        "the sheet has {cards} cards; browsers may have problems with more than {}",
-        sheet::CARDS_EASY_MAX
-    );
-    let remedy = "split the table and mint a sheet for each part; `--format csv` has no such limit";
-    Problem::warning(cause).with_remedy(remedy)
 }
 
 /// Adds to the hint of a failure how to revoke the links that were shown before it.

@@ -17,6 +17,7 @@ use jeton_service::base::api::tokens::LinkRecord;
 use jeton_service::base::humanize::local_time;
 use jeton_service::mint::Minted;
 use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
@@ -53,6 +54,16 @@ pub(super) struct SentLinks {
     pub(super) notes: Vec<Option<Note>>,
     /// Empty unless the links were mailed.
     pub(super) addresses: Vec<MailAddress>,
+}
+
+/// Returns `true` if `name` has a profile on this machine, or is a user whom the service knows.
+pub(super) fn is_user(name: &str, service: Option<&MintService>, check: &OrderCheck) -> bool {
+    let is_listed = |service: &MintService| {
+        let list = service.recorder.node().users();
+        list.is_ok_and(|list| list.users.iter().any(|info| info.user.as_str() == name))
+    };
+    check.users_with_profiles().iter().any(|user| user.as_str() == name)
+        || service.is_some_and(is_listed)
 }
 
 impl MintService {

@@ -9,11 +9,11 @@ use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::base::api::people::{ChangedUserSettings, NewUserSettings};
 use jeton_service::base::humanize::local_time;
-use jeton_service::mint::expiry::{Expiry, ExpiryError};
+use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
 use jeton_service::sign_in::AccountCode;
 
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::output;
+use crate::cli::terminal::{output, question};
 use crate::client::AdminClient;
 
 const EXAMPLES: &str = "\
@@ -38,9 +38,9 @@ pub(super) struct UserSetArgs {
     /// Name of the user
     user: UserName,
 
-    /// When access ends: a day, a time, a span such as 90d, or `never`
+    /// When access ends: a day, a time, a span such as 90d or 6mo, or `never`
     #[arg(long, value_name = "WHEN", group = "setting", value_parser = parse_until)]
-    until: Option<Removable<Expiry>>,
+    until: Option<Removable<AccessEnd>>,
 
     /// The address for renewal mails, or `none`
     #[arg(long, value_name = "ADDRESS", group = "setting", value_parser = parse_email)]
@@ -67,7 +67,7 @@ pub(super) struct UserSetArgs {
 #[derive(Clone)]
 struct Removable<T>(Option<T>);
 
-fn parse_until(text: &str) -> Result<Removable<Expiry>, ExpiryError> {
+fn parse_until(text: &str) -> Result<Removable<AccessEnd>, AccessEndError> {
     Ok(Removable(if text.eq_ignore_ascii_case("never") { None } else { Some(text.parse()?) }))
 }
 
@@ -87,7 +87,7 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
             args.adopt.map(|code| Some(code.to_string()))
         },
     };
-    let changed = node.set_user(&args.user, &new)?;
+    let mut changed = node.set_user(&args.user, &new)?;
     output::show_change(args.format, describe(&new, &changed), &changed)?;
     if args.unbind {
         output::remark(&format!(
@@ -95,13 +95,36 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
             shell::operand(args.user.as_str())
         ));
     }
+    if new.until.is_none() {
+        changed.cannot_revoke.clear();
+    }
     warnings(&changed).iter().for_each(output::report);
     Ok(())
 }
 
-fn moment(until: &Expiry) -> Result<UnixSeconds, Failure> {
+fn moment(until: &AccessEnd) -> Result<UnixSeconds, Failure> {
+    check_unit(until)?;
     let hint = "--until takes a time in the future; `jeton user block` ends access now";
-    until.access_end(SystemClock.now()).map_err(|error| Failure::new(&error, hint))
+    until.moment(SystemClock.now()).map_err(|error| Failure::new(&error, hint))
+}
+
+/// Refuses a span such as `6m` on a terminal. A script keeps the minutes, and gets a warning.
+pub(in crate::cli) fn check_unit(until: &AccessEnd) -> Result<(), Failure> {
+    let Some(doubt) = until.doubt() else { return Ok(()) };
+    if question::is_possible() {
+        let remedy = doubt.remedy.unwrap_or_default();
+        return Err(Failure::say(doubt.cause, format!("{remedy}. Nothing was changed")));
+    }
+    output::report(&doubt);
+    Ok(())
+}
+
+/// Returns the end of the sentence about a last day: the devices that jeton will revoke.
+pub(in crate::cli) fn revoked_then(changed: &ChangedUserSettings) -> String {
+    if changed.will_revoke.is_empty() {
+        return String::new();
+    }
+    format!("; jeton will then revoke {}", changed.will_revoke.join(", "))
 }
 
 /// Returns a line for each setting that was asked for, with the value that is now stored.
@@ -110,7 +133,11 @@ fn describe(asked: &NewUserSettings, changed: &ChangedUserSettings) -> String {
     let mut lines = Vec::new();
     if asked.until.is_some() {
         lines.push(match changed.until {
-            Some(until) => format!("the access of {user} ends at {}", local_time::both(until)),
+            Some(until) => format!(
+                "the access of {user} ends at {}{}",
+                local_time::both(until),
+                revoked_then(changed)
+            ),
             None => format!("{user} has no last day of access"),
         });
     }
@@ -146,6 +173,13 @@ pub(in crate::cli) fn warnings(changed: &ChangedUserSettings) -> Vec<Problem> {
     for namesake in &changed.namesakes {
         let cause = format!("{namesake} is another user, for whom nothing has changed");
         warnings.push(Problem::warning(cause));
+    }
+    if !changed.cannot_revoke.is_empty() {
+        let devices = changed.cannot_revoke.join(", ");
+        let cause = format!("jeton cannot revoke these certificates of your PKI: {devices}");
+        warnings.push(Problem::warning(cause).with_remedy(
+            "set `revoke_in_pki = true` under [openvpn], or revoke them yourself on the last day",
+        ));
     }
     if !changed.ending_early.is_empty() {
         let devices = changed.ending_early.join(", ");

@@ -4,11 +4,15 @@ use std::path::PathBuf;
 
 use clap::ValueHint;
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{AdminRole, UserName};
-use jeton_service::base::api::staff::{SparingReason, StaffList, StaffPlan, StaffRefusal};
-use jeton_service::mint::bulk::{TableOptions, staff_table};
+use jeton_service::base::api::staff::{
+    KEEP_MAX, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
+};
+use jeton_service::mint::bulk::TableOptions;
+use jeton_service::mint::bulk::staff_table::{self, StaffColumns};
 use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde_json::Value;
@@ -24,10 +28,12 @@ Examples:
   jeton user sync staff.csv                          show the plan
   jeton user sync staff.csv --keep 'router-*' --yes  carry it out, but spare the routers
   jeton user sync entra.csv --user-column mail       name the column of the users
+  jeton user sync hr.xlsx --status-column Status --active Employed --leaving Left
 
 A block revokes the user's devices for good. So jeton refuses a list that names fewer than
-half of the users, that has a nested group, or that does not say clearly whether an account
-is disabled. jeton does not block a user whose name is in the list in another letter case.";
+half of the users, that has a nested group, or that has a column which may mark leavers
+in a way that jeton does not know. It does not block a user whom the list has in another
+spelling, with or without a domain, or by a mail address.";
 
 /// Block everyone who is not on a list of current staff, or is disabled there
 ///
@@ -58,6 +64,30 @@ pub(super) struct SyncArgs {
     /// Column with the users, by its name or its number [default: `user`, or the obvious one]
     #[arg(long, value_name = "COLUMN")]
     user_column: Option<String>,
+
+    /// Read `anna@example.com` and `CORP\anna` as the user anna
+    #[arg(long)]
+    drop_domain: bool,
+
+    /// Column that says who has left; give each of its values to --active or to --leaving
+    #[arg(long, value_name = "COLUMN")]
+    status_column: Option<String>,
+
+    /// A value of --status-column that keeps access. Can be repeated
+    #[arg(long, value_name = "VALUE", requires = "status_column")]
+    active: Vec<String>,
+
+    /// A value of --status-column that ends access. Can be repeated
+    #[arg(long, value_name = "VALUE", requires = "status_column")]
+    leaving: Vec<String>,
+
+    /// Column with each person's last day; block those whose day has passed
+    #[arg(long, value_name = "COLUMN")]
+    leaving_date_column: Option<String>,
+
+    /// Column that does not say who has left. Can be repeated
+    #[arg(long, value_name = "COLUMN")]
+    ignore_column: Vec<String>,
 
     /// The table has no header: its first line is a person
     #[arg(long)]
@@ -119,25 +149,35 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
 
 impl SyncArgs {
     fn read_list(&self) -> Result<StaffList, Failure> {
+        if self.keep.len() > KEEP_MAX {
+            return Err(Failure::say(
+                format!(
+                    "--keep has {} patterns, more than the limit of {KEEP_MAX}",
+                    self.keep.len()
+                ),
+                "one pattern can match many users, such as 'router-*'; no one was blocked",
+            ));
+        }
         let options = TableOptions {
             user_column: self.user_column.clone(),
             has_no_header: self.no_header,
             worksheet: self.worksheet.clone(),
+            drops_domain: self.drop_domain,
             ..TableOptions::default()
         };
-        let table = staff_table::read(&self.file, &options)?;
+        let columns = StaffColumns {
+            status: self.status_column.clone(),
+            active: self.active.clone(),
+            leaving: self.leaving.clone(),
+            leaving_date: self.leaving_date_column.clone(),
+            ignored: self.ignore_column.clone(),
+        };
+        let table = staff_table::read(&self.file, &options, &columns, SystemClock.now())?;
         table.remarks.iter().for_each(|remark| output::remark(remark));
-        if table.enabled.is_empty() {
-            return Err(Failure::say(
-                "the list has only disabled accounts",
-                "export all current staff; no one was blocked",
-            ));
-        }
-
         Ok(StaffList {
-            staff: table.enabled,
+            staff: table.staff,
             disabled: table.disabled,
-            addresses: Vec::new(),
+            addresses: table.addresses,
             keep: self.keep.clone(),
             include_pki: self.include_pki,
             at_most: self.at_most,
@@ -167,6 +207,7 @@ fn warn(plan: &StaffPlan) {
     let by_name = "if they have left, run `jeton user block NAME`";
     for (reason, cause, remedy) in [
         (SparingReason::LetterCase, "the list has their names in another letter case", by_name),
+        (SparingReason::OtherName, "the list may have them under another name", by_name),
         (SparingReason::ListedTwice, "the list has them both as enabled and as disabled", by_name),
         (
             SparingReason::PkiOnly,
@@ -176,7 +217,7 @@ fn warn(plan: &StaffPlan) {
     ] {
         let spared = plan.spared.iter().filter(|spared| spared.reason == reason);
         let cause = format!("these users keep their access, because {cause}");
-        warn_of(&cause, spared.map(|spared| &spared.user), remedy);
+        warn_of(&cause, spared.map(with_listed_name), remedy);
     }
 
     warn_of(
@@ -192,8 +233,12 @@ fn warn(plan: &StaffPlan) {
     plan.warnings.iter().for_each(output::warn);
 }
 
-fn warn_of<'a>(cause: &str, names: impl IntoIterator<Item = &'a UserName>, remedy: &str) {
-    let names: Vec<_> = names.into_iter().map(UserName::to_string).collect();
+fn with_listed_name(SparedUser { user, listed_as, .. }: &SparedUser) -> String {
+    listed_as.as_ref().map_or_else(|| user.to_string(), |name| format!("{user} (as {name})"))
+}
+
+fn warn_of(cause: &str, names: impl IntoIterator<Item: ToString>, remedy: &str) {
+    let names: Vec<_> = names.into_iter().map(|name| name.to_string()).collect();
     if !names.is_empty() {
         let warning = Problem::warning(format!("{cause}: {}", names.join(", ")));
         output::report(&warning.with_remedy(remedy));
@@ -208,8 +253,8 @@ fn explain(refusal: StaffRefusal, plan: &StaffPlan) -> Failure {
                 plan.matched, plan.users
             ),
             "check that the export is complete, and choose the column of the VPN's user names \
-             with --user-column NAME. --keep PATTERN exempts users such as routers. No one was \
-             blocked",
+             with --user-column NAME. --drop-domain reads anna@example.com as anna. --keep \
+             PATTERN exempts users such as routers. No one was blocked",
         ),
         StaffRefusal::TooManyBlocks => Failure::say(
             format!(

@@ -158,6 +158,12 @@ pub(crate) struct ChangedUserSettings {
     /// After an extension: the devices that expire on the former last day, and need a new link.
     #[serde(deserialize_with = "plain")]
     pub(crate) ending_early: Vec<String>,
+    /// The present devices that jeton will revoke when the last day ends.
+    #[serde(default, deserialize_with = "plain")]
+    pub(crate) will_revoke: Vec<String>,
+    /// The certificates of the PKI that will outlast it, because `openvpn.revoke_in_pki` is not set.
+    #[serde(default, deserialize_with = "plain")]
+    pub(crate) cannot_revoke: Vec<String>,
 }
 
 /// The state of the service, its VPN servers and its users.

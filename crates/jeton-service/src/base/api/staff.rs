@@ -14,6 +14,9 @@ pub(crate) const LIST_LEN_MAX: usize = 8 << 20;
 /// The most patterns of users to keep.
 pub(crate) const KEEP_MAX: usize = 100;
 
+/// The most values or columns in one field of a [`NewStaffTable`].
+pub(crate) const ANSWERS_MAX: usize = 100;
+
 /// The current staff, and the rules for everyone else.
 #[derive(Debug, Default, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -37,6 +40,67 @@ pub(crate) struct StaffList {
     /// The most users to block; the default is a tenth of the users, but at least 3.
     #[schema(maximum = 1_000_000_000)]
     pub(crate) at_most: Option<u32>,
+}
+
+/// A table of the staff, and what its columns mean. A column is given by its heading or its number.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewStaffTable {
+    /// The text of the table, in any form that `jeton user sync` reads.
+    pub(crate) table: String,
+    /// The column of the users; the default is the obvious one.
+    pub(crate) user_column: Option<String>,
+    /// The column whose values are all in `active` or in `leaving`.
+    pub(crate) status_column: Option<String>,
+    #[schema(max_items = 100, required = false)]
+    pub(crate) active: Vec<String>,
+    #[schema(max_items = 100, required = false)]
+    pub(crate) leaving: Vec<String>,
+    /// The column whose date has passed for those who have left.
+    pub(crate) leaving_date_column: Option<String>,
+    /// The columns that do not say who has left.
+    #[schema(max_items = 100, required = false)]
+    pub(crate) ignore_columns: Vec<String>,
+    /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
+    #[schema(required = false)]
+    pub(crate) drop_domain: bool,
+}
+
+/// The accounts that a table lists, as a plan takes them.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub(crate) struct StaffTable {
+    pub(crate) staff: Vec<UserName>,
+    pub(crate) disabled: Vec<UserName>,
+    pub(crate) addresses: Vec<UserName>,
+    /// How the table was read.
+    pub(crate) remarks: Vec<String>,
+    /// Why the table was not read; `null` if it was.
+    #[schema(required = true)]
+    pub(crate) refusal: Option<String>,
+    /// The questions whose answers remove the refusal.
+    pub(crate) questions: Vec<ColumnQuestion>,
+}
+
+/// A column that jeton cannot interpret.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct ColumnQuestion {
+    pub(crate) kind: QuestionKind,
+    /// Empty for the kind `user`.
+    pub(crate) column: String,
+    /// Values of the column. For the kind `user`, the columns to choose from.
+    pub(crate) values: Vec<String>,
+}
+
+/// What jeton asks about a table.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum QuestionKind {
+    /// Which column has the users?
+    User,
+    /// Which values of the column mark a leaver?
+    Status,
+    /// Does the column have leaving dates?
+    LeavingDate,
 }
 
 /// The users to block so that only the staff has access.

@@ -2,6 +2,7 @@
 
 use jeton_core::token::UnixSeconds;
 use jiff::Timestamp;
+use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 const TO_THE_SECOND: &str = "%F %T %Z";
@@ -21,6 +22,11 @@ pub(crate) fn local(at: UnixSeconds) -> String {
 /// `1 December 2026, 13:00 CET`.
 pub(crate) fn on_paper(at: UnixSeconds) -> String {
     on_paper_in(at, &TimeZone::system())
+}
+
+/// Returns the day of a time in the local time zone.
+pub(crate) fn day(at: UnixSeconds) -> Date {
+    timestamp(at).map_or(Date::MAX, |at| at.to_zoned_datetime(TimeZone::system()).date())
 }
 
 fn both_in(at: UnixSeconds, zone: &TimeZone) -> String {

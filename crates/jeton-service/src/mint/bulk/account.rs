@@ -3,9 +3,10 @@
 
 use super::column_names::{self, is_in, key};
 use super::records::TableLine;
+use super::status_words::sounds_like_leaver;
 
 /// The columns that can mark an account as disabled.
-const MARKS: [(DisabledMark, &str); 5] = [
+const MARKS: [(DisabledMark, &str); 6] = [
     // Entra ID, Get-ADUser, Keycloak, SCIM.
     (DisabledMark::False, "enabled accountenabled isenabled active isactive aktiviert aktiv"),
     // The Microsoft 365 admin center, Entra ID's template, Exchange, Google's API, JumpCloud.
@@ -18,14 +19,19 @@ const MARKS: [(DisabledMark, &str); 5] = [
     (
         DisabledMark::Status,
         "status userstatus accountstatus signinstatus memberstatus groupstatus oktauserstatus \
-         state userstate",
+         userstate",
     ),
+    (DisabledMark::State, "state"),
     (DisabledMark::AccountControl, "useraccountcontrol"),
     (DisabledMark::DeletionTime, "softdeletiontimestamp deleteddatetime"),
 ];
 
-/// The states of a disabled account. An account that is new (`STAGED`), locked by wrong passwords
-/// or waiting for a new password still belongs to a current user.
+/// The states of a current user in the exports that the manual names. The account may be new, locked
+/// by wrong passwords, or waiting for a new password.
+const CURRENT: &str = "activated staged provisioned recovery lockedout passwordexpired \
+    passwordreset pendinguseraction pendingactivation pending invited member manager owner";
+
+/// The states of a disabled account.
 const DISABLED: &str = "disabled inactive suspended archived deprovisioned deactivated deleted \
     blocked banned deaktiviert inaktiv";
 
@@ -55,7 +61,7 @@ const GROUP_COLUMNS: &str = "securityenabled directmemberscount";
 pub(super) enum AccountState {
     /// No column marks the account as disabled.
     Enabled,
-    /// A column such as `enabled` has a value that jeton does not know.
+    /// A column such as `enabled` or `status` has a value that jeton does not know.
     Unclear,
     Disabled,
 }
@@ -70,12 +76,14 @@ pub(super) enum DirectoryEntry {
 }
 
 /// How a column says that an account is disabled.
-#[derive(Clone, Copy)]
-enum DisabledMark {
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum DisabledMark {
     False,
     True,
     /// One of [`DISABLED`].
     Status,
+    /// The same, or a part of an address.
+    State,
     /// A number with [`ACCOUNT_DISABLE`].
     AccountControl,
     /// The time at which the account was deleted.
@@ -124,8 +132,24 @@ impl AccountColumns {
         self.marks.iter().map(|(at, _)| *at)
     }
 
+    pub(super) fn mark(&self, column: usize) -> Option<DisabledMark> {
+        self.marks.iter().find(|(at, _)| *at == column).map(|(_, mark)| *mark)
+    }
+
+    /// Stops reading the columns for which `is_forgotten` returns `true`.
+    pub(super) fn forget_marks(&mut self, is_forgotten: impl Fn(usize) -> bool) {
+        self.marks.retain(|(at, _)| !is_forgotten(*at));
+    }
+
+    pub(super) const fn has_entry_types(&self) -> bool {
+        self.entry_type.is_some()
+    }
+
     pub(super) fn state(&self, line: &TableLine<'_>) -> AccountState {
-        let states = self.marks.iter().map(|(at, mark)| mark.read(line.cell(Some(*at))));
+        let states = self.marks.iter().map(|(at, mark)| match mark.read(line.cell(Some(*at))) {
+            AccountState::Unclear if *mark == DisabledMark::State => AccountState::Enabled,
+            state => state,
+        });
         states.max().unwrap_or(AccountState::Enabled)
     }
 
@@ -152,18 +176,21 @@ impl AccountColumns {
 }
 
 impl DisabledMark {
-    fn read(self, cell: &str) -> AccountState {
+    pub(super) fn read(self, cell: &str) -> AccountState {
         if cell.is_empty() {
             return AccountState::Enabled;
         }
-        // A reason may follow, as in `Suspended (by admin)`.
-        let word = key(cell.split([' ', '(']).next().unwrap_or(cell));
+        let (word, reason) = cell.split_once([' ', '(']).unwrap_or((cell, ""));
+        let word = key(word);
         let is_disabled = match self {
             _ if is_in(DISABLED, &word) => Some(true),
             _ if is_in("enabled active allowed", &word) => Some(false),
             Self::False => answer(&word).map(|is_enabled| !is_enabled),
             Self::True => answer(&word),
-            Self::Status => Some(is_in(FALSE, &word)),
+            Self::Status | Self::State if is_in(FALSE, &word) => Some(true),
+            Self::Status | Self::State => {
+                (is_in(TRUE, &word) || is_in(CURRENT, &key(cell))).then_some(false)
+            }
             Self::AccountControl => {
                 // pandas writes `514.0` if the column has an empty cell.
                 let flags = cell.strip_suffix(".0").unwrap_or(cell).parse::<u32>();
@@ -171,15 +198,23 @@ impl DisabledMark {
             }
             Self::DeletionTime => Some(cell.contains(|c: char| c.is_ascii_digit())),
         };
+
+        // `Suspended (by admin)` is disabled, but `Inactive (parental leave)` may not be.
+        let has_reason = self != Self::DeletionTime && reason.contains(char::is_alphabetic);
+        let has_left = has_reason && sounds_like_leaver(reason);
         match is_disabled {
-            Some(true) => AccountState::Disabled,
-            Some(false) => AccountState::Enabled,
-            None => AccountState::Unclear,
+            Some(true) if !has_reason || has_left || reason.contains("admin") => {
+                AccountState::Disabled
+            }
+            Some(false) if !has_left => AccountState::Enabled,
+            Some(_) | None => AccountState::Unclear,
         }
     }
 }
 
-fn answer(word: &str) -> Option<bool> {
+/// Returns the answer in a cell such as `Yes` or `false`.
+pub(super) fn answer(cell: &str) -> Option<bool> {
+    let word = &key(cell);
     if is_in(TRUE, word) || is_in(YES, word) {
         Some(true)
     } else if is_in(FALSE, word) || is_in(NO, word) {

@@ -7,7 +7,7 @@ pub(super) const OPTIONS: [&str; 5] =
 /// The columns that jeton writes into tables. Here they mean nothing: each order makes a new link.
 pub(super) const WRITTEN: &str = "id key_id batch used uses_left state note issued_at expires_at \
     import_url download_url share_url token autologin profile kinds problem download made_at \
-    not_after serial node ended_at last_seen never_seen links devices connected";
+    not_after serial node ended_at last_seen";
 
 /// The name with which a person signs in: in Entra ID, Okta, Active Directory, LDAP and databases.
 pub(super) const LOGIN: &str = "users username usernames usename userprincipalname upn \
@@ -82,6 +82,16 @@ pub(super) fn is_known(key: &str) -> bool {
         HEADINGS,
     ];
     may_be_user(key) || names.iter().any(|names| is_in(names, key))
+}
+
+/// Returns `true` if a column with this key has a login, an address or a name.
+pub(super) fn is_about_person(key: &str) -> bool {
+    [LOGIN, EMAIL, FULL_NAME, FIRST_NAME, LAST_NAME].iter().any(|names| is_in(names, key))
+}
+
+/// Returns `true` if `name` is jeton's own name for the expiry of a link or a device.
+pub(super) fn is_own_expiry(name: &str) -> bool {
+    is_in("expires expires_at not_after ended_at", name)
 }
 
 /// Returns `true` for the header of a report from Okta, whose column `User` has the display name.

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use jeton_core::problem::Problem;
 use jeton_core::token::{IpNetwork, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
+use jiff::civil::Date;
 use strsim::damerau_levenshtein;
 
 use super::appearance::{CellAddress, CellOrigin};
@@ -13,16 +15,22 @@ use super::column_names::{
     WRITTEN, key,
 };
 use super::heading::{Heading, TableOptions};
+use super::leaving_day::LeavingDay;
 use super::people_table::PeopleTable;
 use super::records::TableLine;
+use super::status_words::HeadingTopic;
 use super::table_error::{FirstFew, LineError, TableError, excerpt, listed};
 use crate::base::cell::without_apostrophe;
 use crate::mint::Order;
+use crate::mint::access_end::AccessEnd;
 use crate::mint::expiry::{Expiry, ExpiryError};
 
 /// The mark in the login of a guest in Entra ID. That login has the form of an address, but
 /// receives no mail.
 const ENTRA_GUEST: &str = "#EXT#";
+
+/// The number of lines in which a column with an unknown heading is searched for last days.
+const SAMPLE_LEN: usize = 1_000;
 
 /// The person who gets a link, as far as the table knows. The texts are not checked.
 #[derive(Clone, Debug, Default)]
@@ -52,6 +60,7 @@ pub(super) struct LineOptions {
     lifetime: Option<Lifetime>,
     uses: Option<UseLimit>,
     network: Option<IpNetwork>,
+    pub(super) access_end: Option<AccessEnd>,
     pub(super) access_until: Option<UnixSeconds>,
     note: Option<Note>,
     /// Why the note is left out.
@@ -82,7 +91,7 @@ pub(super) struct Columns {
 impl Columns {
     pub(super) fn from_heading(
         heading: &Heading,
-        options: &TableOptions,
+        options: &TableOptions<'_>,
     ) -> Result<Self, TableError> {
         let keys: Vec<_> = heading.names.iter().map(|name| key(name)).collect();
         let find = |among: &str| names::find(among, &keys);
@@ -188,6 +197,28 @@ impl Columns {
         remarks
     }
 
+    /// Warns of the kept columns that look like a last day of access, which they do not set.
+    pub(super) fn lost_last_days(&self, table: &PeopleTable, today: Date) -> Option<String> {
+        let sample: Vec<_> = table.person_lines().take(SAMPLE_LEN).collect();
+        let is_last_day = |(column, name): &&(usize, String)| match HeadingTopic::of(name) {
+            HeadingTopic::Leaving => table.person_lines().any(|line| {
+                let cell = line.cell(Some(*column));
+                cell.contains(|c: char| c.is_ascii_digit())
+                    && LeavingDay::read_any(cell, today) != Some(LeavingDay::Unset)
+            }),
+            HeadingTopic::Status | HeadingTopic::Unknown => sample.iter().any(|line| {
+                LeavingDay::read(line.cell(Some(*column)), today) == Some(LeavingDay::Coming)
+            }),
+            HeadingTopic::Other => false,
+        };
+        let names: Vec<_> =
+            self.others.iter().filter(is_last_day).map(|(_, name)| name.clone()).collect();
+        let cause = format!("{} may have last days of access, but sets none", listed(&names));
+        let warning = Problem::warning(cause)
+            .with_remedy("to end the users' access on these days, name the column access_until");
+        (!names.is_empty()).then(|| warning.to_remark())
+    }
+
     /// Parses the options of a line, or returns the error of each bad cell.
     pub(super) fn line_options(
         &self,
@@ -212,9 +243,11 @@ impl Columns {
             text.parse()
         });
         let network = cells.parse(network, |text, _| text.parse());
-        let access_until = cells.parse(access_until, |text, origin| {
-            parse_time(text, origin).map_err(ExpiryError::for_access)?.access_end(now)
+        let access = cells.parse(access_until, |text, origin| {
+            let end = AccessEnd::new(text, parse_time(text, origin))?;
+            end.moment(now).map(|until| (end, until))
         });
+        let (access_end, access_until) = access.unzip();
 
         let are_options_valid = cells.errors.is_empty();
         let note = cells.parse(self.note, |text, _| without_apostrophe(text).parse());
@@ -224,7 +257,17 @@ impl Columns {
         if !cells.errors.is_empty() {
             return Err(cells.errors);
         }
-        Ok(LineOptions { kind, expiry, lifetime, uses, network, access_until, note, bad_note })
+        Ok(LineOptions {
+            kind,
+            expiry,
+            lifetime,
+            uses,
+            network,
+            access_end,
+            access_until,
+            note,
+            bad_note,
+        })
     }
 
     /// Returns the order of a line. `defaults` apply where the line has no option of its own.

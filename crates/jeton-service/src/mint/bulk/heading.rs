@@ -18,7 +18,7 @@ const HEAD_LINES_MAX: usize = 50;
 
 /// What the command line says about a table.
 #[derive(Default)]
-pub(crate) struct TableOptions {
+pub(crate) struct TableOptions<'a> {
     /// The name of the users' column, or its number from 1.
     pub(crate) user_column: Option<String>,
     /// Whether the first line is a person.
@@ -29,6 +29,10 @@ pub(crate) struct TableOptions {
     pub(crate) has_notes: bool,
     /// Whether an invalid note is left out with a warning, instead of being an error.
     pub(crate) skips_bad_notes: bool,
+    /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
+    pub(crate) drops_domain: bool,
+    /// Returns `true` for a name that is a user's, although it looks like a display name.
+    pub(crate) is_user: Option<&'a dyn Fn(&str) -> bool>,
 }
 
 /// The layout of a table.
@@ -58,7 +62,10 @@ struct HeadLine<'a> {
 }
 
 impl Heading {
-    pub(super) fn find(table: &Spreadsheet, options: &TableOptions) -> Result<Self, TableError> {
+    pub(super) fn find(
+        table: &Spreadsheet,
+        options: &TableOptions<'_>,
+    ) -> Result<Self, TableError> {
         let wanted = options.user_column.as_deref();
         let lines = candidates(table, wanted)?;
         let plain: Vec<_> = lines.iter().filter(|line| !line.is_comment()).collect();
@@ -66,7 +73,7 @@ impl Heading {
             && let Some(header) =
                 header(&plain, wanted).or_else(|| commented_header(&lines, wanted))
         {
-            return header.as_header(wanted, &lines);
+            return header.as_header(options, &lines);
         }
 
         let (first, others) = plain.split_first().ok_or(TableError::Empty)?;
@@ -80,7 +87,7 @@ impl Heading {
         if first.has_values() {
             return Err(TableError::NoHeader { line: first.number, cells: first.names.clone() });
         }
-        first.as_header(wanted, &lines)
+        first.as_header(options, &lines)
     }
 
     /// Returns the lines of `text` below the header.
@@ -97,11 +104,32 @@ impl Heading {
         self.names.get(column).map_or("", String::as_str)
     }
 
+    /// Returns the column that an option names by its name, or by its number from 1.
+    pub(super) fn column(&self, wanted: &str) -> Result<usize, TableError> {
+        let column = named(&self.names, wanted).or_else(|| numbered(&self.names, wanted));
+        column.ok_or_else(|| TableError::NoColumn {
+            wanted: wanted.to_owned(),
+            columns: self.names.clone(),
+        })
+    }
+
     /// Returns the number of columns, without the empty cells that spreadsheets write at the end.
     pub(super) fn width(&self) -> usize {
         let last_named = self.names.iter().rposition(|name| !name.is_empty());
         last_named.unwrap_or(0).max(self.user) + 1
     }
+}
+
+fn named(names: &[String], wanted: &str) -> Option<usize> {
+    let same = names.iter().position(|name| name == wanted.trim());
+    let wanted = Some(key(wanted.trim())).filter(|key| !key.is_empty());
+    same.or_else(|| names.iter().position(|name| Some(key(name.trim_start_matches('#'))) == wanted))
+}
+
+/// Returns the column whose number, from 1, is `wanted`.
+fn numbered(names: &[String], wanted: &str) -> Option<usize> {
+    let at = wanted.parse::<usize>().ok()?.checked_sub(1)?;
+    (at < names.len()).then_some(at)
 }
 
 /// Returns the first lines that have a name, each with the separator that suits it best.
@@ -251,7 +279,9 @@ impl<'a> HeadLine<'a> {
 
     fn has_user(&self, wanted: Option<&str>) -> bool {
         match wanted {
-            Some(wanted) if wanted.parse::<usize>().is_err() => self.position(wanted).is_some(),
+            Some(wanted) if wanted.parse::<usize>().is_err() => {
+                named(&self.names, wanted).is_some()
+            }
             Some(_) | None => self.keys.iter().any(|key| may_be_user(key)),
         }
     }
@@ -290,29 +320,20 @@ impl<'a> HeadLine<'a> {
             || self.keys.iter().any(|key| is_in(LOGIN, key) || is_in(EMAIL, key))
     }
 
-    fn position(&self, wanted: &str) -> Option<usize> {
-        let same = self.names.iter().position(|name| name == wanted.trim());
-        let wanted = Some(key(wanted.trim())).filter(|key| !key.is_empty());
-        same.or_else(|| self.keys.iter().position(|key| Some(key) == wanted.as_ref()))
-    }
-
-    /// Returns the column whose number, from 1, is `wanted`.
-    fn numbered(&self, wanted: &str) -> Option<usize> {
-        let at = wanted.parse::<usize>().ok()?.checked_sub(1)?;
-        (at < self.names.len()).then_some(at)
-    }
-
     fn no_user(&self, wanted: Option<&str>) -> TableError {
         let wanted = wanted.unwrap_or("user").to_owned();
         TableError::NoUser { line: self.number, wanted, columns: self.names.clone() }
     }
 
     /// Returns the layout of a table whose header is this line.
-    fn as_header(&self, wanted: Option<&str>, lines: &[Self]) -> Result<Heading, TableError> {
+    fn as_header(&self, options: &TableOptions<'_>, lines: &[Self]) -> Result<Heading, TableError> {
+        let wanted = options.user_column.as_deref();
         let body = TableLines::new(self.rest, self.body, &self.separator);
         let user = match wanted {
-            Some(wanted) => self.position(wanted).or_else(|| self.numbered(wanted)),
-            None => user_column::choose(self.number, &self.names, &self.keys, &body)?,
+            Some(wanted) => named(&self.names, wanted).or_else(|| numbered(&self.names, wanted)),
+            None => {
+                user_column::choose(self.number, &self.names, &self.keys, &body, options.is_user)?
+            }
         };
         Ok(Heading {
             separator: self.separator.clone(),
@@ -327,7 +348,7 @@ impl<'a> HeadLine<'a> {
     /// Returns the layout of a table that begins with this person.
     fn as_person(&self, wanted: Option<&str>, lines: &[Self]) -> Result<Heading, TableError> {
         let user = match wanted {
-            Some(wanted) => self.numbered(wanted),
+            Some(wanted) => numbered(&self.names, wanted),
             None => self.names.iter().position(|name| !name.is_empty()),
         };
         let user = user.ok_or_else(|| self.no_user(wanted))?;

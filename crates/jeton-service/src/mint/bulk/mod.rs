@@ -6,9 +6,11 @@
 mod account;
 mod appearance;
 mod column_names;
+mod column_survey;
 mod columns;
 pub mod fuzzing;
 mod heading;
+mod leaving_day;
 mod name_remarks;
 pub(crate) mod orders_csv;
 mod people;
@@ -17,6 +19,7 @@ mod records;
 pub(crate) mod sheet;
 mod spreadsheet;
 pub(crate) mod staff_table;
+mod status_words;
 mod table_error;
 #[cfg(test)]
 mod tests;

@@ -21,7 +21,9 @@ use super::name_remarks::NameRemarks;
 use super::people_table::{self, PeopleTable, Person};
 use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt};
+use crate::base::humanize::local_time;
 use crate::mint::Order;
+use crate::mint::access_end::AccessEnd;
 use crate::mint::expiry::Expiry;
 use crate::mint::order_check::OrderCheck;
 
@@ -39,6 +41,8 @@ pub(crate) struct Orders<'a> {
     pub(crate) email_column: String,
     /// The first second without access, for each user with a cell in the column `access_until`.
     pub(crate) last_days: BTreeMap<UserName, UnixSeconds>,
+    /// The first cell of that column whose `m` may be meant as months.
+    pub(crate) unclear_last_day: Option<AccessEnd>,
     /// How the table was read, and what may be a mistake in it.
     pub(crate) remarks: Vec<String>,
 }
@@ -58,7 +62,9 @@ struct TableSummary {
     has_address: bool,
     names: NameRemarks,
     disabled: FirstFew<String>,
+    unclear: FirstFew<String>,
     last_days: BTreeMap<UserName, UnixSeconds>,
+    unclear_last_day: Option<AccessEnd>,
     bad_notes: FirstFew<LineError>,
     /// The columns that have cells, but no name.
     unnamed: BTreeSet<usize>,
@@ -84,6 +90,7 @@ impl Orders<'_> {
             has_email: false,
             email_column: String::new(),
             last_days: BTreeMap::new(),
+            unclear_last_day: None,
             remarks: names.remarks().collect(),
         })
     }
@@ -99,7 +106,7 @@ impl Orders<'_> {
 /// empty cells. Spans count from `now`. Each order must pass `check`.
 pub(crate) fn read<'a>(
     path: &Path,
-    options: &TableOptions,
+    options: &TableOptions<'_>,
     order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,
     check: &OrderCheck,
     now: UnixSeconds,
@@ -111,7 +118,7 @@ pub(crate) fn read<'a>(
 
 pub(super) fn parse<'a>(
     file: impl Read,
-    options: &TableOptions,
+    options: &TableOptions<'_>,
     order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,
     check: &OrderCheck,
     now: UnixSeconds,
@@ -122,7 +129,9 @@ pub(super) fn parse<'a>(
 
     let mut summary = TableSummary::default();
     let mut remarks = table.people.choices.clone();
+    remarks.extend(table.people.user_remark(options));
     remarks.extend(table.columns.remarks(&table.people));
+    remarks.extend(table.columns.lost_last_days(&table.people, local_time::day(now)));
     remarks.extend(
         table.people.check(|line, person| table.check_line(line, person, check, &mut summary))?,
     );
@@ -131,6 +140,7 @@ pub(super) fn parse<'a>(
         given: Vec::new(),
         count: summary.count,
         last_days: mem::take(&mut summary.last_days),
+        unclear_last_day: summary.unclear_last_day.take(),
         other_columns: table.columns.other_names(),
         has_email: table.columns.has_email() || summary.has_address,
         email_column: excerpt(table.people.heading.name(table.columns.address_column())),
@@ -168,6 +178,9 @@ impl OrderTable<'_> {
             summary.add_expiry(expiry);
         }
         summary.bad_notes.extend(options.bad_note.take());
+        if summary.unclear_last_day.is_none() {
+            summary.unclear_last_day = options.access_end.take_if(|end| end.doubt().is_some());
+        }
         if let Some(until) = options.access_until
             && *summary.last_days.entry(user.name().clone()).or_insert(until) != until
         {
@@ -186,8 +199,11 @@ impl OrderTable<'_> {
 
         summary.count += 1;
         summary.has_address |= row.recipient.email.is_some();
-        if account == AccountState::Disabled {
-            summary.disabled.add(|| format!("{user} (line {})", line.number));
+        let named = || format!("{user} (line {})", line.number);
+        match account {
+            AccountState::Enabled => {}
+            AccountState::Unclear => summary.unclear.add(named),
+            AccountState::Disabled => summary.disabled.add(named),
         }
         let unnamed = self.columns.unnamed.iter();
         summary.unnamed.extend(unnamed.filter(|at| !line.cell(Some(**at)).is_empty()));
@@ -214,6 +230,8 @@ impl TableSummary {
             self.day.and_then(|day| day.reading()),
             self.local_time.and_then(|time| time.reading()),
             self.bad_notes.warning("these notes are not recorded"),
+            self.unclear
+                .warning("jeton cannot tell from the table whether these accounts may sign in"),
             self.disabled.warning("the table says that these accounts are disabled"),
         ];
         remarks.into_iter().flatten().chain(self.names.remarks())

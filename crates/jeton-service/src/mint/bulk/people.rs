@@ -190,6 +190,11 @@ pub(super) fn user_name(cell: &str) -> &str {
     formula.filter(|text| !text.contains('"')).unwrap_or_else(|| without_apostrophe(cell))
 }
 
+/// Returns `true` if a cell is empty, or stands for a missing value.
+pub(super) fn is_blank(cell: &str) -> bool {
+    ["", "-", "\u{2013}", "\u{2014}", "null"].contains(&cell) || MISSING.contains(&cell)
+}
+
 /// Returns `true` if the first cell of a line makes it a comment.
 pub(super) fn is_comment(cell: &str) -> bool {
     ["#", "//", "-- ", ";"].iter().any(|start| cell.starts_with(start))

@@ -20,13 +20,15 @@ use super::table_error::{
     CellProblem, FirstFew, LEN_MAX, LineError, TableError, excerpt, listed, warning,
 };
 use super::{user_column, workbook};
+use crate::people::names::without_domain;
 
 /// A table whose layout is known. Only its text is held in memory.
 pub(super) struct PeopleTable {
     sheet: Spreadsheet,
     pub(super) heading: Heading,
-    accounts: AccountColumns,
-    /// Which sheet and which column were chosen.
+    pub(super) accounts: AccountColumns,
+    drops_domain: bool,
+    /// Which sheet was chosen, and what may be wrong with the column of the users.
     pub(super) choices: Vec<String>,
 }
 
@@ -60,7 +62,7 @@ pub(super) fn read_file<T>(
 
 impl PeopleTable {
     /// Reads a text table or a workbook, and finds its header and the column of the users.
-    pub(super) fn parse(file: impl Read, options: &TableOptions) -> Result<Self, TableError> {
+    pub(super) fn parse(file: impl Read, options: &TableOptions<'_>) -> Result<Self, TableError> {
         let bytes = input::start(file, LEN_MAX)?;
         let (sheet, sheet_remark) = if bytes.starts_with(workbook::MAGIC) {
             choose_sheet(workbook::sheets(&bytes, options.worksheet.as_deref())?, options)?
@@ -78,9 +80,14 @@ impl PeopleTable {
         let heading = heading?;
 
         let accounts = AccountColumns::find(&heading.names, heading.user);
-        let mut table = Self { sheet, heading, accounts, choices: Vec::from_iter(sheet_remark) };
+        let mut table = Self {
+            sheet,
+            heading,
+            accounts,
+            drops_domain: options.drops_domain,
+            choices: Vec::from_iter(sheet_remark),
+        };
         if options.user_column.is_none() {
-            table.choices.extend(table.user_remark(options));
             table.choices.extend(table.display_name_warning());
         }
         Ok(table)
@@ -147,8 +154,12 @@ impl PeopleTable {
     pub(super) fn people(
         &self,
     ) -> impl Iterator<Item = Result<(Person, TableLine<'_>), LineError>> + Send {
+        self.person_lines().map(|line| Ok((self.person(&line)?, line)))
+    }
+
+    pub(super) fn person_lines(&self) -> impl Iterator<Item = TableLine<'_>> + Send {
         let lines = self.lines().flatten().filter(|(_, kind)| matches!(kind, LineKind::Person));
-        lines.map(|(line, _)| Ok((self.person(&line)?, line)))
+        lines.map(|(line, _)| line)
     }
 
     /// Returns the numbers of the lines that are groups.
@@ -204,7 +215,9 @@ impl PeopleTable {
     fn person(&self, line: &TableLine<'_>) -> Result<Person, LineError> {
         let column = self.heading.user;
         self.check_user_cell(CellAddress { line: line.number, column })?;
-        let user = user_name(line.cell(Some(column))).parse::<NewUserName>();
+        let name = user_name(line.cell(Some(column)));
+        let user =
+            if self.drops_domain { without_domain(name) } else { name }.parse::<NewUserName>();
         let user = user
             .map_err(|error| LineError::in_cell(line.number, self.heading.name(column), &error))?;
 
@@ -238,8 +251,8 @@ impl PeopleTable {
     }
 
     /// Names the column of the users, unless the table leaves no choice.
-    fn user_remark(&self, options: &TableOptions) -> Option<String> {
-        if options.has_no_header {
+    pub(super) fn user_remark(&self, options: &TableOptions<'_>) -> Option<String> {
+        if options.has_no_header || options.user_column.is_some() {
             return None;
         }
         if self.heading.line.is_none() {
@@ -267,7 +280,7 @@ impl PeopleTable {
 /// Returns the only sheet of a workbook that lists people, with a remark if there are other sheets.
 fn choose_sheet(
     mut sheets: Vec<(String, Spreadsheet)>,
-    options: &TableOptions,
+    options: &TableOptions<'_>,
 ) -> Result<(Spreadsheet, Option<String>), TableError> {
     if sheets.len() < 2 {
         return sheets.pop().map(|(_, sheet)| (sheet, None)).ok_or(TableError::Empty);
@@ -311,7 +324,6 @@ struct LineRemarks {
     /// The lines with a cell that has line breaks.
     folded: FirstFew<u64>,
     hidden: FirstFew<String>,
-    unclear: FirstFew<String>,
 }
 
 impl LineRemarks {
@@ -328,9 +340,6 @@ impl LineRemarks {
         if sheet.appearance.hidden_lines.contains(&line.number) {
             self.hidden.add(named);
         }
-        if person.account == AccountState::Unclear {
-            self.unclear.add(named);
-        }
     }
 
     fn finish(self, sheet: &Spreadsheet) -> Vec<String> {
@@ -344,8 +353,6 @@ impl LineRemarks {
             self.hidden
                 .warning("these rows are hidden or filtered out in the workbook, but are included"),
             formulas.warning("these formulas have no stored result, and are read as empty cells"),
-            self.unclear
-                .warning("jeton cannot tell from the table whether these accounts may sign in"),
         ];
         remarks.into_iter().flatten().collect()
     }

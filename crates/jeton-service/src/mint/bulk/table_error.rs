@@ -3,9 +3,11 @@
 use std::{fmt, io};
 
 use jeton_core::problem::Problem;
+use jeton_core::text::shell;
 use thiserror::Error;
 
 use super::appearance::CellAddress;
+use crate::base::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX};
 
 /// The most bytes of a table, which is held in memory, and of an unpacked workbook: a million lines
 /// with a name and an address, or 100,000 of a directory's export with all its columns.
@@ -104,6 +106,20 @@ pub(super) enum TableError {
     NoPerson(FirstFew<String>),
     #[error("the table lists groups, but no users")]
     OnlyGroups,
+    #[error("the table has no column `{}`; it has {}", excerpt(wanted), listed(columns))]
+    NoColumn { wanted: String, columns: Vec<String> },
+    #[error("{}", .0.iter().map(asked).collect::<Vec<_>>().join("; "))]
+    Questions(Vec<ColumnQuestion>),
+    #[error("the value `{}` is given both as active and as leaving", excerpt(.0))]
+    ActiveAndLeaving(String),
+    #[error("line {line} has the name `{}`, with a domain", excerpt(name))]
+    WindowsDomain { line: u64, name: String },
+    #[error("the list has only disabled accounts")]
+    NoStaff,
+    #[error("the list has {count} {what}, more than the limit of {STAFF_MAX}")]
+    TooManyPeople { count: usize, what: &'static str },
+    #[error("the names and addresses of the list exceed the limit of {} MiB", LIST_LEN_MAX >> 20)]
+    LongNames,
 }
 
 /// Why a cell of a workbook cannot be read as a spreadsheet shows it.
@@ -186,9 +202,55 @@ impl TableError {
                 hint.unwrap_or("correct the cell; `jeton mint --help` describes the values")
             }
             Self::Empty | Self::RepeatedColumn { .. } => HINT,
+            Self::NoColumn { .. } => "name a column by its heading, or by its number",
+            Self::Questions(questions) => {
+                return questions.iter().map(answers).collect::<Vec<_>>().join("; ");
+            }
+            Self::ActiveAndLeaving(_) => "give each value either to --active or to --leaving",
+            Self::WindowsDomain { .. } => "if the VPN's users have no domain, add --drop-domain",
+            Self::NoStaff => "export all current staff",
+            Self::TooManyPeople { .. } | Self::LongNames => {
+                "export only the people who may use the VPN"
+            }
         };
         hint.to_owned()
     }
+
+    /// Returns the questions whose answers remove this error.
+    pub(super) fn into_questions(self) -> Vec<ColumnQuestion> {
+        if let Self::NoUser { columns, .. }
+        | Self::SeveralUsers { columns, .. }
+        | Self::DisplayNames { candidates: columns, .. } = self
+        {
+            let kind = QuestionKind::User;
+            return vec![ColumnQuestion { kind, column: String::new(), values: columns }];
+        }
+        if let Self::Questions(questions) = self { questions } else { Vec::new() }
+    }
+}
+
+fn asked(ColumnQuestion { kind, column, values }: &ColumnQuestion) -> String {
+    let column = excerpt(column);
+    if *kind == QuestionKind::LeavingDate {
+        return format!("the column `{column}` may have leaving dates, such as {}", listed(values));
+    }
+    let empty = if values.iter().any(String::is_empty) { " and empty cells" } else { "" };
+    format!("the column `{column}` may say who has left: it has {}{empty}", listed(values))
+}
+
+/// Returns the options that answer a question.
+fn answers(ColumnQuestion { kind, column, values }: &ColumnQuestion) -> String {
+    let option = |name| shell::option(name, column);
+    let ignoring = format!("or add `{}`", option("--ignore-column"));
+    if *kind == QuestionKind::LeavingDate {
+        let taking = option("--leaving-date-column");
+        return format!("add `{taking}` to block those whose date has passed, {ignoring}");
+    }
+    let empty = if values.iter().any(String::is_empty) { " ('' is an empty cell)" } else { "" };
+    format!(
+        "add `{}` and, for each value, `--active VALUE` or `--leaving VALUE`{empty}, {ignoring}",
+        option("--status-column")
+    )
 }
 
 impl CellProblem {

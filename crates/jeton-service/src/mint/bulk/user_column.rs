@@ -18,6 +18,7 @@ pub(super) fn choose(
     names: &[String],
     keys: &[String],
     body: &TableLines<'_>,
+    is_user: Option<&dyn Fn(&str) -> bool>,
 ) -> Result<Option<usize>, TableError> {
     let [mut named_user, logins, emails, identifiers] =
         ["user", LOGIN, EMAIL, IDENTIFIER].map(|among| positions(among, keys));
@@ -48,6 +49,7 @@ pub(super) fn choose(
     if !is_deliberate
         && !candidates.is_empty()
         && let Some(example) = display_name(names, best, body.clone())
+        && !is_user.is_some_and(|is_user| is_user(&example))
     {
         return Err(TableError::DisplayNames { column, example, candidates });
     }

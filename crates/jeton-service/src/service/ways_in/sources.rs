@@ -36,6 +36,12 @@ impl AccessSources {
         *self.settings.lock() = settings;
     }
 
+    /// Returns `true` if root is to revoke certificates in the PKI.
+    pub(crate) fn revokes_in_pki(&self) -> bool {
+        let is_set = self.settings.lock().revokes_in_pki;
+        is_set || self.obstacles.lock().as_ref().is_some_and(|(_, at)| at.elapsed() < SILENT_AFTER)
+    }
+
     /// Reads what the servers of this machine admit. This blocks.
     pub(super) fn read(&self, now: UnixSeconds) -> AccessFacts {
         let AccessSettings { config_file, servers, ca_cert, revokes_in_pki } =

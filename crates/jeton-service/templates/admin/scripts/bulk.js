@@ -6,6 +6,7 @@ import { $, errorLines, message, showToast, subject, withUnit } from "./dom.js";
 import { swap } from "./lists.js";
 import { INVITATION_HOURS } from "./new_link.js";
 import { reportRevocation } from "./outcome.js";
+import { forgetQuestions, readStaff } from "./staff_table.js";
 
 /** The most users that one request blocks. */
 const BLOCKS_MAX = 60;
@@ -13,6 +14,8 @@ const BLOCKS_MAX = 60;
 const SPARED = {
   kept: "Kept, as you asked",
   letter_case: "Kept, because your list has the name in another letter case",
+  listed_twice: "Kept, because your list has them both as enabled and as disabled",
+  other_name: "Kept, because your list may have them under another name",
   pki_only: "Kept, because they only have a certificate of your PKI",
 };
 
@@ -43,16 +46,21 @@ export function compareStaff(button) {
   const dialog = $("#staff");
   const split = (field, separator) => field.value.split(separator).map((name) => name.trim()).filter(Boolean);
 
+  forgetQuestions();
+  $("#staff-names").oninput = forgetQuestions;
   openForm(dialog, button, async (form) => {
+    const { staff, disabled, addresses, remarks } = await readStaff(form);
     const plan = await api("POST", "staff-plans", {
-      staff: split(form.staff, "\n"),
+      staff,
+      disabled,
+      addresses,
       keep: split(form.keep, ","),
       include_pki: form.pki.checked,
       at_most: form.most.value ? form.most.valueAsNumber : undefined,
     });
     if (plan.refusal) throw refusalError(plan);
     dialog.close();
-    showStaffPlan(button, plan);
+    showStaffPlan(button, plan, remarks);
   });
 }
 
@@ -65,10 +73,12 @@ function refusalError(plan) {
   return new ApiError(text, "check the list, or raise Block at most");
 }
 
-function showStaffPlan(opener, plan) {
+function showStaffPlan(opener, plan, remarks) {
   const users = plan.block.map(({ user }) => user);
   const details = [
-    ...listed("Not on your list", users, "problem"),
+    ...listed("Not on your list", users.filter((_, index) => !plan.block[index].disabled), "problem"),
+    ...listed("Marked as having left", users.filter((_, index) => plan.block[index].disabled), "problem"),
+    ...remarks.map((remark) => message("p", "soft", remark)),
     ...byReason(SPARED, plan.spared.map(({ user, reason }) => [user, reason])),
     ...listed("On your list, but still blocked", plan.listed_but_blocked),
     ...listed("No user matches", plan.unused_patterns),

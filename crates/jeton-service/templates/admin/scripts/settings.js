@@ -35,7 +35,7 @@ export function editSettings(button) {
     const saved = await api("POST", userPath(user, "settings"), changes);
     await swap();
     dialog.close();
-    return reportSettings(button, `Saved the settings of ${shown}`, saved);
+    return reportSettings(button, `Saved the settings of ${shown}`, saved, "until" in changes);
   });
   form.email.value = email;
   form.until.value = lastDay;
@@ -45,14 +45,19 @@ export function editSettings(button) {
   form.unbind.closest(".field").hidden = bound !== "true";
 }
 
-function reportSettings(opener, title, { until, ending_early: endingEarly }) {
-  const end = until ? `Access ends on ${formatDate(new Date(until))}.` : "Access has no last day.";
-  if (endingEarly.length === 0) {
+function reportSettings(opener, title, saved, hasNewLastDay) {
+  const end = saved.until ? `Access ends on ${formatDate(new Date(saved.until))}.` : "Access has no last day.";
+  const devices = [
+    ["remark", "jeton will then revoke these devices:", saved.will_revoke],
+    ["problem", "jeton cannot revoke these certificates without `revoke_in_pki`:", saved.cannot_revoke],
+    ["remark", "These devices stop working earlier, and need a new link:", saved.ending_early],
+  ].filter(([, , names]) => hasNewLastDay && names.length);
+  if (devices.length === 0) {
     showToast(`${title}.`, end);
     return;
   }
-  const devices = message("p", "remark", "These devices stop working earlier, and need a new link:", endingEarly.join(", "));
-  showOutcome(opener, title, [message("p", "", end), devices]);
+  const paragraphs = devices.map(([className, text, names]) => message("p", className, text, names.join(", ")));
+  showOutcome(opener, title, [message("p", "", end), ...paragraphs]);
 }
 
 export function editLabel(button) {

@@ -15,6 +15,7 @@ pub fn body(data: &[u8]) {
     read(data, NewMemberChange::read);
     read(data, super::records::read);
     read(data, super::staff::read);
+    read(data, super::staff::read_table);
     if let Some(revocation) = read(data, NewRevocation::read) {
         let written = serde_json::to_vec(&revocation).unwrap_or_default();
         assert_eq!(read(&written, NewRevocation::read), Some(revocation));

@@ -49,6 +49,7 @@ routes! {
     GET "/api/v1/access-limits" => access_limits::list;
     GET "/api/v1/renewals" => renewals::plan;
     POST "/api/v1/renewals/reminders" => renewals::remind;
+    POST "/api/v1/staff-tables" => staff::table;
     POST "/api/v1/staff-plans" => staff::plan;
     POST "/api/v1/inspect" => inspect::inspect;
     POST "/api/v1/revocations" => revocations::revoke;

@@ -1,4 +1,5 @@
-//! `POST /api/v1/staff-plans`: compares the users with a list of current staff.
+//! `POST /api/v1/staff-tables` reads a table of the staff, and `POST /api/v1/staff-plans` compares
+//! the users with its names.
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Payload};
@@ -7,9 +8,13 @@ use jeton_core::token::AdminRole;
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
 use super::fields::Fields;
-use crate::base::api::staff::{KEEP_MAX, LIST_LEN_MAX, STAFF_MAX, StaffList, StaffPlan};
+use crate::base::api::staff::{
+    ANSWERS_MAX, KEEP_MAX, LIST_LEN_MAX, NewStaffTable, STAFF_MAX, StaffList, StaffPlan, StaffTable,
+};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
+use crate::mint::bulk::TableOptions;
+use crate::mint::bulk::staff_table::{self, StaffColumns};
 use crate::people::staff;
 
 /// Plan the blocks that leave only the staff with access
@@ -35,6 +40,55 @@ pub(super) async fn plan(
 
     let people = listener.people().await?;
     Ok(Json(web::block(move || staff::plan(&people, &list)).await?))
+}
+
+/// Read a table of the staff
+///
+/// This changes nothing. Unless the result has a `refusal`, send its `staff`, `disabled` and
+/// `addresses` to `/api/v1/staff-plans`. Role: admin.
+#[utoipa::path(
+    post,
+    path = "/api/v1/staff-tables",
+    operation_id = "read_staff_table",
+    request_body = NewStaffTable,
+    responses((status = 200, description = "The accounts", body = StaffTable), StaffErrors),
+)]
+pub(super) async fn table(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    body: Payload,
+) -> Result<Json<StaffTable>, AdminError> {
+    listener.enter(&request, AdminRole::Admin)?;
+    let body = RequestBody::read(body.into_inner(), LIST_LEN_MAX).await?;
+    let new = Fields::from_body(&request, &body)?.read(read_table)?;
+
+    let options = TableOptions {
+        user_column: new.user_column,
+        drops_domain: new.drop_domain,
+        ..TableOptions::default()
+    };
+    let columns = StaffColumns {
+        status: new.status_column,
+        active: new.active,
+        leaving: new.leaving,
+        leaving_date: new.leaving_date_column,
+        ignored: new.ignore_columns,
+    };
+    let now = listener.now();
+    Ok(Json(web::block(move || staff_table::read_text(&new.table, &options, &columns, now)).await?))
+}
+
+pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminError> {
+    Ok(NewStaffTable {
+        table: fields.required("table")?,
+        user_column: fields.optional("user_column")?,
+        status_column: fields.optional("status_column")?,
+        active: fields.list_or_empty("active", ANSWERS_MAX, "values")?,
+        leaving: fields.list_or_empty("leaving", ANSWERS_MAX, "values")?,
+        leaving_date_column: fields.optional("leaving_date_column")?,
+        ignore_columns: fields.list_or_empty("ignore_columns", ANSWERS_MAX, "columns")?,
+        drop_domain: fields.has("drop_domain") && fields.boolean("drop_domain")?,
+    })
 }
 
 pub(super) fn read(fields: &mut Fields) -> Result<StaffList, AdminError> {

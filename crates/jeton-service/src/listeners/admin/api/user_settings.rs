@@ -9,7 +9,7 @@ use super::body::RequestBody;
 use super::error_responses::SettingErrors;
 use super::fields::Fields;
 use super::users::user_in_path;
-use crate::base::api::people::{ChangedUserSettings, NewUserSettings};
+use crate::base::api::people::{ChangedUserSettings, DeviceSource, NewUserSettings};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::binding::{self, AdoptionError};
@@ -77,6 +77,11 @@ pub(super) async fn set(
     let settings = state.registry().user(&user).cloned().unwrap_or_default();
     let until = state.registry().access_until(&user);
     let ending_early = before.into_iter().flat_map(|person| person.left_behind_by(until));
+    let devices = before.into_iter().flat_map(|person| person.working_devices());
+    let outlasting = devices.filter(|device| until.is_some_and(|until| until < device.expires_at));
+    let revokes_in_pki = listener.access_sources.revokes_in_pki();
+    let (revocable, others): (Vec<_>, Vec<_>) =
+        outlasting.partition(|device| revokes_in_pki || device.source() == DeviceSource::Jeton);
     Ok(Json(ChangedUserSettings {
         until,
         email: settings.email,
@@ -85,6 +90,8 @@ pub(super) async fn set(
         is_new: before.is_none(),
         namesakes: people.namesakes(&user).iter().map(|person| person.name.clone()).collect(),
         ending_early: ending_early.map(Device::name).collect(),
+        will_revoke: revocable.into_iter().map(Device::name).collect(),
+        cannot_revoke: others.into_iter().map(Device::name).collect(),
         user,
     }))
 }

@@ -38,6 +38,7 @@ const ASSETS: &[(&str, &str, &str)] = &[
     script!("revoking.js"),
     script!("settings.js"),
     script!("sign_in.js"),
+    script!("staff_table.js"),
     script!("times.js"),
     ("/assets/mark.svg", "image/svg+xml", include_str!("../../../../templates/admin/mark.svg")),
 ];

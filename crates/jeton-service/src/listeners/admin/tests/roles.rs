@@ -53,6 +53,7 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::POST, "/api/v1/revocations", json!({ "user": "bob" })),
     ];
     let admin_only = [
+        (Method::POST, "/api/v1/staff-tables", json!({ "table": "user\nalice" })),
         (Method::POST, "/api/v1/staff-plans", json!({ "staff": ["alice"] })),
         (Method::POST, "/api/v1/users/alice/settings", json!({ "email": null })),
         (Method::GET, "/api/v1/backup", Value::Null),

@@ -12,7 +12,7 @@ const KEYCLOAK_USERS: &str = include_str!("exports/keycloak-users.csv");
 const OKTA_REPORT: &str = include_str!("exports/okta-password-health.csv");
 
 /// Each export, what follows the first name in its logins, and the state of Jon's account.
-const EXPORTS: [(&str, &str, AccountState); 13] = [
+pub(super) const EXPORTS: [(&str, &str, AccountState); 13] = [
     (ENTRA_USERS, "@corp.test", Disabled),
     (include_str!("exports/entra-members.csv"), "@corp.test", Enabled),
     (include_str!("exports/microsoft-365-users.csv"), "@corp.test", Disabled),

@@ -1,6 +1,7 @@
 //! Tables of orders, read as a whole.
 
 mod exports;
+mod staff;
 mod workbooks;
 
 use std::path::Path;
@@ -50,7 +51,7 @@ fn orders(file: &[u8], user_column: Option<&str>) -> Result<Orders<'static>, Str
         .map_err(|error| format!("{error}; {}", error.hint()))
 }
 
-fn options(user_column: Option<&str>) -> TableOptions {
+fn options(user_column: Option<&str>) -> TableOptions<'static> {
     TableOptions { user_column: user_column.map(str::to_owned), ..TableOptions::default() }
 }
 
@@ -98,6 +99,38 @@ fn keeps_the_columns_that_it_does_not_know() {
     assert_eq!(read.other_columns, ["E-Mail", "Department"]);
     let cells: Vec<_> = read.rows().map(|row| row.unwrap().other_cells).collect();
     assert_eq!(cells, [["a@b.example", "=1+1"], ["", ""]]);
+}
+
+#[test]
+fn keeps_the_columns_that_only_the_list_of_users_has() {
+    let read = orders(b"user,devices,links,connected,never_seen\nal,2,1,no,no\n", None).unwrap();
+    assert_eq!(read.other_columns, ["devices", "links", "connected", "never_seen"]);
+}
+
+#[test]
+fn warns_of_a_column_that_looks_like_a_last_day() {
+    for (column, cell, warns) in [
+        ("until", "2027-03-31", true),
+        ("Last day", "90d", true),
+        ("Lahkumine", "31.03.2027", true),
+        ("accountExpires", "0", false),
+        ("Start date", "2027-03-31", false),
+        ("Alkanut", "2020-03-31", false),
+    ] {
+        let read = orders(format!("user,{column}\nal,{cell}\n").as_bytes(), None).unwrap();
+        assert_eq!(read.remarks.concat().contains("access_until"), warns, "{column}");
+    }
+}
+
+#[test]
+fn takes_a_name_with_a_blank_if_it_is_a_known_user() {
+    let text = "username,email\nMira Holt,mira@corp.test\n";
+    assert_refused(text.as_bytes(), "display names");
+    let is_user = |name: &str| name == "Mira Holt";
+    let known = TableOptions { is_user: Some(&is_user), ..options(None) };
+    let check = OrderCheck::offline(Permissions::Unknown);
+    let read = parse(text.as_bytes(), &known, |user| order(user.name().as_str()), &check, NOW);
+    assert_eq!(users(&read.unwrap()), ["Mira Holt"]);
 }
 
 #[test]
