@@ -14,7 +14,7 @@ const LAYOUT: [char; 6] = ['\t', '\n', '\r', '\u{61c}', '\u{200e}', '\u{200f}'];
 
 /// Returns a cell that a spreadsheet and a terminal show as text: a formula gets an apostrophe, and
 /// characters that steer are replaced.
-pub(crate) fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
+pub fn as_text(cell: Cow<'_, str>) -> Cow<'_, str> {
     let is_replaced = |c: char| !matches!(c, ' '..='~') && steers(c) && !LAYOUT.contains(&c);
     let cell = if cell.contains(is_replaced) {
         cell.replace(is_replaced, "\u{fffd}").into()

@@ -12,7 +12,7 @@ use super::expiry::{Expiry, ExpiryError};
 
 /// When the access of a user ends.
 #[derive(Clone, Debug)]
-pub(crate) struct AccessEnd {
+pub struct AccessEnd {
     expiry: Expiry,
     /// The number before an `m` that may be meant as months.
     unclear_minutes: Option<u32>,
@@ -20,7 +20,7 @@ pub(crate) struct AccessEnd {
 
 /// Why a text is not a last day of access.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
-pub(crate) enum AccessEndError {
+pub enum AccessEndError {
     #[error("expected a last day of access such as 2027-03-31, or a span such as 90d or 6mo")]
     Syntax,
     #[error("write the last day of access as {0}")]
@@ -38,7 +38,7 @@ pub(crate) enum AccessEndError {
 
 impl AccessEnd {
     /// Takes `text`, which was parsed as the `expiry` of a link.
-    pub(crate) fn new(
+    pub fn new(
         text: &str,
         expiry: Result<Expiry, ExpiryError>,
     ) -> Result<Self, AccessEndError> {
@@ -48,12 +48,12 @@ impl AccessEnd {
     }
 
     /// Returns the first second without access, which is after `now`.
-    pub(crate) fn moment(&self, now: UnixSeconds) -> Result<UnixSeconds, AccessEndError> {
+    pub fn moment(&self, now: UnixSeconds) -> Result<UnixSeconds, AccessEndError> {
         Ok(now.plus(self.expiry.seconds_from(now)?.into()))
     }
 
     /// Returns a warning if the span has minutes that may be meant as months.
-    pub(crate) fn doubt(&self) -> Option<Problem> {
+    pub fn doubt(&self) -> Option<Problem> {
         let count = self.unclear_minutes?;
         let cause = format!("in a last day of access, {count}m means minutes, not months");
         let remedy = format!("write {count}mo for months, or {count}min for minutes");

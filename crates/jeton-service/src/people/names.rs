@@ -40,7 +40,7 @@ const CONFUSED: [(&str, &str); 4] = [("0", "o"), ("1", "l"), ("rn", "m"), ("vv",
 
 /// How a name is related to that of a user, the closest relation first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum NameRelation {
+pub enum NameRelation {
     /// The user's own name.
     Identical,
     /// `Mira` and `mira`.
@@ -60,21 +60,21 @@ pub(crate) enum NameRelation {
 
 impl NameRelation {
     /// Returns `true` if both names may be one login.
-    pub(crate) const fn is_same_login(self) -> bool {
+    pub const fn is_same_login(self) -> bool {
         !matches!(self, Self::Suffix | Self::Imitation)
     }
 }
 
 /// A user whom a name may mean.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) struct RelatedUser<'a> {
-    pub(crate) user: &'a UserName,
-    pub(crate) relation: NameRelation,
+pub struct RelatedUser<'a> {
+    pub user: &'a UserName,
+    pub relation: NameRelation,
 }
 
 /// The known users. Build it once: the cost of a question does not grow with their number.
 #[derive(Debug, Default)]
-pub(crate) struct NameIndex {
+pub struct NameIndex {
     names: Vec<KnownName>,
     /// Positions in `names`. Related names share a key, but so may others.
     by_key: HashMap<(NamePart, NameKey), Vec<usize>>,
@@ -90,7 +90,7 @@ struct KnownName {
 
 impl NameIndex {
     /// Indexes `users`, each with the stored mail address. A user may occur more than once.
-    pub(crate) fn new<'a>(
+    pub fn new<'a>(
         users: impl IntoIterator<Item = (&'a UserName, Option<&'a MailAddress>)>,
     ) -> Self {
         let mut index = Self::default();
@@ -104,7 +104,7 @@ impl NameIndex {
     }
 
     /// Indexes `users` without mail addresses.
-    pub(crate) fn of_names<'a>(users: impl IntoIterator<Item = &'a UserName>) -> Self {
+    pub fn of_names<'a>(users: impl IntoIterator<Item = &'a UserName>) -> Self {
         Self::new(users.into_iter().map(|user| (user, None)))
     }
 
@@ -120,7 +120,7 @@ impl NameIndex {
     }
 
     /// Returns each user who is related to `name` in any way, the closest first.
-    pub(crate) fn find(&self, name: &str) -> Vec<RelatedUser<'_>> {
+    pub fn find(&self, name: &str) -> Vec<RelatedUser<'_>> {
         let asked = ParsedName::new(name);
         let mut relations = BTreeMap::new();
         let mut note = |user, relation: NameRelation| {
@@ -152,7 +152,7 @@ impl NameIndex {
     }
 
     /// Returns the other users who may be the same person as `name`, the closest first.
-    pub(crate) fn related(&self, name: &str) -> Vec<RelatedUser<'_>> {
+    pub fn related(&self, name: &str) -> Vec<RelatedUser<'_>> {
         let mut found = self.find(name);
         found.retain(|one| {
             !matches!(one.relation, NameRelation::Identical | NameRelation::Imitation)
@@ -161,7 +161,7 @@ impl NameIndex {
     }
 
     /// Returns the other users whose login `name` may be, the closest first.
-    pub(crate) fn namesakes(&self, name: &str) -> impl Iterator<Item = &UserName> + use<'_> {
+    pub fn namesakes(&self, name: &str) -> impl Iterator<Item = &UserName> + use<'_> {
         self.related(name)
             .into_iter()
             .filter(|one| one.relation.is_same_login())
@@ -169,7 +169,7 @@ impl NameIndex {
     }
 
     /// Returns the user who is called `login`, or else the only user whose login it may be.
-    pub(crate) fn only_fit(&self, login: &str) -> Option<&UserName> {
+    pub fn only_fit(&self, login: &str) -> Option<&UserName> {
         let mut found = self.find(login);
         found.retain(|one| one.relation.is_same_login());
         match found.as_slice() {
@@ -182,7 +182,7 @@ impl NameIndex {
 
     /// Returns the other users whom a typed `name` may have meant: the related users, or else the
     /// users whom a typo explains, the nearest first. Only this question looks at all users.
-    pub(crate) fn near(&self, name: &str) -> Vec<&UserName> {
+    pub fn near(&self, name: &str) -> Vec<&UserName> {
         let related = self.find(name).into_iter().map(|one| one.user);
         let related: Vec<_> = related.filter(|user| user.as_str() != name).collect();
         if !related.is_empty() {
@@ -223,7 +223,7 @@ impl NameIndex {
 }
 
 /// Returns the number of typos that turn `meant` into `typed`, if it is small but the texts differ.
-pub(crate) fn typo_distance(typed: &str, meant: &str) -> Option<usize> {
+pub fn typo_distance(typed: &str, meant: &str) -> Option<usize> {
     let typos_max = if typed.len() < 5 { 1 } else { 2 };
     if typed == meant || typed.len().abs_diff(meant.len()) > typos_max {
         return None;
@@ -233,7 +233,7 @@ pub(crate) fn typo_distance(typed: &str, meant: &str) -> Option<usize> {
 }
 
 /// Returns `name` without `CORP\` before it and `@example.com` after it.
-pub(crate) fn without_domain(name: &str) -> &str {
+pub fn without_domain(name: &str) -> &str {
     split_domain(name).0
 }
 
@@ -251,7 +251,7 @@ fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
 }
 
 /// Returns `text` without the accents that are characters of their own in Unicode.
-pub(crate) fn without_accents(text: &str) -> String {
+pub fn without_accents(text: &str) -> String {
     let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(text);
     decomposed.replace(|c| matches!(c, '\u{300}'..='\u{36f}'), "")
 }

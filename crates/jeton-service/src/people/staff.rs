@@ -48,7 +48,7 @@ struct Mentions<'a> {
 }
 
 /// Returns the users to block so that only the staff has access.
-pub(crate) fn plan(people: &People, list: &StaffList) -> StaffPlan {
+pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
     let index = people.name_index();
     let all_mentions = mentions(&index, list);
     let patterns: Vec<_> = list.keep.iter().map(composed).collect();

@@ -18,8 +18,8 @@ const SUGGESTIONS_MAX: usize = 8;
 
 /// All users and their devices at one moment.
 #[derive(Clone, Debug)]
-pub(crate) struct People {
-    pub(crate) now: UnixSeconds,
+pub struct People {
+    pub now: UnixSeconds,
     /// Whether a server reports to this node who is connected.
     pub(crate) knows_connections: bool,
     /// Since when connections are recorded; `None` if they are not, or no longer.
@@ -31,7 +31,7 @@ pub(crate) struct People {
     /// The valid client certificates that belong to no user, by their common names.
     pub(crate) odd_names: Vec<String>,
     /// Whether each device gets a certificate, so that any user can have a profile.
-    pub(crate) serves_any_user: bool,
+    pub serves_any_user: bool,
     pub(super) has_plain_names: bool,
     /// Sorted by name.
     pub(super) persons: Vec<Person>,
@@ -69,12 +69,12 @@ fn suggestion(names: &[String]) -> String {
 
 impl People {
     /// Returns the users, sorted by name.
-    pub(crate) fn users(&self) -> impl Iterator<Item = &Person> {
+    pub fn users(&self) -> impl Iterator<Item = &Person> {
         self.without_doctor().filter(|person| !person.is_former())
     }
 
     /// Returns the devices, sorted by user.
-    pub(crate) fn devices(&self) -> impl Iterator<Item = &Device> {
+    pub fn devices(&self) -> impl Iterator<Item = &Device> {
         self.without_doctor().flat_map(|person| &person.devices)
     }
 
@@ -83,7 +83,7 @@ impl People {
     }
 
     /// Returns a user, even a user whom [`Self::users`] leaves out.
-    pub(crate) fn user(&self, name: &UserName) -> Option<&Person> {
+    pub fn user(&self, name: &UserName) -> Option<&Person> {
         let index = self.persons.binary_search_by(|person| person.name.cmp(name)).ok()?;
         self.persons.get(index)
     }
@@ -107,7 +107,7 @@ impl People {
     }
 
     /// Returns the other users whose login `name` may be. Looks at all users.
-    pub(crate) fn namesakes(&self, name: &UserName) -> Vec<&Person> {
+    pub fn namesakes(&self, name: &UserName) -> Vec<&Person> {
         self.name_index().namesakes(name.as_str()).filter_map(|user| self.user(user)).collect()
     }
 

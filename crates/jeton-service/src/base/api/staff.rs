@@ -6,95 +6,95 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The most enabled accounts of a list, and the most disabled ones.
-pub(crate) const STAFF_MAX: usize = 200_000;
+pub const STAFF_MAX: usize = 200_000;
 
 /// The most bytes of a list: 200,000 names of the length of a mail address.
-pub(crate) const LIST_LEN_MAX: usize = 8 << 20;
+pub const LIST_LEN_MAX: usize = 8 << 20;
 
 /// The most patterns of users to keep.
-pub(crate) const KEEP_MAX: usize = 100;
+pub const KEEP_MAX: usize = 100;
 
 /// The most values or columns in one field of a [`NewStaffTable`].
-pub(crate) const ANSWERS_MAX: usize = 100;
+pub const ANSWERS_MAX: usize = 100;
 
 /// The current staff, and the rules for everyone else.
 #[derive(Debug, Default, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct StaffList {
+pub struct StaffList {
     /// The people who keep their access.
     #[schema(min_items = 1, max_items = 200_000)]
-    pub(crate) staff: Vec<UserName>,
+    pub staff: Vec<UserName>,
     /// The people whose accounts are disabled.
     #[schema(max_items = 200_000, required = false)]
-    pub(crate) disabled: Vec<UserName>,
+    pub disabled: Vec<UserName>,
     /// The mail addresses of the staff. A user who has such a name or address keeps access.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 200_000, required = false)]
-    pub(crate) addresses: Vec<UserName>,
+    pub addresses: Vec<UserName>,
     /// The users who are never blocked. `*` stands for any characters, and `?` for one.
     #[schema(max_items = 100, required = false)]
-    pub(crate) keep: Vec<UserName>,
+    pub keep: Vec<UserName>,
     /// Whether to also block users who have only a certificate of the PKI.
     #[schema(required = false)]
-    pub(crate) include_pki: bool,
+    pub include_pki: bool,
     /// The most users to block; the default is a tenth of the users, but at least 3.
     #[schema(maximum = 1_000_000_000)]
-    pub(crate) at_most: Option<u32>,
+    pub at_most: Option<u32>,
 }
 
 /// A table of the staff, and what its columns mean. A column is given by its heading or its number.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NewStaffTable {
+pub struct NewStaffTable {
     /// The text of the table, in any form that `jeton user sync` reads.
-    pub(crate) table: String,
+    pub table: String,
     /// The column of the users; the default is the obvious one.
-    pub(crate) user_column: Option<String>,
+    pub user_column: Option<String>,
     /// The column whose values are all in `active` or in `leaving`.
-    pub(crate) status_column: Option<String>,
+    pub status_column: Option<String>,
     #[schema(max_items = 100, required = false)]
-    pub(crate) active: Vec<String>,
+    pub active: Vec<String>,
     #[schema(max_items = 100, required = false)]
-    pub(crate) leaving: Vec<String>,
+    pub leaving: Vec<String>,
     /// The column whose date has passed for those who have left.
-    pub(crate) leaving_date_column: Option<String>,
+    pub leaving_date_column: Option<String>,
     /// The columns that do not say who has left.
     #[schema(max_items = 100, required = false)]
-    pub(crate) ignore_columns: Vec<String>,
+    pub ignore_columns: Vec<String>,
     /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
     #[schema(required = false)]
-    pub(crate) drop_domain: bool,
+    pub drop_domain: bool,
 }
 
 /// The accounts that a table lists, as a plan takes them.
 #[derive(Debug, Default, Serialize, ToSchema)]
-pub(crate) struct StaffTable {
-    pub(crate) staff: Vec<UserName>,
-    pub(crate) disabled: Vec<UserName>,
-    pub(crate) addresses: Vec<UserName>,
+pub struct StaffTable {
+    pub staff: Vec<UserName>,
+    pub disabled: Vec<UserName>,
+    pub addresses: Vec<UserName>,
     /// How the table was read.
-    pub(crate) remarks: Vec<String>,
+    pub remarks: Vec<String>,
     /// Why the table was not read; `null` if it was.
     #[schema(required = true)]
-    pub(crate) refusal: Option<String>,
+    pub refusal: Option<String>,
     /// The questions whose answers remove the refusal.
-    pub(crate) questions: Vec<ColumnQuestion>,
+    pub questions: Vec<ColumnQuestion>,
 }
 
 /// A column that jeton cannot interpret.
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct ColumnQuestion {
-    pub(crate) kind: QuestionKind,
+pub struct ColumnQuestion {
+    pub kind: QuestionKind,
     /// Empty for the kind `user`.
-    pub(crate) column: String,
+    pub column: String,
     /// Values of the column. For the kind `user`, the columns to choose from.
-    pub(crate) values: Vec<String>,
+    pub values: Vec<String>,
 }
 
 /// What jeton asks about a table.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum QuestionKind {
+pub enum QuestionKind {
     /// Which column has the users?
     User,
     /// Which values of the column mark a leaver?
@@ -105,52 +105,52 @@ pub(crate) enum QuestionKind {
 
 /// The users to block so that only the staff has access.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
-pub(crate) struct StaffPlan {
+pub struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, and unlisted
     /// ones who are spared for having only a certificate of the PKI.
-    pub(crate) users: usize,
+    pub users: usize,
     /// How many of these users the list names, in any spelling.
-    pub(crate) matched: usize,
+    pub matched: usize,
     /// The most users that the plan may block.
-    pub(crate) at_most: usize,
-    pub(crate) block: Vec<Leaver>,
-    pub(crate) spared: Vec<SparedUser>,
+    pub at_most: usize,
+    pub block: Vec<Leaver>,
+    pub spared: Vec<SparedUser>,
     /// The blocked users whom the list names as staff. They stay blocked.
-    pub(crate) listed_but_blocked: Vec<UserName>,
+    pub listed_but_blocked: Vec<UserName>,
     /// The patterns of `keep` that match no user.
-    pub(crate) unused_patterns: Vec<UserName>,
+    pub unused_patterns: Vec<UserName>,
     /// Why users of the PKI may be missing.
     #[serde(deserialize_with = "plain")]
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// Why the plan must not be carried out; `null` if it may be.
     #[schema(required = true)]
-    pub(crate) refusal: Option<StaffRefusal>,
+    pub refusal: Option<StaffRefusal>,
 }
 
 /// A user to block.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct Leaver {
-    pub(crate) user: UserName,
+pub struct Leaver {
+    pub user: UserName,
     /// `true` if the list marks the user as disabled, and `false` if it lacks the user.
-    pub(crate) disabled: bool,
+    pub disabled: bool,
     /// The number of the user's devices that can connect.
-    pub(crate) devices: usize,
+    pub devices: usize,
 }
 
 /// A user who is not plainly on the staff, but keeps access.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-pub(crate) struct SparedUser {
-    pub(crate) user: UserName,
-    pub(crate) reason: SparingReason,
+pub struct SparedUser {
+    pub user: UserName,
+    pub reason: SparingReason,
     /// With the reason `other_name`, the name or the address that the list has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) listed_as: Option<UserName>,
+    pub listed_as: Option<UserName>,
 }
 
 /// Why a user is spared.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum SparingReason {
+pub enum SparingReason {
     /// A pattern of `keep` matches the name.
     Kept,
     /// The list has the name only in another letter case.
@@ -167,7 +167,7 @@ pub(crate) enum SparingReason {
 /// Why a plan must not be carried out.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum StaffRefusal {
+pub enum StaffRefusal {
     /// The list names fewer than half of the users.
     FewMatches,
     /// The plan blocks more than `at_most` users.

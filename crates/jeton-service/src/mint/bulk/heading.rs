@@ -18,21 +18,21 @@ const HEAD_LINES_MAX: usize = 50;
 
 /// What the command line says about a table.
 #[derive(Default)]
-pub(crate) struct TableOptions<'a> {
+pub struct TableOptions<'a> {
     /// The name of the users' column, or its number from 1.
-    pub(crate) user_column: Option<String>,
+    pub user_column: Option<String>,
     /// Whether the first line is a person.
-    pub(crate) has_no_header: bool,
+    pub has_no_header: bool,
     /// The sheet of a workbook.
-    pub(crate) worksheet: Option<String>,
+    pub worksheet: Option<String>,
     /// Whether the column `note` has the note of each link.
-    pub(crate) has_notes: bool,
+    pub has_notes: bool,
     /// Whether an invalid note is left out with a warning, instead of being an error.
-    pub(crate) skips_bad_notes: bool,
+    pub skips_bad_notes: bool,
     /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
-    pub(crate) drops_domain: bool,
+    pub drops_domain: bool,
     /// Returns `true` for a name that is a user's, although it looks like a display name.
-    pub(crate) is_user: Option<&'a dyn Fn(&str) -> bool>,
+    pub is_user: Option<&'a dyn Fn(&str) -> bool>,
 }
 
 /// The layout of a table.

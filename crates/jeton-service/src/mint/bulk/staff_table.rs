@@ -31,18 +31,18 @@ const RESERVED_LEN: usize = 32 << 10;
 
 /// What the administrator says about the columns of a staff list.
 #[derive(Default)]
-pub(crate) struct StaffColumns {
+pub struct StaffColumns {
     /// The column whose values are all in `active` or in `leaving`.
-    pub(crate) status: Option<String>,
-    pub(crate) active: Vec<String>,
-    pub(crate) leaving: Vec<String>,
+    pub status: Option<String>,
+    pub active: Vec<String>,
+    pub leaving: Vec<String>,
     /// The column whose dates have passed for the people who have left.
-    pub(crate) leaving_date: Option<String>,
-    pub(crate) ignored: Vec<String>,
+    pub leaving_date: Option<String>,
+    pub ignored: Vec<String>,
 }
 
 /// Reads the file at `path`, or stdin for `-`.
-pub(crate) fn read(
+pub fn read(
     path: &Path,
     options: &TableOptions<'_>,
     columns: &StaffColumns,

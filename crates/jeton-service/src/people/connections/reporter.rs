@@ -34,7 +34,7 @@ const SEARCH_EVERY: Duration = Duration::from_secs(5);
 
 /// Reports the connections of one server.
 #[derive(Debug)]
-pub(crate) struct ConnectionReporter {
+pub struct ConnectionReporter {
     name: String,
     config: Option<PathBuf>,
     management: ManagementSettings,
@@ -50,11 +50,7 @@ pub(crate) struct ConnectionReporter {
 
 impl ConnectionReporter {
     /// Creates the reporter of the server with the configuration file `config`.
-    pub(crate) fn for_server(
-        name: String,
-        config: PathBuf,
-        management: ManagementSettings,
-    ) -> Self {
+    pub fn for_server(name: String, config: PathBuf, management: ManagementSettings) -> Self {
         Self { config: Some(config), management, ..Self::new(name) }
     }
 
@@ -79,7 +75,7 @@ impl ConnectionReporter {
 
     /// Reports until `stop` is canceled. `deliver` returns whether the node wants a fresh list, or
     /// `None` if the node has not taken the report.
-    pub(crate) fn run(
+    pub fn run(
         mut self,
         stop: &CancellationToken,
         deliver: impl Fn(ConnectionReport) -> Option<bool>,
@@ -176,7 +172,7 @@ fn read_status(file: &Path) -> Option<Vec<String>> {
         static WARNED: Once = Once::new();
         if input::remedy(error).is_some() {
             let file = file.display();
-            WARNED.call_once(|| tracing::warn!(%file, %error, "the status file is ignored"));
+            WARNED.call_once(|| tracing::warn!(target: "jeton::node::vpn_status", %file, %error, "the status file is ignored"));
         }
     });
     let bytes = bytes.ok()?;

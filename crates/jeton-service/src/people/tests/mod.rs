@@ -1,7 +1,6 @@
 //! Table tests of the view.
 
 mod devices;
-mod names;
 mod office;
 mod sightings;
 

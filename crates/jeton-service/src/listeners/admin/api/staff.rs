@@ -38,7 +38,7 @@ pub(super) async fn plan(
     let body = RequestBody::read(body.into_inner(), LIST_LEN_MAX).await?;
     let list = Fields::from_body(&request, &body)?.read(read)?;
 
-    let people = listener.people().await?;
+    let people = listener.service.people().await?;
     Ok(Json(web::block(move || staff::plan(&people, &list)).await?))
 }
 
@@ -74,7 +74,7 @@ pub(super) async fn table(
         leaving_date: new.leaving_date_column,
         ignored: new.ignore_columns,
     };
-    let now = listener.now();
+    let now = listener.service.ledger.now();
     Ok(Json(web::block(move || staff_table::read_text(&new.table, &options, &columns, now)).await?))
 }
 
