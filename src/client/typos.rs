@@ -6,7 +6,7 @@ use jeton_service::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::base::api::users::UserInfo;
-use jeton_service::people::names::NameIndex;
+use jeton_service::base::names::NameIndex;
 
 /// Returns a warning if `user` may be the login of another known user.
 pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<Problem> {

@@ -5,6 +5,7 @@ pub mod api;
 pub mod cell;
 pub mod humanize;
 pub mod metrics;
+pub mod names;
 pub mod net;
 pub mod qr;
 pub mod share;

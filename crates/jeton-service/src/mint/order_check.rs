@@ -15,7 +15,7 @@ use thiserror::Error;
 use super::permission::{NeedAutologin, Permissions};
 use crate::base::api::users::UserList;
 use crate::mint::Order;
-use crate::people::names::{NameIndex, NameRelation};
+use crate::base::names::{NameIndex, NameRelation};
 
 /// What is known about the users.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use jeton_ledger::{DeviceId, DownloadRecord, RegistryChange, State};
 
 use super::device::{DAY_S, Device, Sighting};
 use super::evidence::{ClientNames, Evidence};
-use super::names::NameIndex;
+use crate::base::names::NameIndex;
 use super::person::Person;
 use super::view::People;
 

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use jeton_core::token::{NewUserName, UserName};
 
 use super::device::Device;
-use super::names::{NameIndex, NameRelation, RelatedUser};
+use crate::base::names::{NameIndex, NameRelation, RelatedUser};
 use super::person::Person;
 use super::view::People;
 use crate::base::api::people::DeviceSource;

@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
-use super::names::NameIndex;
+use crate::base::names::NameIndex;
 use super::person::Person;
 use crate::base::api::people::DeviceSource;
 

@@ -11,7 +11,7 @@ use super::Service;
 use crate::base::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::people::names::{NameIndex, typo_distance};
+use crate::base::names::{NameIndex, typo_distance};
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;

@@ -20,7 +20,7 @@ use super::table_error::{
     CellProblem, FirstFew, LEN_MAX, LineError, TableError, excerpt, listed, warning,
 };
 use super::{user_column, workbook};
-use crate::people::names::without_domain;
+use crate::base::names::without_domain;
 
 /// A table whose layout is known. Only its text is held in memory.
 pub(super) struct PeopleTable {

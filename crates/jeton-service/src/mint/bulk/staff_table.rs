@@ -24,7 +24,7 @@ use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt, listed};
 use crate::base::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX, StaffTable};
 use crate::base::humanize::local_time;
-use crate::people::names::without_domain;
+use crate::base::names::without_domain;
 
 /// The bytes of a request that are not names: its keys, and the patterns of users to keep.
 const RESERVED_LEN: usize = 32 << 10;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::people::names::without_accents;
+use crate::base::names::plain_letters;
 
 /// The most words of a value that may be a status. A longer text is a title or a path.
 const VALUE_WORDS_MAX: usize = 3;
@@ -97,9 +97,9 @@ impl Words {
     }
 }
 
-/// Returns `text` in lower case and without accents. The Turkish dotless i becomes an i.
+/// Returns `text` in lower case and without accents.
 fn fold(text: &str) -> String {
-    without_accents(&text.to_lowercase()).replace('\u{131}', "i")
+    plain_letters(&text.to_lowercase())
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Payload};
-use jeton_core::token::AdminRole;
+use jeton_core::token::{AdminRole, UnixSeconds};
 
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
@@ -62,6 +62,11 @@ pub(super) async fn table(
     let body = RequestBody::read(body.into_inner(), LIST_LEN_MAX).await?;
     let new = Fields::from_body(&request, &body)?.read(read_table)?;
 
+    let now = listener.service.now();
+    Ok(Json(web::block(move || accounts(new, now)).await?))
+}
+
+fn accounts(new: NewStaffTable, now: UnixSeconds) -> StaffTable {
     let options = TableOptions {
         user_column: new.user_column,
         drops_domain: new.drop_domain,
@@ -74,8 +79,7 @@ pub(super) async fn table(
         leaving_date: new.leaving_date_column,
         ignored: new.ignore_columns,
     };
-    let now = listener.service.ledger.now();
-    Ok(Json(web::block(move || staff_table::read_text(&new.table, &options, &columns, now)).await?))
+    staff_table::read_text(&new.table, &options, &columns, now)
 }
 
 pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminError> {

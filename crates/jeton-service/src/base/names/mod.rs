@@ -250,10 +250,14 @@ fn split_domain(name: &str) -> (&str, Option<NameDomain>) {
     }
 }
 
-/// Returns `text` without the accents that are characters of their own in Unicode.
-pub fn without_accents(text: &str) -> String {
+/// Returns `text`, which is in lower case, without accents and with [`PLAIN_LETTERS`].
+pub(crate) fn plain_letters(text: &str) -> String {
     let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(text);
-    decomposed.replace(|c| matches!(c, '\u{300}'..='\u{36f}'), "")
+    replaced(&decomposed.replace(|c| matches!(c, '\u{300}'..='\u{36f}'), ""), &PLAIN_LETTERS)
+}
+
+fn replaced(text: &str, letters: &[(char, &str)]) -> String {
+    letters.iter().fold(text.to_owned(), |text, (from, to)| text.replace(*from, to))
 }
 
 #[derive(Debug, Eq, PartialEq)]
@@ -353,12 +357,7 @@ impl Spelling {
         let composed = ComposingNormalizerBorrowed::new_nfkc().normalize(text);
         let shown = composed.chars().filter(|c| *c != ' ' && !is_invisible(*c) && !steers(*c));
         let shown: String = shown.flat_map(char::to_lowercase).collect();
-        let replaced = |text: &str, letters: &[(char, &str)]| {
-            letters.iter().fold(text.to_owned(), |text, (from, to)| text.replace(*from, to))
-        };
-        let forms = [replaced(&shown, &DIGRAPHS), shown.clone()];
-        let mut plain =
-            Vec::from(forms.map(|form| replaced(&without_accents(&form), &PLAIN_LETTERS)));
+        let mut plain = vec![plain_letters(&replaced(&shown, &DIGRAPHS)), plain_letters(&shown)];
         plain.dedup();
 
         let mut mask: Vec<_> = shown.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect();
@@ -393,3 +392,6 @@ impl Spelling {
         self.outlines().map(NameKey::Outline).chain(mask).collect()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,10 +1,12 @@
-use super::user;
-use crate::people::names::NameRelation::{
-    Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix,
-};
-use crate::people::names::{NameIndex, without_domain};
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
+
+use super::NameRelation::{Address, Domain, Identical, Imitation, LetterCase, Spelling, Suffix};
+use super::{NameIndex, without_domain};
+
+fn user(name: &str) -> UserName {
+    UserName::new(name).unwrap()
+}
 
 fn index(names: &str) -> NameIndex {
     NameIndex::of_names(&names.split(',').map(user).collect::<Vec<_>>())
