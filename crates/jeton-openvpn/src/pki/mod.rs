@@ -3,20 +3,25 @@
 //! `jeton setup`, the findings and `jeton user block` all use this search, so they see the same PKI.
 
 mod commands;
+mod copies;
 mod index;
 pub mod reader;
 #[cfg(test)]
 mod tests;
 mod trusted;
+mod unindexed;
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 pub use self::commands::PkiCommands;
+pub(crate) use self::commands::{PkiOwner, as_owner};
+pub use self::copies::PkiCopies;
 pub use self::index::{PkiClient, PkiIndex};
 use self::trusted::TrustedCas;
 pub use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
+pub use self::unindexed::UnindexedCertificate;
 use crate::server::{Located, PemSource, VpnServer};
 use jeton_core::os::input;
 
@@ -40,21 +45,21 @@ const SUBDIRECTORIES_MAX: usize = 200;
 
 /// Returns the PKI whose `index.txt` lists the clients of `server`.
 pub fn find(server: &VpnServer) -> Option<PathBuf> {
+    find_copies(server).in_use.into_iter().next()
+}
+
+/// Returns the PKI of `server` and its copies.
+pub fn find_copies(server: &VpnServer) -> PkiCopies {
     let search = PkiSearch::new(server);
     // jeton does not open a `pkcs12` file, so only the place speaks for the PKI of its CA.
     let is_ca_hidden = server.ca.is_none() && server.pkcs12.is_some();
+    let lists_clients = |pki: &PathBuf| {
+        pki.join("index.txt").is_file() && search.trusts(pki).unwrap_or(is_ca_hidden)
+    };
 
-    let mut without_issued = None;
-    for pki in search.candidates() {
-        if !pki.join("index.txt").is_file() || !search.trusts(&pki).unwrap_or(is_ca_hidden) {
-            continue;
-        }
-        if search.is_easy_rsa_3(&pki) {
-            return Some(pki);
-        }
-        without_issued.get_or_insert(pki);
-    }
-    without_issued
+    let mut pkis: Vec<_> = search.candidates().filter(lists_clients).collect();
+    pkis.sort_by_key(|pki| !search.is_easy_rsa_3(pki));
+    PkiCopies::compare(&pkis)
 }
 
 /// Returns the PKI near a `file` of the server, for a configuration that names no server.

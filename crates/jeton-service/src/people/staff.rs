@@ -58,14 +58,17 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
         let name = composed(&person.name);
         let mentions = all_mentions.get(&person.name).copied().unwrap_or_default();
         let entry = mentions.entry(person);
+        let is_kept = patterns.iter().any(|pattern| matches(pattern, &name));
         if person.is_blocked {
             if entry == StaffEntry::Enabled {
                 plan.listed_but_blocked.push(person.name.clone());
+            } else if !is_kept && !matches!(entry, StaffEntry::Doubtful(_)) {
+                // The service keeps only those who are not out.
+                plan.unfinished.push(person.name.clone());
             }
             continue;
         }
 
-        let is_kept = patterns.iter().any(|pattern| matches(pattern, &name));
         let is_protected = !list.include_pki && has_only_pki_certificates(person);
         let is_listed = mentions.is_match();
         if !is_kept && (is_listed || !is_protected) {
