@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
+use crate::base::names::NameIndex;
 use super::person::Person;
 use crate::base::api::people::DeviceSource;
 
@@ -90,20 +91,27 @@ impl People {
         self.persons.get(index)
     }
 
+    /// Returns the index of the users' names and mail addresses. Looks at all users.
+    pub(crate) fn name_index(&self) -> NameIndex {
+        NameIndex::new(self.users().map(|person| (&person.name, person.settings.email.as_ref())))
+    }
+
     /// Returns a user, or an error that suggests other spellings.
     pub(crate) fn find_user(&self, name: &UserName) -> Result<&Person, PeopleError> {
         self.user(name).ok_or_else(|| PeopleError::NoUser {
             name: name.clone(),
-            similar: self.namesakes(name).iter().map(|person| person.name.to_string()).collect(),
+            similar: self
+                .name_index()
+                .near(name.as_str())
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
         })
     }
 
-    /// Returns the users whose names differ from `name` only by letter case. Looks at all users.
+    /// Returns the other users whose login `name` may be. Looks at all users.
     pub fn namesakes(&self, name: &UserName) -> Vec<&Person> {
-        let lower = name.as_str().to_lowercase();
-        self.users()
-            .filter(|person| person.name != *name && person.name.as_str().to_lowercase() == lower)
-            .collect()
+        self.name_index().namesakes(name.as_str()).filter_map(|user| self.user(user)).collect()
     }
 
     /// Returns the device that `text` names: by its listed name, its serial number, the first line

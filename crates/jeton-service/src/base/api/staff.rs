@@ -6,10 +6,16 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The most enabled accounts of a list, and the most disabled ones.
-pub(crate) const STAFF_MAX: usize = 200_000;
+pub const STAFF_MAX: usize = 200_000;
+
+/// The most bytes of a list: 200,000 names of the length of a mail address.
+pub const LIST_LEN_MAX: usize = 8 << 20;
 
 /// The most patterns of users to keep.
-pub(crate) const KEEP_MAX: usize = 100;
+pub const KEEP_MAX: usize = 100;
+
+/// The most values or columns in one field of a [`NewStaffTable`].
+pub const ANSWERS_MAX: usize = 100;
 
 /// The current staff, and the rules for everyone else.
 #[derive(Debug, Default, Serialize, ToSchema)]
@@ -21,6 +27,10 @@ pub struct StaffList {
     /// The people whose accounts are disabled.
     #[schema(max_items = 200_000, required = false)]
     pub disabled: Vec<UserName>,
+    /// The mail addresses of the staff. A user who has such a name or address keeps access.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 200_000, required = false)]
+    pub addresses: Vec<UserName>,
     /// The users who are never blocked. `*` stands for any characters, and `?` for one.
     #[schema(max_items = 100, required = false)]
     pub keep: Vec<UserName>,
@@ -32,13 +42,74 @@ pub struct StaffList {
     pub at_most: Option<u32>,
 }
 
+/// A table of the staff, and what its columns mean. A column is given by its heading or its number.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewStaffTable {
+    /// The text of the table, in any form that `jeton user sync` reads.
+    pub table: String,
+    /// The column of the users; the default is the obvious one.
+    pub user_column: Option<String>,
+    /// The column whose values are all in `active` or in `leaving`.
+    pub status_column: Option<String>,
+    #[schema(max_items = 100, required = false)]
+    pub active: Vec<String>,
+    #[schema(max_items = 100, required = false)]
+    pub leaving: Vec<String>,
+    /// The column whose date has passed for those who have left.
+    pub leaving_date_column: Option<String>,
+    /// The columns that do not say who has left.
+    #[schema(max_items = 100, required = false)]
+    pub ignore_columns: Vec<String>,
+    /// Whether `anna@example.com` and `CORP\anna` are the user `anna`.
+    #[schema(required = false)]
+    pub drop_domain: bool,
+}
+
+/// The accounts that a table lists, as a plan takes them.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct StaffTable {
+    pub staff: Vec<UserName>,
+    pub disabled: Vec<UserName>,
+    pub addresses: Vec<UserName>,
+    /// How the table was read.
+    pub remarks: Vec<String>,
+    /// Why the table was not read; `null` if it was.
+    #[schema(required = true)]
+    pub refusal: Option<String>,
+    /// The questions whose answers remove the refusal.
+    pub questions: Vec<ColumnQuestion>,
+}
+
+/// A column that jeton cannot interpret.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ColumnQuestion {
+    pub kind: QuestionKind,
+    /// Empty for the kind `user`.
+    pub column: String,
+    /// Values of the column. For the kind `user`, the columns to choose from.
+    pub values: Vec<String>,
+}
+
+/// What jeton asks about a table.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum QuestionKind {
+    /// Which column has the users?
+    User,
+    /// Which values of the column mark a leaver?
+    Status,
+    /// Does the column have leaving dates?
+    LeavingDate,
+}
+
 /// The users to block so that only the staff has access.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 pub struct StaffPlan {
     /// The number of users who were compared: all but the blocked ones, the kept ones, and unlisted
     /// ones who are spared for having only a certificate of the PKI.
     pub users: usize,
-    /// How many of these users the list names, in any letter case.
+    /// How many of these users the list names, in any spelling.
     pub matched: usize,
     /// The most users that the plan may block.
     pub at_most: usize,
@@ -74,6 +145,9 @@ pub struct Leaver {
 pub struct SparedUser {
     pub user: UserName,
     pub reason: SparingReason,
+    /// With the reason `other_name`, the name or the address that the list has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub listed_as: Option<UserName>,
 }
 
 /// Why a user is spared.
@@ -84,6 +158,9 @@ pub enum SparingReason {
     Kept,
     /// The list has the name only in another letter case.
     LetterCase,
+    /// The list has the name with other accents, with a lost character, with or without a domain,
+    /// or as a mail address.
+    OtherName,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,
     /// The user has only a certificate of the PKI.
