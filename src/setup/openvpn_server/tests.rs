@@ -33,9 +33,20 @@ impl Machine {
     }
 
     fn search(&self, path: &str, issues: bool, service: bool) -> Result<FoundServer, SearchError> {
+        self.search_for(None, path, issues, service)
+    }
+
+    fn search_for(
+        &self,
+        devices: Option<DevicesAtOnce>,
+        path: &str,
+        issues: bool,
+        service: bool,
+    ) -> Result<FoundServer, SearchError> {
         let paths = &[self.path(path)];
         let search = ServerSearch {
             certificate_days: None,
+            devices,
             vpn_port: None,
             paths,
             pki: None,
@@ -377,6 +388,23 @@ fn takes_only_a_pki_of_the_servers_authority() {
 }
 
 #[test]
+fn takes_the_copy_of_the_pki_that_is_in_use_and_says_which() {
+    let machine = Machine::with("");
+    let ca = root();
+    let entry = |serial: &str| format!("V\t20990101000000Z\t\t{serial}\tunknown\t/CN=mira\n");
+    machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
+    assert!(!machine.found(false).summary("").contains("in use"));
+
+    machine.write("server/new/pki/ca.crt", &ca).write("server/new/pki/issued/mira.crt", "");
+    let found = machine.write("server/new/pki/index.txt", &entry("01")).found(false);
+    assert_eq!(found.pki, machine.path("server/new/pki"));
+    assert_has(&found.summary(""), &format!("The PKI in use is {}:", found.pki.display()));
+
+    let found = machine.write("server/easy-rsa/pki/index.txt", &entry("02")).found(false);
+    assert_has(&found.summary(""), "have the same CA, and different certificates");
+}
+
+#[test]
 fn needs_no_pki_if_the_key_of_the_servers_ca_is_named() {
     let machine = Machine::with("");
     machine.write("a/b/server.conf", SERVER).write("a/b/ca.crt", &root());
@@ -424,4 +452,196 @@ fn serves_no_point_to_point_tunnel() {
     machine.write("server/branch.conf", "tls-server\ndev tun\nca ca.crt\n");
     assert_eq!(machine.found(false).servers, [machine.path("server/server.conf")]);
     assert_has(&machine.failure("server/branch.conf", false), "is a point-to-point tunnel");
+}
+
+#[test]
+fn leads_one_profile_only_to_instances_with_the_same_key_and_options() {
+    for (first, second, are_alike) in [
+        ("tls-crypt k", "tls-crypt k", true),
+        ("tls-crypt k", "tls-crypt other", false),
+        ("tls-crypt k", "tls-auth k", false),
+        ("tls-crypt k", "", false),
+        ("tls-auth k 0", "tls-auth k 1", false),
+        ("", "dev tap\ndev-type tap", false),
+        ("", "auth SHA512", false),
+        ("", "fragment 1300", false),
+        ("", "comp-lzo", false),
+        ("", "plugin auth-pam.so", false),
+    ] {
+        let machine = Machine::with(first);
+        machine.write("server/k", STATIC_KEY);
+        machine.write("server/second.conf", &format!("{SERVER}port 1196\n{second}\n"));
+        let found = machine.found(false);
+        assert_eq!(file(&found, TEMPLATE).unwrap().contains(" 1196 "), are_alike, "{second}");
+        assert_eq!(found.servers.len(), 2);
+    }
+}
+
+#[test]
+fn refuses_named_servers_with_different_cas() {
+    let machine = Machine::with("");
+    machine.write("server/ca.crt", &root()).write("server/other.crt", &root());
+    let paths = ["server/server.conf", "server/second.conf"].map(|name| machine.path(name));
+    for (line, is_found) in [("", true), ("ca missing.crt", true), ("ca other.crt", false)] {
+        machine.write("server/second.conf", &format!("{SERVER}{line}\n"));
+        assert_eq!(Instances::find(&paths, None, &mut Vec::new()).is_ok(), is_found, "{line}");
+    }
+}
+
+#[test]
+fn overrides_the_port_of_a_template_only_with_a_named_one() {
+    let machine = Machine::with("port 1196");
+    machine.write("server/base.conf", CLIENT);
+    let paths = &[machine.path("server")];
+    for (vpn_port, expected) in [(None, "1195"), (Some(950), "950")] {
+        let search = ServerSearch {
+            certificate_days: None,
+            devices: None,
+            vpn_port,
+            paths,
+            pki: None,
+            ca_key: None,
+            template: None,
+            host: "h.example",
+            port: 443,
+            issues: false,
+        };
+        let found = find(&search, &Layout::in_one(&machine.path("node"))).unwrap();
+        assert_has(&found.summary(""), &format!("remote vpn.example.com {expected} udp"));
+    }
+}
+
+#[test]
+fn takes_the_address_of_the_listener_only_where_clients_can_reach_it() {
+    for (local, known_host, expected) in [
+        ("198.51.100.7", "203.0.113.1", "198.51.100.7"),
+        ("198.51.100.7", "vpn.example.com", "vpn.example.com"),
+        ("10.0.0.7", "203.0.113.1", "203.0.113.1"),
+        ("10.0.0.7", "localhost", "10.0.0.7"),
+        ("0.0.0.0", "localhost", "localhost"),
+    ] {
+        let machine = Machine::with(&format!("local {local}"));
+        let server = VpnServer::read(&machine.path("server/server.conf")).unwrap();
+        assert_eq!(remotes::host(&server.listeners[0], known_host), expected, "{local}");
+    }
+}
+
+#[test]
+fn prefers_a_pki_with_its_key_and_names_it_if_the_search_finds_another() {
+    let machine = Machine::with("");
+    let ca = root();
+    machine.write("server/ca.crt", &ca).write("server/easy-rsa/pki/ca.crt", &ca);
+    assert!(!machine.found(true).section.contains("\npki = "));
+
+    machine.write("server/keys/ca.crt", &ca).write("server/keys/ca.key", "");
+    let found = machine.write("server/keys/index.txt", "").found(true);
+    assert_has(&found.section, &format!("\npki = \"{}\"", machine.path("server/keys").display()));
+    assert_eq!(machine.found(false).pki, machine.path("server/easy-rsa/pki"));
+}
+
+#[test]
+fn checks_a_server_by_its_name_only_if_its_certificate_has_no_usage() {
+    use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, ServerAuth};
+    for (usages, has_key_usage, by_name) in [
+        (vec![ServerAuth], true, false),
+        (vec![ServerAuth], false, true),
+        (vec![], true, true),
+        (vec![ClientAuth], false, false),
+    ] {
+        let mut params = rcgen::CertificateParams::default();
+        params.is_ca = rcgen::IsCa::ExplicitNoCa;
+        params.extended_key_usages.clone_from(&usages);
+        params.key_usages.extend(has_key_usage.then_some(rcgen::KeyUsagePurpose::DigitalSignature));
+        let certificate = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
+
+        let machine = Machine::with("cert server.crt");
+        let found = machine.write("server/server.crt", &certificate.pem()).found(false);
+        let template = file(&found, TEMPLATE).unwrap();
+        let checks =
+            ["verify-x509-name", "remote-cert-tls"].map(|option| template.contains(option));
+        assert_eq!(checks, [by_name, !by_name], "{usages:?} {has_key_usage}");
+    }
+}
+
+#[test]
+fn gives_profiles_the_ca_of_the_server_only_if_the_pki_lacks_it() {
+    let machine = Machine::with("cert server.crt");
+    let (clients, servers) = (root(), root());
+    machine.write("server/ca.crt", &clients).write("server/easy-rsa/pki/ca.crt", &clients);
+    for (certificate, is_added) in [(&clients, false), (&servers, true)] {
+        let found = machine.write("server/server.crt", certificate).found(false);
+        assert_eq!(file(&found, TEMPLATE).unwrap().contains("<ca>"), is_added);
+    }
+}
+
+#[test]
+fn leaves_the_number_of_devices_open_only_beside_an_empty_directory() {
+    use DevicesAtOnce::{One, Several};
+    const CCD: &str = "client-config-dir ccd\nifconfig-pool-persist ipp.txt";
+    for (lines, file, wanted, is_open, expected) in [
+        (CCD, "ccd/DEFAULT", None, true, "\"user\"\ntemplate"),
+        (CCD, "ipp.txt", Some(Several), true, "\"per-download\""),
+        (CCD, "ipp.txt", Some(One), true, "\"user\"\ntemplate"),
+        (CCD, "Default.txt", None, false, "\"user\"\ntemplate"),
+        (CCD, "ccd/olga", None, false, "\"user\"\ntemplate"),
+        (CCD, "ccd/olga", Some(Several), false, "would bypass `client-config-dir`"),
+        ("client-config-dir ccd\nccd-exclusive", "x", Some(Several), false, "`ccd-exclusive`"),
+        ("client-config-dir ccd\nduplicate-cn", "x", Some(Several), false, "duplicate_cn = true"),
+        ("duplicate-cn", "x", Some(One), false, "contradicts `duplicate-cn`"),
+        ("", "x", Some(One), false, "\"user\"\ntemplate"),
+    ] {
+        let machine = Machine::with(lines);
+        machine.write(&format!("server/{file}"), &format!("{CLIENT}# olga,10.8.0.2\n"));
+        let by_default = machine.found(true);
+        assert_eq!(by_default.leaves_devices_open, is_open, "{lines} {file}");
+        assert_eq!(by_default.summary("").contains("--several-devices"), is_open);
+
+        let found = machine.search_for(wanted, "server", true, false);
+        let said =
+            found.map_or_else(|error| Failure::from(error).to_string(), |found| found.section);
+        assert_has(&said, expected);
+    }
+    let shared = Machine::with("").search_for(Some(Several), "server", false, false);
+    assert_has(&Failure::from(shared.unwrap_err()).to_string(), "a certificate for each device");
+}
+
+#[test]
+fn gives_profiles_a_remote_for_each_socket_that_clients_can_reach() {
+    for (lines, template, expected) in [
+        ("local * 8443 tcp\nlocal * 1194 udp", None, "h.example 8443 tcp, h.example 1194 udp"),
+        (
+            "local * 1195 tcp\nlocal *",
+            Some(CLIENT),
+            "vpn.example.com 1195 udp, vpn.example.com 1195 tcp",
+        ),
+        ("local 0.0.0.0\nlocal ::", None, "h.example 1195 udp"),
+        ("local * 1195\nlocal 127.0.0.1 1196 tcp", None, "h.example 1195 udp"),
+    ] {
+        let machine = Machine::with(lines);
+        if let Some(text) = template {
+            machine.write("server/base.conf", text);
+        }
+        let expected =
+            format!("Profiles connect to:\n  remote {}", expected.replace(", ", "\n  remote "));
+        assert_eq!(machine.found(false).remarks[0], expected);
+    }
+}
+
+#[test]
+fn adds_no_line_that_openvpn_3_refuses_if_clients_connect_without_it() {
+    for (server, added) in [
+        ("tls-groups X25519MLKEM768", ""),
+        ("tls-groups ?*X25519MLKEM768/secp521r1", ""),
+        ("tls-groups DEFAULT:-X25519", ""),
+        ("tls-cert-profile insecure", ""),
+        ("tls-groups ?SecP384r1MLKEM1024/*P-521", "tls-groups secp521r1\n"),
+    ] {
+        let machine = Machine::with(server);
+        let found = machine.write("server/base.conf", CLIENT).found(false);
+        assert_eq!(
+            file(&found, TEMPLATE).unwrap_or(CLIENT),
+            format!("{CLIENT}{added}"),
+            "{server}"
+        );
+    }
 }

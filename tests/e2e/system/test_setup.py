@@ -86,7 +86,7 @@ class Installed(Case):
         self.addCleanup(client.kill)
         wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
         answer = self.must("jeton user block alice 2>&1")
-        self.assertRegex(answer, "(?m)^confirmed: .*1 client disconnected")
+        self.assertRegex(answer, r"\Aalice is out: \d devices? revoked, 1 connection closed\.\s*\Z")
         wait_until("its end", lambda: "SIGUSR1" in log.read_text())
         client.kill()
 
@@ -214,6 +214,7 @@ class Trouble(Installed):
         self.assertEqual((code, self.must(process)), (0, before), screen)
         self.assertLessEqual(rows(screen[: screen.index(question)]), 23, screen)
         self.assertIn(f"systemctl restart {self.unit}", screen)
+        self.assertIn("The restart can wait. Until then,", screen[: screen.index(question)])
 
         # The packaged service can read its minting key.
         request = """curl -sS -H @- --json '{"user": "dora"}' http://127.0.0.1:8444/api/v1/tokens"""

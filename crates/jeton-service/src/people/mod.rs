@@ -12,6 +12,7 @@
 //! sightings        when a user or a device was last connected
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
+//! verdict          whether a user or a device is out
 //! to_api           the rows as JSON
 //! findings         devices that expire or are outdated, and users who are revoked only in the PKI
 //! ways_in          how a user can still connect after a block
@@ -33,11 +34,14 @@ pub mod staff;
 #[cfg(test)]
 pub(crate) mod tests;
 mod to_api;
+pub mod verdict;
 mod view;
 pub mod ways_in;
 
 pub(crate) use device::{Device, Sighting};
 pub(crate) use evidence::{ClientNames, Evidence, ViewScope};
-pub(crate) use person::Person;
+pub(crate) use person::{Person, must_be_out};
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};
+
+pub use crate::base::names;

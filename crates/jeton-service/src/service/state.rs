@@ -8,6 +8,8 @@ use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 
+use super::link_records::LinkRecords;
+use super::ways_in::net::Net;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
@@ -38,11 +40,13 @@ pub struct Service {
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
     pub(crate) access_sources: Arc<AccessSources>,
+    pub(super) net: Net,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
+    pub(crate) link_records: Arc<LinkRecords>,
 }
 
 /// The certificate that the public listener currently presents.
@@ -95,6 +99,7 @@ impl Service {
             activity: Arc::clone(&activity),
         }));
         Self {
+            net: Net::new(ledger.now()),
             redeemer,
             keys,
             profiles,
@@ -111,6 +116,7 @@ impl Service {
             coordinator,
             people_sources,
             sign_in,
+            link_records: Arc::default(),
         }
     }
 

@@ -5,6 +5,7 @@
 
 pub mod access_limits;
 pub mod cluster;
+pub mod connections;
 pub mod downloads;
 pub mod enforcement;
 pub mod error;
@@ -20,6 +21,7 @@ pub mod sign_in;
 pub mod staff;
 pub mod tokens;
 pub mod users;
+pub mod verdict;
 pub mod ways_in;
 
 use jeton_core::text::plain_fields::plain;

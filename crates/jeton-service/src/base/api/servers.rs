@@ -42,7 +42,7 @@ pub struct ServerInfo {
     pub state: ServerState,
     #[serde(default)]
     pub proof: Proof,
-    /// Why no handshake was possible, if the state is `confirmed` and the proof is `none`.
+    /// Why there is no handshake, although the server's files have the revocation.
     #[serde(default, deserialize_with = "plain")]
     pub no_proof: Option<String>,
     /// Why it is not confirmed; `null` if it is.

@@ -3,7 +3,7 @@
 use super::*;
 use crate::base::api::renewals::RenewalReason;
 use crate::mail::RenewalNotice;
-use crate::mail::reminders::{Reminder, send};
+use crate::mail::reminders::{Reminder, ReminderLock, send};
 
 const PAGE: &str = "https://vpn.example.com/account";
 
@@ -54,7 +54,7 @@ fn a_refused_reminder_is_not_recorded_and_stops_no_other() {
 #[test]
 fn only_one_run_at_a_time_has_the_lock() {
     let dir = tempfile::tempdir().unwrap();
-    let take = || crate::mail::reminders::ReminderLock::take(Some(dir.path()));
+    let take = || ReminderLock::take(Some(dir.path()));
     let first = take();
     assert!(first.is_some() && take().is_none());
 }

@@ -49,6 +49,7 @@ routes! {
     GET "/api/v1/access-limits" => access_limits::list;
     GET "/api/v1/renewals" => renewals::plan;
     POST "/api/v1/renewals/reminders" => renewals::remind;
+    POST "/api/v1/staff-tables" => staff::table;
     POST "/api/v1/staff-plans" => staff::plan;
     POST "/api/v1/inspect" => inspect::inspect;
     POST "/api/v1/revocations" => revocations::revoke;
@@ -66,6 +67,7 @@ routes! {
     PUT "/api/v1/users/{user}/blocked" => blocks::set;
     POST "/api/v1/blocks" => blocks::add;
     POST "/api/v1/ways-in" => ways_in::list;
+    POST "/api/v1/verdicts" => ways_in::verdicts;
     POST "/api/v1/devices/revocations" => ways_in::revoke_device;
     POST "/api/v1/last-days/confirmations" => ways_in::confirm_last_days;
     GET "/api/v1/status" => status::show;
