@@ -11,8 +11,8 @@ use jeton_openvpn::findings::{ServerNames, is_user_file};
 
 use super::identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
+use crate::base::names::{NameIndex, NameRelation, plain_letters};
 use crate::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};
-use crate::people::names::{NameIndex, NameRelation, plain_letters};
 
 /// The signs that a name may have after its first character.
 pub(super) const SIGNS: &str = ".-_@+'#";

@@ -4,7 +4,7 @@
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, UserName};
-use jeton_ledger::AccessChange;
+use jeton_ledger::{AccessChange, RegistryChange};
 use tokio::time::Instant;
 
 use super::body::RequestBody;
