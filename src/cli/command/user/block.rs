@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::shell;
 use jeton_core::token::UserName;
 use jeton_service::base::api::users::BlockInfo;
 use jeton_service::base::api::verdict::VerdictQuery;
