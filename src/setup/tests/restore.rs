@@ -1,5 +1,7 @@
 //! What a restored ledger takes over from its copy and from the VPN server.
 
+use std::collections::BTreeSet;
+
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
@@ -23,7 +25,10 @@ fn take_over_new(config: &Config) -> Takeover {
 fn with_copy() -> (Machine, UnixSeconds) {
     let machine = Machine::new();
     machine.create_dir("node/keys/trusted");
-    ledger::create(&machine.path("copy"), NOW.minus(DAY_S).min(SystemClock.now())).unwrap();
+    let now = SystemClock.now();
+    let mut dated = LedgerCopy::empty();
+    dated.set_time_back(now, BTreeSet::new());
+    ledger::create_from(&machine.path("copy"), now, &dated).unwrap();
     let end = LedgerCopy::read(&machine.path("copy")).unwrap().log_time();
     (machine, end)
 }
@@ -88,7 +93,9 @@ fn records_a_gap_unless_each_server_revokes_by_the_gate() {
         let machine = Machine::new();
         machine.root_ca("node/ca", 10);
         machine.write("vpn/server.conf", &format!("{SERVER}{GATE}"));
-        second.inspect(|lines| drop(machine.write("vpn/second.conf", &format!("{SERVER}{lines}"))));
+        if let Some(lines) = second {
+            machine.write("vpn/second.conf", &format!("{SERVER}{lines}"));
+        }
 
         let found = take_over_new(&machine.config(&[profiles, keys, two_servers].concat()));
         assert_eq!(found.errors.len(), usize::from(second.is_none()));

@@ -54,8 +54,10 @@ impl StagedFile {
     fn claim(path: PathBuf) -> io::Result<Option<Self>> {
         let lock = input::open_regular(&path)?;
         // A file system without locks cannot tell a writer from a leftover.
-        let is_held = matches!(lock.try_lock(), Err(TryLockError::WouldBlock));
-        Ok((!is_held).then(|| Self { path, lock }))
+        if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) {
+            return Ok(None);
+        }
+        Ok(Some(Self { path, lock }))
     }
 }
 

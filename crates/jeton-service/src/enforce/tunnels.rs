@@ -432,8 +432,7 @@ mod tests {
             (RevokedBy::Certificate, 7_140, "2 hours"),
             (RevokedBy::Certificate, 7_141, "3 hours"),
         ] {
-            let server =
-                VpnServer { reneg_seconds, transition_seconds: 60, ..VpnServer::default() };
+            let server = server(&format!("reneg-sec {reneg_seconds}\ntran-window 60"));
             assert_eq!(tunnel_lifetime(&server, revoked_by), expected);
         }
     }

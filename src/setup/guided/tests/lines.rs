@@ -1,5 +1,7 @@
 //! The lines that a server gets, and the files that they name.
 
+use std::path::PathBuf;
+
 use jeton_openvpn::server::VpnServer;
 
 use super::{SERVER, needs};
@@ -16,6 +18,12 @@ const SOCKET: &str = "management own.sock unix\n";
 
 fn server(machine: &Machine, lines: &str) -> VpnServer {
     VpnServer::read(&machine.write("server.conf", &format!("{SERVER}{lines}\n"))).unwrap()
+}
+
+/// Gives `server` another directory. `/tmp` may be mounted so that no gate can run there.
+fn moved(mut server: VpnServer, directory: impl Into<PathBuf>) -> VpnServer {
+    server.directory = directory.into();
+    server
 }
 
 /// Returns the options of the new lines, and the notes.
@@ -46,8 +54,7 @@ fn adds_only_the_lines_that_the_server_lacks_and_jeton_needs() {
         (false, &format!("{V2}{SOCKET}tls-crypt-v2-verify own.sh"), ""),
     ] {
         let machine = Machine::new();
-        // `/tmp` may be mounted without the right to execute.
-        let server = VpnServer { directory: "/etc".into(), ..server(&machine, lines) };
+        let server = moved(server(&machine, lines), "/etc");
         let chosen = choose(&server, &Confinement::default(), &needs(issues));
         assert_eq!(chosen, (expected.to_owned(), String::new()), "{issues} {lines}");
     }
@@ -67,7 +74,7 @@ fn puts_the_gate_before_the_servers_own_command_or_creates_no_node() {
     ] {
         let machine = Machine::new();
         let lines = format!("{V2}{own}\n{more}");
-        let server = VpnServer { directory: "/etc".into(), ..server(&machine, &lines) };
+        let server = moved(server(&machine, &lines), "/etc");
         let needs = NodeNeeds { makes_keys, is_new, ..needs(true) };
         let mut notes = Vec::new();
         let new =
@@ -112,7 +119,7 @@ fn says_why_it_leaves_a_line_out() {
         (false, shared, sandboxed("ReadOnlyPaths=/etc"), "from writing to /etc/jeton-peers"),
     ] {
         let machine = Machine::new();
-        let server = VpnServer { directory: "/etc".into(), ..server(&machine, lines) };
+        let server = moved(server(&machine, lines), "/etc");
         let needs = NodeNeeds { reads_peers: true, ..needs(issues) };
         let (options, notes) = choose(&server, &confinement, &needs);
         assert_has(&notes, words);
@@ -136,7 +143,7 @@ fn names_a_socket_only_by_a_plain_path_that_fits() {
     {
         machine.create_dir(name);
         let server =
-            VpnServer { directory: machine.path(name), ..server(&machine, "crl-verify a") };
+            moved(server(&machine, "crl-verify a"), machine.path(name));
         let (options, _) = choose(&server, &Confinement::default(), &needs(true));
         assert_eq!(options == "management", fits, "{name}");
     }
@@ -152,7 +159,7 @@ fn puts_a_line_below_the_line_that_it_overrides() {
         let machine = Machine::new();
         machine.write("more.conf", "script-security 1\n");
         let server =
-            VpnServer { directory: "/etc".into(), ..server(&machine, &format!("{V2}{lines}")) };
+            moved(server(&machine, &format!("{V2}{lines}")), "/etc");
         let new =
             additions::missing(&server, &Confinement::default(), &needs(false), &mut Vec::new());
         let level = new.iter().find(|new| new.line == "script-security 2").unwrap();

@@ -226,7 +226,9 @@ fn refuses_an_option_that_the_existing_configuration_contradicts() {
         let config = run.machine.config(&format!("public_url = 'https://vpn.test'\n{text}"));
         let failure = conflicts::check(&request, config.public_url.as_ref(), &config).err();
         assert_eq!(failure.is_some(), words.is_some(), "{text} {words:?}");
-        failure.zip(words).inspect(|(failure, words)| assert_has(&failure.to_string(), words));
+        if let Some((failure, words)) = failure.zip(words) {
+            assert_has(&failure.to_string(), words);
+        }
     }
 
     let config = run.machine.config("public_url = 'https://vpn.test'");

@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn reads_no_ledger_with_a_link_or_too_many_levels() {
         let machine = Machine::new();
-        crate::setup::ledger::create(&machine.path("ledger"), NOW.min(SystemClock.now())).unwrap();
+        crate::setup::ledger::create(&machine.path("ledger"), SystemClock.now()).unwrap();
         let is_read = || from_ledger(&machine.path("ledger")).is_some();
         machine.create_dir("ledger/1/2/3/4");
         assert!(is_read());
