@@ -57,7 +57,8 @@ class MintingBesideTheService(unittest.TestCase):
         table = "user,email\nalice,a@example.com\nbob,b@example.com\n"
         journal = f"--journal={self.world.dir}/journal"
         said(self.mint("--csv", "-", "--mail", journal, table=table), 1)
-        said(self.mint("--user", "bob", "--mail", "other@example.com"), 0)
+        told = said(self.mint("--user", "bob", "--mail", "other@example.com"), 0)
+        self.assertIn("still go to b@example.com", told)
         self.assertEqual(sorted(self.mailbox.take()), ["b", "other"])
         self.assertEqual(self.settings("email"), {"bob": "b@example.com"})
         for role, sees_address in ("operator", True), ("viewer", False):
@@ -99,3 +100,4 @@ class MintingBesideTheService(unittest.TestCase):
         said(self.mint("--csv", "-", "--access-until", "2091-01-01T00:00Z", table=table), 0)
         expected = {"alice": "2090-03-31T12:00:00Z", "bob": "2091-01-01T00:00:00Z"}
         self.assertEqual(self.settings("until"), expected)
+        self.assertIn("6m means minutes", said(self.world.jeton("user", "set", "bob", "--until", "6m"), 0))

@@ -5,6 +5,7 @@ use std::path::Path;
 use jeton_core::os::account::Account;
 use jeton_core::os::acl::{self, ENTER};
 
+use super::addresses::fixed_addresses_in_pool;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::task_limit;
@@ -21,6 +22,7 @@ pub(super) fn findings(
         .into_iter()
         .flatten()
         .chain(task_limit::check(inspection))
+        .chain(fixed_addresses_in_pool(inspection))
         .collect()
 }
 

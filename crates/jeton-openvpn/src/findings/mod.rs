@@ -16,6 +16,7 @@
 //! checks of one server
 //!   instance           its process and its management socket
 //!   permissions        what its user can open
+//!   addresses          whether its pool has the fixed address of a user
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
@@ -31,6 +32,7 @@
 //! packet. What jeton cannot judge, such as a signature of an unknown algorithm, gives no finding.
 
 mod access_files;
+mod addresses;
 mod admission;
 mod authority;
 mod comparison;
@@ -62,6 +64,7 @@ mod users;
 
 pub(crate) use access_files::AccessFiles;
 pub use access_files::{EasyRsaRecipe, blank_fingerprint};
+pub use addresses::fixed_addresses_in_pool;
 pub use admission::{FormerCa, ServerAdmission, read_admission};
 pub use comparison::check_profile;
 pub use examination::{Examination, Examiner, IssuedTerms, Sampling};

@@ -2,19 +2,21 @@
 //!
 //! [`VpnServer::read`] is the only reader. `profile::server` splits the files into options, through
 //! `config` and `cd`. `options.txt` says what each option bears on, and `read`, `transport`,
-//! `client_checks` and `paths` say what it means. The result is plain data without secrets (`value`),
-//! so root can publish it for a node that may not read the files. `running` adds what the
-//! process of the server shows.
+//! `client_checks`, `key_check`, `pool` and `paths` say what it means. The result is plain data
+//! without secrets (`value`), so root can publish it for a node that may not read the files.
+//! `running` adds what the process of the server shows.
 
 mod argument;
 mod client_checks;
 mod client_list;
 mod fault;
 pub mod fuzzing;
+mod key_check;
 mod key_digest;
 mod known;
 mod management_settings;
 mod paths;
+mod pool;
 pub mod process;
 mod queries;
 mod read;
@@ -28,8 +30,10 @@ mod value;
 pub(crate) use client_list::listed_clients;
 pub use client_list::{ListedClient, admitted_clients};
 pub use fault::{ServerFault, ServerFaultKind};
+pub use key_check::{GATE_SCRIPT, KeyHandover};
 pub use key_digest::key_digest;
 pub use management_settings::{ManagementChoice, ManagementSettings};
+pub use pool::{AddressPool, FixedAddress, MovedPool, PoolObstacle};
 pub use running::IMAGE_SETTINGS;
 pub use transport::{DEFAULT_MTU, port_number};
 pub(crate) use transport::{DEFAULT_PORT, compresses, offered_ciphers, parse_version};
@@ -37,7 +41,7 @@ pub use tunnel_names::{TunnelName, TunnelNames};
 pub(crate) use value::{Compression, Located};
 pub use value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, DeviceType, IpFamily, ManagementAddress,
-    PemSource, VpnListener, VpnProtocol, VpnServer,
+    NameRule, PemSource, VpnListener, VpnProtocol, VpnServer,
 };
 
 pub use jeton_core::profile::server::option_list::ServerError;

@@ -8,6 +8,7 @@ use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 
+use super::link_records::LinkRecords;
 use super::ways_in::net::Net;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
@@ -45,6 +46,7 @@ pub struct Service {
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
+    pub(crate) link_records: Arc<LinkRecords>,
 }
 
 /// The certificate that the public listener currently presents.
@@ -114,6 +116,7 @@ impl Service {
             coordinator,
             people_sources,
             sign_in,
+            link_records: Arc::default(),
         }
     }
 

@@ -130,3 +130,24 @@ fn says_that_the_server_has_lost_its_gate() {
     let report = plan(&machine(&gate)).recover("vpn", None, || Serving).unwrap();
     assert_has(&report, "REVOKED DEVICES CAN CONNECT AGAIN");
 }
+
+#[test]
+fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
+    let machine = machine("management own.sock unix\ntopology subnet\nclient-config-dir ccd\n");
+    let moving = NodeNeeds { pool: PoolChoice::Move, ..needs(true) };
+    for (host, expected) in [(2, "10.8.0.128 10.8.0.254"), (250, "10.8.0.128 10.8.0.249")] {
+        let line = format!("ifconfig-push 10.8.0.{host} 255.255.255.0\n");
+        machine.write(&format!("vpn/ccd/user{host}"), &line);
+        let offered = plan(&machine);
+        assert!(offered.steps().is_empty() && offered.pool_question.is_some());
+
+        let unconfined = |_: &VpnServer| Confinement::default();
+        let moved =
+            ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
+        moved.unwrap().carry_out(&machine.config(""), false).unwrap();
+        let network = "server 10.8.0.0 255.255.255.0";
+        let block = format!("{network}\n{BEGIN}\n{network} nopool\nifconfig-pool {expected}\n{END}\n");
+        assert!(machine.read(FILE).starts_with(&block), "{}", machine.read(FILE));
+        assert_eq!(plan(&machine).pool_question, None);
+    }
+}

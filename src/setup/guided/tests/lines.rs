@@ -1,12 +1,15 @@
 //! The lines that a server gets, and the files that they name.
 
+use std::path::PathBuf;
+
 use jeton_openvpn::server::VpnServer;
 
 use super::{SERVER, needs};
-use crate::setup::guided::additions::{self, NodeNeeds};
+use crate::setup::guided::additions;
 use crate::setup::guided::block::{self, LinePosition};
 use crate::setup::guided::confinement::Confinement;
 use crate::setup::guided::named_file::NamedFile;
+use crate::setup::guided::node_needs::NodeNeeds;
 use crate::setup::guided::sandbox::UnitSandbox;
 use crate::setup::tests::{ISSUE, Machine, assert_has};
 
@@ -15,6 +18,12 @@ const SOCKET: &str = "management own.sock unix\n";
 
 fn server(machine: &Machine, lines: &str) -> VpnServer {
     VpnServer::read(&machine.write("server.conf", &format!("{SERVER}{lines}\n"))).unwrap()
+}
+
+/// Gives `server` another directory. `/tmp` may be mounted so that no gate can run there.
+fn moved(mut server: VpnServer, directory: impl Into<PathBuf>) -> VpnServer {
+    server.directory = directory.into();
+    server
 }
 
 /// Returns the options of the new lines, and the notes.
@@ -45,10 +54,33 @@ fn adds_only_the_lines_that_the_server_lacks_and_jeton_needs() {
         (false, &format!("{V2}{SOCKET}tls-crypt-v2-verify own.sh"), ""),
     ] {
         let machine = Machine::new();
-        // `/tmp` may be mounted without the right to execute.
-        let server = VpnServer { directory: "/etc".into(), ..server(&machine, lines) };
+        let server = moved(server(&machine, lines), "/etc");
         let chosen = choose(&server, &Confinement::default(), &needs(issues));
         assert_eq!(chosen, (expected.to_owned(), String::new()), "{issues} {lines}");
+    }
+}
+
+#[test]
+fn puts_the_gate_before_the_servers_own_command_or_creates_no_node() {
+    let own = "script-security 2\ntls-crypt-v2-verify /own.sh";
+    let gate = "tls-crypt-v2-verify \"/etc/jeton-gate.sh /own.sh\"";
+    // The result is the new lines, or `None` for a failure; and whether there is a note.
+    for (more, makes_keys, is_new, expected) in [
+        ("", true, true, (Some(gate), false)),
+        (gate, true, true, (Some(""), false)),
+        ("", false, true, (Some(""), false)),
+        ("chroot /", true, true, (None, false)),
+        ("chroot /", true, false, (Some(""), true)),
+    ] {
+        let machine = Machine::new();
+        let lines = format!("{V2}{own}\n{more}");
+        let server = moved(server(&machine, &lines), "/etc");
+        let needs = NodeNeeds { makes_keys, is_new, ..needs(true) };
+        let mut notes = Vec::new();
+        let new =
+            additions::beside_own_key_check(&server, &Confinement::default(), &needs, &mut notes);
+        let new = new.ok().map(|new| new.into_iter().map(|new| new.line).collect::<String>());
+        assert_eq!((new.as_deref(), !notes.is_empty()), expected, "{more}");
     }
 }
 
@@ -87,7 +119,7 @@ fn says_why_it_leaves_a_line_out() {
         (false, shared, sandboxed("ReadOnlyPaths=/etc"), "from writing to /etc/jeton-peers"),
     ] {
         let machine = Machine::new();
-        let server = VpnServer { directory: "/etc".into(), ..server(&machine, lines) };
+        let server = moved(server(&machine, lines), "/etc");
         let needs = NodeNeeds { reads_peers: true, ..needs(issues) };
         let (options, notes) = choose(&server, &confinement, &needs);
         assert_has(&notes, words);
@@ -111,7 +143,7 @@ fn names_a_socket_only_by_a_plain_path_that_fits() {
     {
         machine.create_dir(name);
         let server =
-            VpnServer { directory: machine.path(name), ..server(&machine, "crl-verify a") };
+            moved(server(&machine, "crl-verify a"), machine.path(name));
         let (options, _) = choose(&server, &Confinement::default(), &needs(true));
         assert_eq!(options == "management", fits, "{name}");
     }
@@ -127,7 +159,7 @@ fn puts_a_line_below_the_line_that_it_overrides() {
         let machine = Machine::new();
         machine.write("more.conf", "script-security 1\n");
         let server =
-            VpnServer { directory: "/etc".into(), ..server(&machine, &format!("{V2}{lines}")) };
+            moved(server(&machine, &format!("{V2}{lines}")), "/etc");
         let new =
             additions::missing(&server, &Confinement::default(), &needs(false), &mut Vec::new());
         let level = new.iter().find(|new| new.line == "script-security 2").unwrap();
@@ -189,7 +221,7 @@ fn keeps_a_copy_of_a_gate_script_that_it_replaces() {
     create();
     let script = machine.read("gate.sh");
     assert_has(&script, " ] || exit 0\n");
-    assert_has(&script, " gate --rules /srv/gate.rules\n");
+    assert_has(&script, " gate --rules /srv/gate.rules ");
     assert!(!machine.path("gate.sh.before-jeton").exists());
 
     machine.chmod("gate.sh", 0o744);

@@ -4,11 +4,21 @@ mod lines;
 mod node;
 mod undo;
 
-use super::additions::NodeNeeds;
+use super::node_needs::NodeNeeds;
+use super::pool_move::PoolChoice;
 
 pub(super) const SERVER: &str = "server 10.8.0.0 255.255.255.0\ndev tun\n";
 
 pub(super) fn needs(issues: bool) -> NodeNeeds {
     let listen = "127.0.0.1:8443".parse().unwrap();
-    NodeNeeds { issues, ca: None, port: 443, listen, reads_peers: false }
+    NodeNeeds {
+        issues,
+        makes_keys: true,
+        is_new: true,
+        pool: PoolChoice::Offer,
+        ca: None,
+        port: 443,
+        listen,
+        reads_peers: false,
+    }
 }

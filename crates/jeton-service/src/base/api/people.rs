@@ -154,11 +154,17 @@ pub struct ChangedUserSettings {
     pub account: Option<String>,
     /// Whether jeton did not know the user before.
     pub is_new: bool,
-    /// The users whose names differ only by letter case.
+    /// The other users who may be the same person, such as `Mira` for `mira`.
     pub namesakes: Vec<UserName>,
     /// After an extension: the devices that expire on the former last day, and need a new link.
     #[serde(deserialize_with = "plain")]
     pub ending_early: Vec<String>,
+    /// The present devices that jeton will revoke when the last day ends.
+    #[serde(default, deserialize_with = "plain")]
+    pub will_revoke: Vec<String>,
+    /// The certificates of the PKI that will outlast it, because `openvpn.revoke_in_pki` is not set.
+    #[serde(default, deserialize_with = "plain")]
+    pub cannot_revoke: Vec<String>,
 }
 
 /// The state of the service, its VPN servers and its users.

@@ -145,6 +145,9 @@ pub struct BlockInfo {
     pub blocked: bool,
     /// Whether they were before.
     pub was_blocked: bool,
+    /// The stored mail address that unblocking has removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub removed_email: Option<MailAddress>,
     /// The last second whose links and devices stay revoked after the block.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
@@ -193,6 +196,7 @@ impl BlockInfo {
             user,
             blocked: false,
             was_blocked,
+            removed_email: None,
             issued_until: None,
             ends_downloads: false,
             certificates: 0,

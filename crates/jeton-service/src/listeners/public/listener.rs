@@ -29,7 +29,7 @@ use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
 use crate::base::api::verdict::Verdict;
 use crate::service::Service;
-use crate::sign_in::SignIn;
+use crate::sign_in::{SessionText, SignIn};
 use jeton_core::token::UserName;
 
 /// The state of the public listener.
@@ -101,9 +101,23 @@ impl PublicListener {
         self.service.as_ref()?.own_device_verdict(user, name).await
     }
 
-    /// Returns what signs users in, while the configuration has `[sign_in]`.
-    pub(super) fn sign_in(&self) -> Option<&Arc<SignIn>> {
-        Some(&self.service.as_ref()?.sign_in).filter(|sign_in| sign_in.settings().is_some())
+    /// Returns what answers `route`, if `[sign_in]` gives the listener that route. Where only
+    /// operators are admitted, `jeton sign-in test` still needs the callback.
+    pub(super) fn sign_in_at(&self, route: Route) -> Option<&Arc<SignIn>> {
+        Some(&self.service.as_ref()?.sign_in).filter(|sign_in| {
+            sign_in.admits_users() || (route == Route::Callback && sign_in.settings().is_some())
+        })
+    }
+
+    /// Returns `true` if a page may invite its reader to sign in.
+    pub(super) fn admits_users(&self) -> bool {
+        self.sign_in_at(Route::SignIn).is_some()
+    }
+
+    /// Returns the path of the page of devices, if `request` comes from a browser that has signed in.
+    pub(super) fn devices_path(&self, request: &HttpRequest) -> Option<String> {
+        let has_session = self.admits_users() && SessionText::find(request.headers()).is_some();
+        has_session.then(|| self.public_path(Route::Account.pattern()))
     }
 
     /// Returns the public path of `route`, which passes on a name for the next device.

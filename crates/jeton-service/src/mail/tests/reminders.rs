@@ -3,7 +3,7 @@
 use super::*;
 use crate::base::api::renewals::RenewalReason;
 use crate::mail::RenewalNotice;
-use crate::mail::reminders::{Reminder, send};
+use crate::mail::reminders::{Reminder, ReminderLock, send};
 
 const PAGE: &str = "https://vpn.example.com/account";
 
@@ -49,4 +49,12 @@ fn a_refused_reminder_is_not_recorded_and_stops_no_other() {
 
     assert_eq!(recorded, ["alice.1", "carol.1"]);
     assert_eq!(reminders.map(|reminder| reminder.error().is_some()), [false, true, false]);
+}
+
+#[test]
+fn only_one_run_at_a_time_has_the_lock() {
+    let dir = tempfile::tempdir().unwrap();
+    let take = || ReminderLock::take(Some(dir.path()));
+    let first = take();
+    assert!(first.is_some() && take().is_none());
 }

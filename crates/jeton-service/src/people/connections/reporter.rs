@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -247,7 +248,15 @@ fn list_and_close(
 }
 
 fn read_status(file: &Path) -> Option<Vec<Tunnel>> {
-    let bytes = input::regular_or_linked(file, input::LIST_MAX).ok()?;
+    let bytes = input::regular_or_linked(file, input::LIST_MAX).inspect_err(|error| {
+        // The server rewrites the file every minute, so one warning has to do.
+        static WARNED: Once = Once::new();
+        if input::remedy(error).is_some() {
+            let file = file.display();
+            WARNED.call_once(|| tracing::warn!(target: "jeton::node::vpn_status", %file, %error, "the status file is ignored"));
+        }
+    });
+    let bytes = bytes.ok()?;
     let clients = admitted_clients(&String::from_utf8_lossy(&bytes))?.into_iter();
     let tunnels = clients.map(|client| Tunnel {
         name: client.name,

@@ -1,6 +1,7 @@
 //! Users, devices and problems, worded for the reader of a page.
 
 use jeton_core::problem::{Level, Problem};
+use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::ProfileChange;
 
@@ -52,6 +53,8 @@ pub(super) struct DeviceRow {
     pub(super) name: String,
     /// The serial number, and the name in the first line of the profile.
     pub(super) other_names: String,
+    /// The name without characters that change the direction of text.
+    pub(super) shown_name: String,
     pub(super) user: UserName,
     /// As in [`UserRow`].
     pub(super) email: String,
@@ -164,6 +167,7 @@ impl DeviceRow {
         let is_renewable = !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         Self {
             name: device.name(),
+            shown_name: without_steering(&device.name()).into_owned(),
             other_names: format!(
                 "serial number {}{}",
                 device.serial(),
@@ -208,7 +212,7 @@ fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
     if device.state == DeviceState::Replaced {
         return Some("Valid until it expires or you revoke it");
     }
-    if person.live_links().any(|link| link.renews == Some(device.id)) {
+    if person.renewal_link(device).is_some() {
         return Some("Has a renewal link");
     }
     device.outdated_by.map(|change| match change {
