@@ -28,6 +28,11 @@ impl NodeChoice {
         &self.passphrase
     }
 
+    /// Returns `true` if the command asks the service on this machine.
+    pub(crate) const fn is_local(&self) -> bool {
+        self.url.is_none()
+    }
+
     /// Returns a client of the node, with the admin key that the configuration names.
     pub(crate) fn open(&self, config: &Config) -> Result<AdminClient, Failure> {
         AdminClient::open(config, self.url.as_ref(), &self.passphrase)

@@ -148,6 +148,12 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     for problem in warnings.iter().chain(&faults) {
         output::remark(&problem.to_line_in(&file));
     }
+    if args.wanted == Use::Serve {
+        for fault in check::service::other_problems(&config).iter().filter(|one| one.is_fault()) {
+            let note = format!("{file}: note: the service has a fault: {}", fault.to_problem());
+            output::remark(&one_line(&note));
+        }
+    }
 
     if !faults.is_empty() {
         return Err(Failure::say(

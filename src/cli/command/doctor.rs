@@ -94,7 +94,11 @@ fn checks(args: &DoctorArgs, global: &Global) -> Result<Vec<DoctorCheck>, Failur
     }
     match &args.profile {
         Some(path) => doctor::diagnose_profile(path, &config),
-        None => Ok(doctor::diagnose(&config, &args.passphrase)),
+        None => {
+            let mut checks = doctor::diagnose(&config, &args.passphrase);
+            checks.extend(doctor::service_problems(&config));
+            Ok(checks)
+        }
     }
 }
 

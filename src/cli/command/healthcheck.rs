@@ -7,17 +7,20 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::problem::Problem;
+use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::VpnFinding;
+use jeton_service::base::api::people::ProblemInfo;
 use jeton_service::base::net::tls;
 use jeton_service::node::config::Config;
 use jeton_service::node::opening;
+use jeton_service::service::CertificateState;
 use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::health::{ProxyHeader, ask, local};
-use crate::setup::check::vpn;
+use crate::setup::check::{is_self_signed, service, vpn};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -34,9 +37,9 @@ why.";
 /// is not verified: it is for the public name and not for a local address, and neither the request
 /// nor the answer is secret.
 ///
-/// If the service is ready, this prints one line on a terminal, and nothing in a pipe. It warns on
-/// stderr if clients refuse the certificate or soon will, or if the profiles do not match the VPN
-/// server. Warnings do not change the exit code, because a restart would not help.
+/// If the service is ready, this prints one line on a terminal, and nothing in a pipe. It repeats
+/// the problems of the service as warnings on stderr. Warnings do not change the exit code, because
+/// a restart would not help.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct HealthcheckArgs {
@@ -63,12 +66,7 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
     let answer = ask(&url, header);
 
     // A restart mends none of these problems, so even a fault is only a warning here.
-    let mut warnings = Vec::new();
-    if let Some(config) = &config {
-        warnings.extend(certificate_warning(config).map(Problem::warning));
-        let findings = vpn::latest_findings(config, answer.is_ok(), SystemClock.now());
-        warnings.extend(findings.iter().map(VpnFinding::to_problem));
-    }
+    let warnings = config.as_ref().map(|config| problems(config, answer.is_ok())).unwrap_or_default();
     warnings.iter().for_each(output::warn);
 
     if args.format == CheckFormat::Json {
@@ -96,17 +94,28 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
     }
 }
 
-/// Returns what is wrong with the certificate of the public listener. The node delivers profiles
-/// all the same, and a restart would not help.
-fn certificate_warning(config: &Config) -> Option<String> {
-    let ordered = config.acme.as_ref().and_then(|acme| acme.stored_status(SystemClock.now()).ok());
-    if let Some(trouble) = ordered.and_then(|status| status.trouble()) {
-        return Some(trouble);
+/// Returns the problems of the service. If it cannot be asked, returns what its files show.
+fn problems(config: &Config, is_running: bool) -> Vec<Problem> {
+    if is_running && let Some(problems) = service::problems(config) {
+        return problems.iter().map(ProblemInfo::to_problem).collect();
     }
-    let path = config.certificate_file()?;
-    let host = opening::certificate_host(config);
+    let now = SystemClock.now();
+    let mut problems = stored_certificate(config, now).problems();
+    problems.extend(vpn::file_findings(config, Vec::new(), now).iter().map(VpnFinding::to_problem));
+    problems
+}
+
+fn stored_certificate(config: &Config, now: UnixSeconds) -> CertificateState {
+    let ordered = config.acme.as_ref().and_then(|acme| acme.stored_status(now).ok());
     // With `[acme]`, the service can replace this file, and root may run this command.
-    let pem = input::regular_or_linked(&path, input::KEY_MAX).ok()?;
-    let fault = tls::fault_of_pem(&pem, host, SystemClock.now())?;
-    Some(format!("the certificate in {} {fault}", path.display()))
+    let pem = config
+        .certificate_file()
+        .and_then(|path| input::regular_or_linked(&path, input::KEY_MAX).ok());
+    let fault = pem.and_then(|pem| tls::fault_of_pem(&pem, opening::certificate_host(config), now));
+    CertificateState {
+        fault: fault.map(|fault| fault.to_string()),
+        is_refused: fault.is_some_and(tls::CertificateFault::is_refused),
+        is_self_signed: is_self_signed(config),
+        order_failure: ordered.and_then(|status| status.trouble()),
+    }
 }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::SystemClock;
 use jeton_core::text::counted;
 use jeton_service::base::api::people::{Overview, ProblemInfo, ServerOverview};
 use jeton_service::base::api::servers::ServerState;
@@ -11,6 +12,7 @@ use crate::cli::node_choice::NodeChoice;
 use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
+use crate::setup::check::service;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -22,7 +24,8 @@ does not answer.";
 
 /// Show the service, the VPN servers, the users, and any problems
 ///
-/// This needs the running service and its admin key.
+/// This needs the running service and its admin key. On the service's machine, the problems include
+/// those that `jeton config check` finds.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct OverviewArgs {
@@ -35,7 +38,11 @@ pub(crate) struct OverviewArgs {
 }
 
 pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
-    let overview: Overview = args.node.open(&global.load()?)?.get("overview")?;
+    let config = global.load()?;
+    let mut overview: Overview = args.node.open(&config)?.get("overview")?;
+    if args.node.is_local() {
+        service::add_file_problems(&config, &mut overview.problems, &SystemClock);
+    }
     output::show(&match args.format {
         CheckFormat::Text => for_people(&overview),
         CheckFormat::Json => table::to_json(&overview)?,
@@ -100,7 +107,5 @@ fn describe_server(server: &ServerOverview) -> String {
 }
 
 fn describe_problem(problem: &ProblemInfo) -> String {
-    let name = problem.name.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
-    let hint = problem.remedy.as_ref().map(|text| format!("hint: {text}\n")).unwrap_or_default();
-    format!("\n{}: {name}{}\n{hint}", problem.level, problem.cause)
+    format!("\n{}\n", problem.to_problem().to_remark())
 }

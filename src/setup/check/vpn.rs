@@ -1,23 +1,14 @@
 //! The findings about the VPN servers, for a command on their machine.
 
-use std::sync::mpsc;
-use std::thread;
-use std::time::Duration;
-
-use jeton_core::keyring::SigningKeys;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::{FindingName, Sampling, VpnFinding, published_path};
-use jeton_service::base::api::node::NodeFindings;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::base::api::node::FindingInfo;
 use jeton_service::node::config::Config;
 use jeton_service::node::vpn_watch::examine;
 use rustix::process::geteuid;
 
-use crate::client::AdminClient;
+use super::service;
 use crate::setup::grant::{Lack, lacks};
-
-/// How long to wait for the node. A node that hangs must not hold up the check of its files.
-const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// What `config check` says of a configuration that names no VPN server.
 pub(crate) const NO_SERVER: &str = "no VPN server is named, so jeton cannot check that profiles \
@@ -26,23 +17,24 @@ pub(crate) const NO_SERVER: &str = "no VPN server is named, so jeton cannot chec
 
 /// Examines the files, and adds what only the running node knows. The faults come first.
 pub(crate) fn findings(config: &Config, now: UnixSeconds) -> Vec<VpnFinding> {
-    let mut found = examine(config, Sampling::HEALTH, now).findings;
-    let mut from_node = ask_node(config).unwrap_or_default();
-    from_node.retain(|finding| needs_node(finding.name) && !has(&found, finding.name));
-    found.extend(from_node);
-    with_missing_access(config, found)
+    let from_node = service::ask(config).map(|node| node.findings).unwrap_or_default();
+    file_findings(config, from_node.into_iter().filter_map(FindingInfo::into_finding).collect(), now)
 }
 
-/// Returns the same findings for a command that runs often. The node has examined the same users,
-/// so the files are examined only if the node cannot be asked.
-pub(crate) fn latest_findings(
+/// Examines the files, and adds those findings `from_node` that no file shows. The faults come first.
+pub(crate) fn file_findings(
     config: &Config,
-    is_node_up: bool,
+    mut from_node: Vec<VpnFinding>,
     now: UnixSeconds,
 ) -> Vec<VpnFinding> {
-    let from_node = if is_node_up { ask_node(config) } else { None };
-    let found = from_node.unwrap_or_else(|| examine(config, Sampling::HEALTH, now).findings);
-    with_missing_access(config, found)
+    let mut found = examine(config, Sampling::HEALTH, now).findings;
+    from_node.retain(|finding| needs_node(finding.name) && !has(&found, finding.name));
+    found.extend(from_node);
+    if !has(&found, FindingName::ProfilesUnreadable) {
+        found.extend(missing_access(config));
+    }
+    found.sort_by_key(|finding| finding.level);
+    found
 }
 
 /// Returns `true` if a command cannot see the finding by itself, because it depends on the ledger
@@ -55,48 +47,20 @@ fn has(findings: &[VpnFinding], name: FindingName) -> bool {
     findings.iter().any(|finding| finding.name == name)
 }
 
-/// Returns the findings of the node that runs here, if it can be asked without a passphrase.
-fn ask_node(config: &Config) -> Option<Vec<VpnFinding>> {
-    if !config.admin.socket.exists() {
+/// Reports to root the most important file that the service cannot read. Access that the service
+/// gets at its first start is not missing.
+pub(super) fn missing_access(config: &Config) -> Option<VpnFinding> {
+    let name = FindingName::ProfilesUnreadable;
+    if !geteuid().is_root() || name.is_among(&config.openvpn.ignore) {
         return None;
     }
-    SigningKeys::load(config.keys.signing.as_deref()?, None).ok()?;
-    let node = AdminClient::open(config, None, &PassphraseArgs::default()).ok()?;
 
-    let (sender, receiver) = mpsc::channel();
-    thread::Builder::new()
-        .spawn(move || sender.send(node.get::<NodeFindings>("status").ok()).is_ok())
-        .ok()?;
-    let answer = receiver.recv_timeout(ANSWER_WITHIN).ok()??;
-    Some(
-        answer
-            .findings
-            .into_iter()
-            .filter_map(jeton_service::base::api::node::FindingInfo::into_finding)
-            .collect(),
-    )
-}
-
-/// Adds what root can read and the service cannot, and puts the faults first.
-fn with_missing_access(config: &Config, mut found: Vec<VpnFinding>) -> Vec<VpnFinding> {
-    let name = FindingName::ProfilesUnreadable;
-    if geteuid().is_root() && !has(&found, name) && !name.is_among(&config.openvpn.ignore) {
-        found.extend(missing_access(config));
-    }
-    found.sort_by_key(|finding| finding.level);
-    found
-}
-
-/// Reports the most important file that the service cannot read. Access that the service gets at
-/// its first start is not missing.
-fn missing_access(config: &Config) -> Option<VpnFinding> {
     let was_granted = config.file.as_deref().is_some_and(|file| published_path(file).exists());
     let Lack { path, is_of_user, refusal } = lacks(config)
         .into_iter()
         .filter(|lack| was_granted || lack.refusal.is_some())
         .min_by_key(|lack| (lack.refusal.is_none(), lack.is_of_user))?;
 
-    let name = FindingName::ProfilesUnreadable;
     let cause = format!("the service's user cannot read {}", path.display());
     Some(match refusal {
         None => VpnFinding::warning(name, cause, "run `jeton config grant`"),

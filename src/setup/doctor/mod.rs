@@ -32,6 +32,7 @@ use supply::Supply;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
+use jeton_core::problem::{Level, Problem};
 use jeton_core::profile::{self, Clients, Rule, Subject};
 use jeton_core::token::SigningKey;
 use jeton_openvpn::findings::{self, ServerInspection};
@@ -39,11 +40,20 @@ use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig, source};
 
-use super::check::{Use, node_problems, vpn as check_vpn};
+use super::check::{Use, node_problems, service, vpn as check_vpn};
 use crate::client::AdminClient;
 
 /// How long to wait for another run, whose revocation would cover the devices of this run.
 const OTHER_RUN: Duration = Duration::from_secs(20);
+
+/// The problems of the service for which the doctor has checks of its own.
+const OWN_CHECKS: [&str; 5] = [
+    "links-certificate-refused",
+    "links-certificate-self-signed",
+    "server-not-running",
+    "test-device-refused",
+    "test-device-untried",
+];
 
 /// Checks the configuration, downloads a profile, and tries it with each VPN server.
 ///
@@ -56,6 +66,19 @@ pub(crate) fn diagnose(config: &Config, passphrase: &PassphraseArgs) -> Vec<Doct
 /// Does as much of [`diagnose`] as changes no file: it downloads and revokes nothing.
 pub(crate) fn diagnose_without_changes(config: &Config) -> Vec<DoctorCheck> {
     examine(config, None)
+}
+
+/// Returns the problems of the service that no check of [`diagnose`] covers. They are warnings here,
+/// because they do not keep a link from giving a profile that connects.
+pub(crate) fn service_problems(config: &Config) -> Vec<DoctorCheck> {
+    let mut checks = Vec::new();
+    for info in service::other_problems(config) {
+        if !info.name.as_deref().is_some_and(|name| OWN_CHECKS.contains(&name)) {
+            let problem = Problem { level: Level::Warning, ..info.to_problem().named("service") };
+            checks.push(problem.into());
+        }
+    }
+    checks
 }
 
 /// Signs no token without `passphrase`.

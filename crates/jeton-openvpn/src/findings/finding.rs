@@ -219,6 +219,11 @@ impl VpnFinding {
         self.level == Level::Fault
     }
 
+    /// Returns `true` if a profile certainly cannot connect because of the finding.
+    pub const fn is_refusal(&self) -> bool {
+        self.is_refusal
+    }
+
     /// Returns `true` if printing this finding after `known` would say the same thing twice.
     pub(super) fn repeats(&self, known: &Self) -> bool {
         let is_same_place = self.server.is_none() || self.server == known.server;

@@ -69,6 +69,10 @@ impl ServedCertificate for ReloadingCertificate {
     fn is_refused(&self) -> bool {
         Self::fault(self).is_some_and(CertificateFault::is_refused)
     }
+
+    fn is_self_signed(&self) -> bool {
+        Self::is_self_signed(self)
+    }
 }
 
 impl ServedCertificate for Acme {

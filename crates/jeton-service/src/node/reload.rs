@@ -53,6 +53,7 @@ impl Runner {
         let counting = service.count_expiring_users();
         let comparing = self.vpn_watch.keep(service);
         let watching_people = Box::pin(self.watch_people());
+        let surveying = Box::pin(service.keep_surveying());
         let reloading = async {
             loop {
                 reload().await;
@@ -68,6 +69,7 @@ impl Runner {
             watching_clients,
             watching_intruders,
             watching_people,
+            surveying,
             wiping,
             counting,
             comparing,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use jeton_core::os::account::Account;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::durable;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::profile::{ProfileError, ProfileSource};
 use jeton_core::token::UnixSeconds;
@@ -37,6 +38,9 @@ const REFRESH_FACTOR: u32 = 500;
 /// Every pause is at least this many times as long as the last comparison took, so that downloads
 /// get the processor.
 const PAUSE_FACTOR: u32 = 4;
+
+/// How long new findings wait until earlier refusals of the test device are withdrawn.
+const RETRY_WITHIN: Duration = Duration::from_secs(1);
 
 /// How long the first comparison may delay the start.
 const START_DELAY_MAX: Duration = Duration::from_secs(3);
@@ -178,15 +182,26 @@ impl VpnWatch {
             show(service, last.result.findings.iter().chain(&people.findings).cloned().collect());
             sleep(CHECK).await;
             if last.is_due(&self.config.load()) {
-                last = self.compare(service).await;
+                let next = self.compare(service).await;
+                if next.result.findings != last.result.findings
+                    || !Arc::ptr_eq(&next.config, &last.config)
+                {
+                    // If the ledger does not take this in time, the next report of a server has it.
+                    let _ = timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
+                }
+                last = next;
                 configure_people(service, &last.config, &last.result);
             }
         }
     }
 }
 
-/// Gives the view of users what it needs of `config` and of the last comparison.
+/// Gives the view of users and the surveys what they need of `config` and of the last comparison.
 fn configure_people(service: &Service, config: &Config, result: &Examination) {
+    let files = config.log.audit.iter().chain(&config.openvpn.config);
+    let dirs = files.map(|file| durable::parent(file).to_owned());
+    service.surveys.watch_dirs([config.ledger.dir.clone()].into_iter().chain(dirs).collect());
+
     service.access_sources.configure(AccessSettings {
         config_file: config.file.clone(),
         servers: config.openvpn.config.clone(),

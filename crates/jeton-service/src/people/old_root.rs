@@ -4,9 +4,10 @@ use std::collections::HashMap;
 
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{BasisDigest, DeviceId, ProfileChange};
+use jeton_openvpn::pki::PkiIndex;
 
 use super::device::{DAY_S, Device};
-use super::evidence::PkiIndex;
+
 
 /// How long before the earlier certificate expires a profile counts as outdated, in seconds. The
 /// warning about a root that is not renewed begins at the same time.

@@ -1,6 +1,5 @@
 //! What a ledger has lost to a restore or to a disk that was set back, in words.
 
-use jeton_core::text::counted;
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{AccessChange, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
 
@@ -8,19 +7,6 @@ use super::Service;
 use crate::base::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
 
 impl Service {
-    /// Returns the alarm for revocations that a VPN server had and the ledger lacked.
-    pub(crate) fn loss_alarm(&self) -> Option<String> {
-        let loss = self.ledger.copy().state.access().loss();
-        let count = counted(loss.adopted, "revocation");
-        Some(format!(
-            "the ledger was set back to an older copy: it has recovered {count} from VPN servers, \
-             the last at {}. Links that were used or revoked since that copy may work again, and \
-             newer devices are not listed: revoke those links again, then run `jeton ledger \
-             acknowledge-loss`",
-            loss.adopted_at?
-        ))
-    }
-
     /// Returns which certificates `new` should end and cannot, because a restore has lost them.
     pub async fn unendable(&self, new: &NewRevocation) -> Option<String> {
         let gap = self.ledger.copy().state.access().loss().gap;

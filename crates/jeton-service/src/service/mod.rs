@@ -8,7 +8,8 @@
 //!   lists                 pages of the lists of links and devices
 //!   ways_in               blocks, their verdicts, and the net under them
 //!   revocation_matches    what a revocation covers
-//!   overview              the problems, and the state of the service on one screen
+//!   health                the one list of problems
+//!   overview              the state of the service on one screen
 //!   node_facts            the state of this node
 //!   membership, loss      the state of all nodes, and what a restore has lost
 //!   readings              the values of the metrics
@@ -20,6 +21,7 @@
 //! ```
 
 mod error;
+mod health;
 mod last_day;
 pub(crate) mod link_records;
 mod lists;
@@ -36,5 +38,6 @@ mod user_certificates;
 pub mod ways_in;
 
 pub(crate) use error::ServiceError;
+pub use health::CertificateState;
 pub use state::{ServedCertificate, Service};
 pub(crate) use ways_in::sources::AccessSettings;

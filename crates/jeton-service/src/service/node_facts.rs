@@ -4,6 +4,7 @@ use jeton_core::token::{TrustedKey, UnixSeconds};
 
 use super::Service;
 use crate::base::api::node::{KeyInfo, StatusReport};
+use crate::base::api::people::ProblemInfo;
 use crate::certificates::acme::AcmeStatus;
 
 impl Service {
@@ -31,6 +32,7 @@ impl Service {
             can_mint: self.mints_with().is_some(),
             now: self.now(),
             findings: self.findings.load().iter().map(Into::into).collect(),
+            problems: self.recent_problems().into_iter().map(ProblemInfo::from).collect(),
         }
     }
 

@@ -1,10 +1,12 @@
 //! The values of the metrics that are read on request.
 
+use std::collections::BTreeMap;
+
 use super::Service;
 use super::membership::is_reachable;
 use crate::base::api::servers::{Proof, ServerConfirmation, ServerState};
 use crate::base::metrics::{ClusterReadings, MemberReading, Readings};
-use jeton_core::problem::Level;
+use jeton_core::problem::{Level, Problem};
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
 use jeton_openvpn::findings::FindingName;
@@ -27,6 +29,7 @@ impl Service {
         };
         let renewal = self.renewal();
         let people = self.people_sources.summary.load();
+        let problems = self.recent_problems();
         Readings {
             verify_cache_hits: lookups.hits,
             verify_cache_misses: lookups.misses,
@@ -46,21 +49,16 @@ impl Service {
             devices_due: people.devices_due as u64,
             vpn_connections: self.people_sources.connections.total().map(|count| count as u64),
             audit_lines_lost: self.activity.audit_loss().lines,
-            vpn_faults: self.count_findings(Level::Fault),
-            vpn_warnings: self.count_findings(Level::Warning),
+            faults: count_names(&problems, Level::Fault),
+            warnings: count_names(&problems, Level::Warning),
+            vpn_faults: count_findings(&problems, Level::Fault),
+            vpn_warnings: count_findings(&problems, Level::Warning),
             vpn_servers: ServerState::ALL.map(servers).into(),
             vpn_server_proofs: proofs.into(),
             gate_file_faults: files.iter().filter(|file| file.state == ServerState::Failed).count()
                 as u64,
             cluster: self.cluster_readings(&ledger),
         }
-    }
-
-    /// Returns how many findings of `level` there are of each name.
-    fn count_findings(&self, level: Level) -> Vec<(&'static str, usize)> {
-        let all = self.findings.load();
-        let count = |name| all.iter().filter(|one| (one.name, one.level) == (name, level)).count();
-        FindingName::ALL.iter().map(|name| (name.as_str(), count(*name))).collect()
     }
 
     /// Returns what this node knows by itself, without asking the leader.
@@ -90,4 +88,21 @@ impl Service {
             },
         }
     }
+}
+
+/// Returns how many `problems` of `level` have each name, and their sum under the name `all`.
+fn count_names(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)> {
+    let mut counts = BTreeMap::from([("all", 0)]);
+    for problem in problems.iter().filter(|problem| problem.level == level) {
+        for name in problem.name.into_iter().chain(["all"]) {
+            *counts.entry(name).or_default() += 1;
+        }
+    }
+    counts.into_iter().collect()
+}
+
+/// Returns how many `problems` of `level` have each name of a finding.
+fn count_findings(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)> {
+    let count = |name| problems.iter().filter(|one| (one.name, one.level) == (Some(name), level)).count();
+    FindingName::ALL.iter().map(|name| (name.as_str(), count(name.as_str()))).collect()
 }

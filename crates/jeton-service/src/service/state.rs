@@ -9,6 +9,7 @@ use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 
 use super::link_records::LinkRecords;
+use super::health::Surveys;
 use super::ways_in::net::Net;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
@@ -46,6 +47,7 @@ pub struct Service {
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
+    pub(crate) surveys: Surveys,
     pub(crate) link_records: Arc<LinkRecords>,
 }
 
@@ -59,6 +61,11 @@ pub trait ServedCertificate: Debug + Send + Sync {
 
     /// Returns `true` if clients refuse it because of that.
     fn is_refused(&self) -> bool;
+
+    /// Returns `true` if recipients see it, and it has signed itself.
+    fn is_self_signed(&self) -> bool {
+        false
+    }
 
     /// Returns how getting it goes, if the node does that itself.
     fn renewal(&self) -> Option<AcmeStatus> {
@@ -116,6 +123,7 @@ impl Service {
             coordinator,
             people_sources,
             sign_in,
+            surveys: Surveys::default(),
             link_records: Arc::default(),
         }
     }

@@ -37,7 +37,7 @@ pub struct ServerProcess {
     /// Its directory in `/proc`.
     pub entry: PathBuf,
     /// When it started, in milliseconds since 1970.
-    pub(crate) started_ms: i64,
+    pub started_ms: i64,
 }
 
 impl ServerProcess {

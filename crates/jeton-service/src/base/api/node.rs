@@ -10,6 +10,8 @@ use jeton_openvpn::findings::{FindingName, VpnFinding};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::people::ProblemInfo;
+
 /// The admin token that a request is made with, and what the node can do.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SessionInfo {
@@ -70,12 +72,17 @@ pub struct StatusReport {
     pub now: UnixSeconds,
     /// How the profiles and the VPN servers of this machine disagree, the faults first.
     pub findings: Vec<FindingInfo>,
+    /// All problems, the faults first. Those of users and disks may be some seconds old, and the
+    /// sign-in provider is not asked.
+    pub problems: Vec<ProblemInfo>,
 }
 
-/// The findings of a [`StatusReport`], as a client reads them.
+/// The findings and the problems of a [`StatusReport`], as a client reads them.
 #[derive(Deserialize)]
 pub struct NodeFindings {
     pub findings: Vec<FindingInfo>,
+    /// `None` from jeton 0.3.0.
+    pub problems: Option<Vec<ProblemInfo>>,
 }
 
 /// One way in which profiles and a VPN server disagree, or will.

@@ -235,6 +235,13 @@ impl ProblemInfo {
     pub fn is_fault(&self) -> bool {
         Level::parse(&self.level) == Some(Level::Fault)
     }
+
+    /// Returns a problem that prints as the node's does. Its name is part of the cause.
+    pub fn to_problem(&self) -> Problem {
+        let name = self.name.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
+        let level = Level::parse(&self.level).unwrap_or(Level::Warning);
+        Problem { remedy: self.remedy.clone(), ..Problem::new(level, name + &self.cause) }
+    }
 }
 
 impl From<Problem> for ProblemInfo {

@@ -102,6 +102,10 @@ pub struct Readings {
     pub vpn_connections: Option<u64>,
     /// How many lines of the audit log were lost.
     pub audit_lines_lost: u64,
+    /// The number of faults of each name that has one.
+    pub faults: Vec<(&'static str, usize)>,
+    /// The number of warnings, in the same way.
+    pub warnings: Vec<(&'static str, usize)>,
     /// The number of faults at the VPN servers, for each name of a finding.
     pub vpn_faults: Vec<(&'static str, usize)>,
     /// The number of warnings about them, in the same way.
@@ -262,11 +266,7 @@ impl Readings {
             registry.register_with_unit(name, help, Unit::Seconds, expires_at);
         }
         self.cluster.register(&mut registry);
-        let help = "Findings because of which no profile connects, or a revoked device does";
-        registry.register("vpn_faults", help, gauges("finding", self.vpn_faults.iter().copied()));
-        let help = "Findings because of which profiles probably fail, or soon will";
-        let warnings = gauges("finding", self.vpn_warnings.iter().copied());
-        registry.register("vpn_warnings", help, warnings);
+        self.register_problems(&mut registry);
         let help = "VPN servers by whether they confirm that they refuse revoked devices";
         registry.register("vpn_servers", help, gauges("state", self.vpn_servers.iter().copied()));
         let help = "VPN servers by whether a handshake has shown that they refuse revoked devices";
@@ -281,6 +281,18 @@ impl Readings {
         let help = "Whether the ledger's disk has this fault: 1 or 0";
         registry.register("ledger_disk_fault", help, gauges("fault", faults));
         registry
+    }
+
+    fn register_problems(&self, registry: &mut Registry) {
+        let help = "Problems because of which something does not work, or is unsafe";
+        registry.register("faults", help, gauges("name", self.faults.iter().copied()));
+        let help = "Problems because of which something probably fails, or soon will";
+        registry.register("warnings", help, gauges("name", self.warnings.iter().copied()));
+        let help = "Findings because of which no profile connects, or a revoked device does";
+        registry.register("vpn_faults", help, gauges("finding", self.vpn_faults.iter().copied()));
+        let help = "Findings because of which profiles probably fail, or soon will";
+        let warnings = gauges("finding", self.vpn_warnings.iter().copied());
+        registry.register("vpn_warnings", help, warnings);
     }
 
     fn register_devices(&self, registry: &mut Registry) {

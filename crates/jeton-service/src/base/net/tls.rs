@@ -59,11 +59,12 @@ struct Pair {
     leaf: Leaf,
 }
 
-/// What clients check of a certificate, apart from its issuer.
+/// What clients check of a certificate, apart from its chain.
 struct Leaf {
     not_before: UnixSeconds,
     not_after: UnixSeconds,
     is_for_host: bool,
+    is_self_issued: bool,
 }
 
 /// What is wrong with a certificate. The text continues a sentence.
@@ -217,6 +218,11 @@ impl ReloadingCertificate {
         self.current.load().leaf.fault(self.clock.now())
     }
 
+    /// Returns `true` if clients see the current certificate, and it has signed itself.
+    pub(crate) fn is_self_signed(&self) -> bool {
+        self.host.is_some() && self.current.load().leaf.is_self_issued
+    }
+
     /// Returns the configuration of a listener that presents the current certificate.
     ///
     /// # Errors
@@ -359,7 +365,12 @@ impl Leaf {
         };
         let is_for_host = host.is_none_or(is_for);
         let parsed = Certificate::from_der(certificate)?;
-        Ok(Self { not_before: parsed.not_before(), not_after: parsed.not_after(), is_for_host })
+        Ok(Self {
+            not_before: parsed.not_before(),
+            not_after: parsed.not_after(),
+            is_for_host,
+            is_self_issued: parsed.is_self_issued(),
+        })
     }
 
     /// Returns what is wrong with the certificate at `now`.

@@ -1,7 +1,7 @@
 //! What the reports of the VPN servers add to the list of problems.
 
 use jeton_core::problem::Problem;
-use jeton_openvpn::probe::ControlFailure;
+use jeton_openvpn::probe::{ControlFailure, ProbeObstacle, ProbeOutcome};
 use jeton_openvpn::server::ServerFaultKind;
 
 use super::confirmation::parse_facts;
@@ -27,6 +27,7 @@ impl Coordinator {
         let mut problems = Vec::new();
         for (server, facts) in self.reported_servers() {
             let label = &server.label;
+            problems.extend(untried(label, &facts));
             if self.may_admit_revoked_devices(&server, &facts)
                 && let Some(cause) = &server.cause
                 && let Some(remedy) = &server.remedy
@@ -90,4 +91,14 @@ impl Coordinator {
             }
         }
     }
+}
+
+/// Warns if only a missing program keeps jeton from trying a test device at a server.
+fn untried(label: &str, facts: &ServerFacts) -> Option<Problem> {
+    let obstacle = ProbeObstacle::NoProgram;
+    if facts.probe.as_ref()?.outcome != Some(ProbeOutcome::Impossible(obstacle)) {
+        return None;
+    }
+    let cause = format!("jeton cannot test that profiles connect to {label}: {}", obstacle.cause());
+    Some(Problem::warning(cause).named("test-device-untried").with_remedy(obstacle.remedy()?))
 }

@@ -1,0 +1,98 @@
+//! The one list of what is wrong now. [`Service::problems`] makes it, and the overview, `jeton
+//! status`, the other health commands and the metrics take their problems from it.
+//!
+//! ```text
+//! survey        what takes long to find out: the ways in of users, and the room on the disks
+//! node          the ledger, its members, and the audit log
+//! certificate   the certificate of the links
+//! test_device   a server that does not accept the valid test device
+//! disks         full file systems
+//! ```
+
+mod certificate;
+mod disks;
+mod node;
+mod survey;
+mod test_device;
+
+use jeton_core::problem::{Problem, Topic};
+use jeton_ledger::MemberList;
+use jeton_openvpn::findings::{FindingName, VpnFinding};
+
+pub use self::certificate::CertificateState;
+pub(crate) use self::survey::{Survey, Surveys};
+use super::Service;
+use crate::people::binding;
+
+impl Service {
+    /// Returns all problems, the faults first. Each has a name and a remedy.
+    pub(crate) fn problems(&self, members: &MemberList, survey: &Survey) -> Vec<Problem> {
+        let status = self.ledger.status();
+        let state = self.ledger.copy().state;
+        let mut problems = node::ledger_problems(&status, members);
+        problems.extend(node::set_back(state.access().loss()));
+        problems.extend(self.cluster.peer_errors());
+        problems.extend(self.coordinator.problems());
+        problems.extend(node::audit_loss(self.activity.audit_loss(), self.now()));
+        if status.disk.is_none() {
+            problems.extend(survey.full_disks.iter().cloned());
+        }
+
+        let mut findings = self.findings.load().to_vec();
+        if let Some(about_people) = &survey.people_findings {
+            findings.retain(|finding| !finding.name.is_about_people());
+            findings.extend(about_people.iter().cloned());
+        }
+        problems.extend(findings.iter().map(VpnFinding::to_problem));
+        // Such a finding already says why a server refuses the test device.
+        if !findings.iter().any(VpnFinding::is_refusal) {
+            problems.extend(self.test_device_problems());
+        }
+        problems.extend(survey.user_problems.iter().cloned());
+
+        problems.extend(self.certificate_state().problems());
+        problems.extend(self.provider_problem(survey));
+        if self.sign_in.settings().is_some() && state.holds_bindings() {
+            problems.push(binding::hold_warning().named("bindings-lost"));
+        }
+
+        problems.sort_by_key(|problem| problem.level);
+        problems
+    }
+
+    /// Returns the problems without a look at a file, the leader or the sign-in provider. What
+    /// needs a file is as of the last survey.
+    pub(crate) fn recent_problems(&self) -> Vec<Problem> {
+        self.problems(&self.cluster.members_known_here(), &self.surveys.latest())
+    }
+
+    /// Returns the texts of the problems for which `jeton cluster status --check` fails: the faults
+    /// that need no survey, and a certificate that is not renewed.
+    pub(crate) fn alarms(&self, members: &MemberList) -> Vec<String> {
+        let mut problems = self.problems(members, &Survey::default());
+        problems.retain(|problem| problem.is_fault() || problem.name == Some(certificate::OVERDUE));
+
+        let text = |problem: &Problem| match problem.name.and_then(FindingName::parse) {
+            Some(_) => problem.to_string(),
+            None => problem.to_unnamed_line(),
+        };
+        problems.iter().map(text).collect()
+    }
+
+    fn provider_problem(&self, survey: &Survey) -> Option<Problem> {
+        if let Some(cause) = &survey.provider_error {
+            let remedy = "links and `jeton admin-link` still work; `jeton sign-in test` shows more";
+            return Some(Problem::fault(cause).named("sign-in-unavailable").with_remedy(remedy));
+        }
+        if !self.sign_in.is_secret_suspect() {
+            return None;
+        }
+
+        let cause = "the provider answers each sign-in with the status 401, so it probably refuses \
+                     the client secret";
+        let remedy = "compare `client_id` and the secret with the provider's, reload jeton, and run \
+                      `jeton sign-in test`";
+        let problem = Problem::warning(cause).named("sign-in-secret-refused").with_remedy(remedy);
+        Some(problem.about(Topic::Section("sign_in")))
+    }
+}

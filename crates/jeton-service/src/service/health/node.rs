@@ -1,0 +1,245 @@
+//! The problems of the ledger, of the nodes that share it, and of the audit log. Pure.
+
+use jeton_core::problem::Problem;
+use jeton_core::text::counted;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::{
+    CLOCK_OFFSET_MAX, ClockFault, Loss, LedgerStatus, MemberList, MemberRole, MemberStatus,
+    NodeId, Unready,
+};
+
+use super::disks::DISK_FAULT;
+use crate::base::activity::AuditLoss;
+use crate::service::membership::is_reachable;
+
+/// A member may be this many log entries behind the leader. One that keeps up is less than a
+/// hundred behind.
+const LAG_MAX: u64 = 1_000;
+
+/// How long a lost line of the audit log is a problem, in seconds.
+const AUDIT_LOSS_SHOWN: u64 = 3_600;
+
+const NO_MAJORITY: &str = "no-majority";
+const CLOCK_WRONG: &str = "clock-wrong";
+
+const START_VOTERS: &str = "start the voters that are down, and check the network between them";
+
+fn fault(name: &'static str, cause: impl Into<String>, remedy: impl Into<String>) -> Problem {
+    Problem::fault(cause).named(name).with_remedy(remedy)
+}
+
+/// Returns the problems of this node, and then those of the members.
+pub(super) fn ledger_problems(status: &LedgerStatus, list: &MemberList) -> Vec<Problem> {
+    let mut problems: Vec<_> = readiness(status).into_iter().collect();
+    let is_reported = matches!(status.ready, Err(Unready::NoLeader(_) | Unready::Stale(_)));
+    if status.leader.is_none() && !is_reported {
+        let cause = "no leader is known: counted links wait until a majority of the voters runs";
+        problems.push(fault(NO_MAJORITY, cause, START_VOTERS));
+    }
+    problems.extend(status.clock_fault.map(clock));
+    problems.extend(voters(list));
+    problems.extend(list.members.iter().filter_map(|one| member_problem(one, list, status.node_id)));
+    problems
+}
+
+/// Returns why the node is not ready, or else what is wrong with its disk. Leaves out the clock.
+fn readiness(status: &LedgerStatus) -> Option<Problem> {
+    let unready = status.ready.as_ref().err().filter(|why| !matches!(why, Unready::Clock(_)));
+    if let Some(disk) = status.disk {
+        let cause = unready.map_or_else(|| disk.to_string(), ToString::to_string);
+        return Some(fault(DISK_FAULT, cause, disk.remedy()));
+    }
+
+    let why = unready?;
+    let (name, remedy) = match why {
+        Unready::Disk(disk) => (DISK_FAULT, disk.remedy()),
+        Unready::Log(_) | Unready::Stopped(_) => {
+            ("ledger-stopped", "jeton exits; if it does so again, its log says why")
+        }
+        Unready::Refused(_) | Unready::Doubtful => {
+            ("node-refused", "`jeton cluster status` on another node shows the others")
+        }
+        Unready::NoLeader(_) | Unready::Stale(_) => (NO_MAJORITY, START_VOTERS),
+        Unready::Clock(wrong) => return Some(clock(*wrong)),
+    };
+    Some(fault(name, why.to_string(), remedy))
+}
+
+fn clock(wrong: ClockFault) -> Problem {
+    let remedy = match wrong {
+        ClockFault::OtherClocks(_) => "correct it and run NTP",
+        ClockFault::Ledger(_) | ClockFault::Uptime(_) => {
+            "correct it and run NTP, or, if it is right, `jeton ledger trust-clock`"
+        }
+    };
+    fault(CLOCK_WRONG, wrong.to_string(), remedy)
+}
+
+fn voters(list: &MemberList) -> Option<Problem> {
+    let count = list.members.iter().filter(|member| member.role == MemberRole::Voter).count();
+    if list.is_half_changed {
+        let remedy = "the leader finishes it once most of the old and most of the new voters run";
+        return Some(fault("voters-half-changed", "a change of the voters is half done", remedy));
+    }
+    (count.is_multiple_of(2) && count > 0).then(|| {
+        let cause = format!("the number of voters is even, {count}");
+        fault("voters-even", cause, "promote or demote one")
+    })
+}
+
+/// Returns the worst problem of a member.
+fn member_problem(member: &MemberStatus, list: &MemberList, this: NodeId) -> Option<Problem> {
+    let id = member.node_id;
+    if is_reachable(member, list, this) == Some(false) {
+        let silence = member.last_contact.map_or_else(
+            || "has not been heard from since the leader started".to_owned(),
+            |ago| format!("has not been heard from for {} s", ago.as_secs()),
+        );
+        let cause = format!("node {id} at {} {silence}", member.address);
+        return Some(fault("node-silent", cause, "start it, or replace it if it is gone for good"));
+    }
+    if !list.is_by_leader {
+        return None;
+    }
+    if let Some(lag) = member.lag.filter(|lag| *lag > LAG_MAX) {
+        let cause = format!("node {id} is {lag} log entries behind the leader");
+        return Some(fault("node-behind", cause, "if that grows, check its disk and its network"));
+    }
+    let offset = member.clock_offset.filter(|offset| offset.unsigned_abs() > CLOCK_OFFSET_MAX)?;
+    let cause = format!("the clock of node {id} is {offset:+} s off the leader's");
+    Some(fault(CLOCK_WRONG, cause, "run NTP there"))
+}
+
+/// Returns the fault for revocations that a VPN server had and the ledger lacked.
+pub(super) fn set_back(loss: Loss) -> Option<Problem> {
+    let cause = format!(
+        "the ledger was set back to an older copy: it has recovered {} from VPN servers, the last \
+         at {}. Links that were used or revoked since that copy may work again, and newer devices \
+         are not listed",
+        counted(loss.adopted, "revocation"),
+        loss.adopted_at?
+    );
+    let remedy = "revoke those links again, then run `jeton ledger acknowledge-loss`";
+    Some(fault("ledger-set-back", cause, remedy))
+}
+
+pub(super) fn audit_loss(loss: AuditLoss, now: UnixSeconds) -> Option<Problem> {
+    let AuditLoss { lines, last_at, fault: disk } = loss;
+    if lines == 0 || last_at.plus(AUDIT_LOSS_SHOWN) < now {
+        return None;
+    }
+    let (why, remedy) = match disk {
+        Some(disk) => (disk.to_string(), disk.remedy()),
+        None => ("the disk does not keep up".to_owned(), "move `log.audit` to a faster disk"),
+    };
+    let cause = format!("lines lost from the audit log: {lines}, the last one at {last_at}; {why}");
+    Some(fault("audit-lines-lost", cause, remedy))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use jeton_core::os::disk_fault::DiskFault;
+    use jeton_ledger::Staleness;
+
+    use super::*;
+
+    fn alarms(status: &LedgerStatus, list: &MemberList) -> Vec<String> {
+        let problems = ledger_problems(status, list);
+        assert!(problems.iter().all(|problem| problem.name.is_some() && problem.remedy.is_some()));
+        problems.iter().map(Problem::to_unnamed_line).collect()
+    }
+
+    fn status(age_s: u64, leader: Option<u64>) -> LedgerStatus {
+        let staleness =
+            Staleness { age: Some(Duration::from_secs(age_s)), max: Duration::from_secs(10) };
+        LedgerStatus {
+            ready: if staleness.is_stale() { Err(Unready::Stale(staleness)) } else { Ok(()) },
+            disk: None,
+            clock_fault: None,
+            staleness,
+            node_id: NodeId(1),
+            leader: leader.map(NodeId),
+            term: 1,
+            born_at: UnixSeconds::new(0),
+            log_time: UnixSeconds::new(0),
+            applied: 0,
+        }
+    }
+
+    fn member(number: u64, role: MemberRole) -> MemberStatus {
+        MemberStatus {
+            node_id: NodeId(number),
+            address: format!("node{number}:7443"),
+            role,
+            is_leader: number == 1,
+            lag: Some(0),
+            last_contact: Some(Duration::ZERO),
+            clock_offset: Some(60),
+            version: None,
+        }
+    }
+
+    fn list(members: impl IntoIterator<Item = MemberStatus>, is_by_leader: bool) -> MemberList {
+        MemberList { members: members.into_iter().collect(), is_by_leader, is_half_changed: false }
+    }
+
+    fn three() -> [MemberStatus; 3] {
+        [member(1, MemberRole::Voter), member(2, MemberRole::Voter), member(3, MemberRole::Voter)]
+    }
+
+    #[test]
+    fn a_healthy_cluster_has_no_alarms() {
+        let lone = list([member(1, MemberRole::Voter)], true);
+        assert_eq!(alarms(&status(0, Some(1)), &lone), [""; 0]);
+        assert_eq!(alarms(&status(10, Some(1)), &list(three(), true)), [""; 0]);
+    }
+
+    #[test]
+    fn alarms_name_nodes_and_numbers() {
+        let mut members = three();
+        members[1].last_contact = Some(Duration::from_secs(73));
+        members[2].clock_offset = Some(-61);
+        let fault = ClockFault::OtherClocks(-90);
+        let off = LedgerStatus {
+            ready: Err(Unready::Clock(fault)),
+            clock_fault: Some(fault),
+            ..status(0, Some(1))
+        };
+        let found = alarms(&off, &list(members.clone(), true));
+        for (alarm, words) in found.iter().zip([
+            "the clock is 90 s behind the clocks of most other nodes: correct it",
+            "node 0000000000000002 at node2:7443 has not been heard from for 73 s",
+            "the clock of node 0000000000000003 is -61 s off the leader's",
+        ]) {
+            assert!(alarm.contains(words), "{alarm}");
+        }
+        assert_eq!(found.len(), 3);
+        members[1].last_contact = Some(Duration::ZERO);
+        members[1].lag = Some(1_001);
+        let behind = alarms(&status(0, Some(1)), &list(members.clone(), true));
+        assert!(behind[0].contains("is 1001 log entries behind the leader"), "{behind:?}");
+        // Other nodes raise no alarm about what only the leader knows.
+        let found = alarms(&status(12, None), &list(members, false));
+        assert_eq!(found.len(), 1, "{found:?}");
+        assert!(found[0].contains("for 12 s (at most 10 s)"), "{found:?}");
+        let found = alarms(&status(5, None), &list(three(), false));
+        assert!(found[0].contains("no leader is known") && found.len() == 1, "{found:?}");
+        let even = list([member(1, MemberRole::Voter), member(2, MemberRole::Voter)], true);
+        assert_eq!(alarms(&status(0, Some(1)), &even).len(), 1);
+        let half_changed = MemberList { is_half_changed: true, ..even };
+        let found = alarms(&status(0, Some(1)), &half_changed);
+        assert!(found[0].contains("half done") && found.len() == 1, "{found:?}");
+    }
+
+    #[test]
+    fn lost_lines_of_the_audit_log_are_an_alarm_for_an_hour() {
+        let at = UnixSeconds::new;
+        let loss = AuditLoss { lines: 3, last_at: at(1_790_000_000), fault: Some(DiskFault::Full) };
+        let alarm = audit_loss(loss, at(1_790_003_600)).unwrap().cause;
+        assert!(alarm.contains(": 3, the last one at 2026-") && alarm.contains("full"), "{alarm}");
+        assert_eq!(audit_loss(loss, at(1_790_003_601)), None);
+        assert_eq!(audit_loss(AuditLoss::default(), at(0)), None);
+    }
+}

@@ -1,0 +1,109 @@
+//! Finds out what takes long: it needs the view of all users, or a look at files.
+//!
+//! An administrator who asks gets a survey of their own. The metrics and `jeton healthcheck` ask
+//! often, and get the last one that the service has made in the background.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use jeton_core::problem::Problem;
+use jeton_core::token::UnixSeconds;
+use jeton_openvpn::findings::VpnFinding;
+use parking_lot::Mutex;
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+
+use super::disks;
+use crate::people::findings::check_people;
+use crate::people::{People, ViewScope};
+use crate::service::Service;
+
+/// The bounds of the pause between two surveys in the background.
+const PAUSE_MIN: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(600);
+
+/// Within these bounds, a pause is this many times as long as a survey, because downloads come first.
+const PAUSE_FACTOR: u32 = 200;
+
+/// The result of one survey.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    pub(super) user_problems: Vec<Problem>,
+    pub(super) full_disks: Vec<Problem>,
+    /// The findings about users; `None` to use those of the node's last periodic look.
+    pub(super) people_findings: Option<Vec<VpnFinding>>,
+    /// Why the sign-in provider cannot be used, if it was asked.
+    pub(super) provider_error: Option<String>,
+}
+
+/// What the service keeps between surveys.
+#[derive(Debug, Default)]
+pub(crate) struct Surveys {
+    latest: ArcSwap<Survey>,
+    /// The directories whose file systems must have room.
+    written_dirs: ArcSwap<Vec<PathBuf>>,
+    /// For each server, the start of the latest connection of a device from jeton.
+    pub(super) device_connections: Mutex<BTreeMap<String, UnixSeconds>>,
+}
+
+impl Surveys {
+    /// Watches the room in `dirs` from now on.
+    pub(crate) fn watch_dirs(&self, dirs: Vec<PathBuf>) {
+        self.written_dirs.store(Arc::new(dirs));
+    }
+
+    pub(super) fn latest(&self) -> Arc<Survey> {
+        self.latest.load_full()
+    }
+}
+
+impl Service {
+    /// Returns a survey for an administrator, for whom the sign-in provider was asked, too.
+    pub(crate) async fn full_survey(
+        &self,
+        people: &People,
+        provider_error: Option<String>,
+    ) -> Survey {
+        let people_findings = Some(check_people(people, &self.people_sources.settings.load().ignore));
+        Survey { people_findings, provider_error, ..self.survey(people).await }
+    }
+
+    /// Repeats the survey in the background. Never returns.
+    pub(crate) async fn keep_surveying(&self) {
+        let mut took_before = Duration::ZERO;
+        loop {
+            sleep(PAUSE_MIN).await;
+            let begun = Instant::now();
+            // A survey closes the tunnels of blocked users, and a stale node may be wrong about them.
+            if self.ledger.status().staleness.is_stale() {
+                self.surveys.latest.store(Arc::default());
+            } else if let Ok(people) = self.people_within(ViewScope::Devices).await {
+                self.surveys.latest.store(Arc::new(self.survey(&people).await));
+            }
+
+            // A single slow survey causes no long pause.
+            let took = begun.elapsed();
+            let pause = (took.min(took_before) * PAUSE_FACTOR).min(PAUSE_MAX);
+            sleep(pause.saturating_sub(PAUSE_MIN)).await;
+            took_before = took;
+        }
+    }
+
+    async fn survey(&self, people: &People) -> Survey {
+        self.note_device_connections(people);
+
+        let faults = self.access_faults(people).await;
+        let mut user_problems: Vec<_> = faults.into_iter().map(|(_, fault)| fault).collect();
+        let remedy = "check `pki` in [openvpn], and run `jeton config grant` as root";
+        for doubt in &people.pki_doubts {
+            user_problems.push(Problem::warning(doubt).named("pki-unreadable").with_remedy(remedy));
+        }
+
+        let dirs = self.surveys.written_dirs.load_full();
+        let full_disks = spawn_blocking(move || disks::full_disks(&dirs)).await.unwrap_or_default();
+        Survey { user_problems, full_disks, ..Survey::default() }
+    }
+}

@@ -1,0 +1,138 @@
+//! Judges a server that does not accept the valid test device.
+//!
+//! That handshake is the evidence that new profiles connect. A server may refuse only the test
+//! device, though. So a real device that has connected since the server changed outweighs it.
+
+use jeton_core::problem::{Level, Problem};
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_openvpn::probe::{ControlFailure, FailureStage};
+use jeton_openvpn::server::TunnelNames;
+
+use crate::enforce::coordinator::FailingServer;
+use crate::people::{Device, People};
+use crate::service::Service;
+
+/// How many of `max-clients` may be held by handshakes, which no list of connections counts.
+const HANDSHAKE_SLOTS: usize = 16;
+
+const SEE_DOCTOR: &str = "`jeton doctor` and the log of the VPN server say why";
+
+/// What the real clients of a server show.
+#[derive(Clone, Copy, Debug, Default)]
+struct RealClients {
+    /// The start of the latest connection of a device from jeton.
+    device_connected_at: Option<UnixSeconds>,
+    /// The number of connections, if it is known.
+    count: Option<usize>,
+}
+
+impl Service {
+    pub(super) fn test_device_problems(&self) -> Vec<Problem> {
+        let counts = self.people_sources.connections.counts();
+        let mut problems = Vec::new();
+        for FailingServer { label, failure } in self.coordinator.failing_servers() {
+            let clients = RealClients {
+                device_connected_at: self.surveys.device_connections.lock().get(&label).copied(),
+                count: counts.get(&label).copied().flatten(),
+            };
+            problems.extend(judge(&label, &failure, clients));
+        }
+        problems
+    }
+
+    /// Remembers when a device from jeton last began a connection at each server.
+    pub(super) fn note_device_connections(&self, people: &People) {
+        for list in self.people_sources.connections.tunnels(None) {
+            let tunnels = list.tunnels.as_deref().unwrap_or_default().iter();
+            let of_devices = tunnels
+                .filter(|tunnel| tunnel.name.as_deref().is_some_and(|name| is_from_jeton(people, name)));
+            // A status file of version 1 has no start, so a listed device counts as new.
+            let starts = of_devices.map(|tunnel| tunnel.since.map_or(people.now, UnixSeconds::new));
+            if let Some(started_at) = starts.max() {
+                let mut known = self.surveys.device_connections.lock();
+                let latest = known.entry(list.server).or_default();
+                *latest = started_at.max(*latest);
+            }
+        }
+    }
+}
+
+/// Returns `true` if only a profile from jeton can have connected under this `name`.
+fn is_from_jeton(people: &People, name: &str) -> bool {
+    let user = |name: &str| people.user(&UserName::new(name).ok()?);
+    if let Some(person) = user(name) {
+        let mut devices = person.working_devices().peekable();
+        return devices.peek().is_some() && devices.all(Device::is_from_jeton);
+    }
+    let owner = TunnelNames::user_and_suffix(name).and_then(|(owner, _)| user(owner));
+    owner.is_some_and(|person| person.devices.iter().any(|device| device.name() == name))
+}
+
+fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option<Problem> {
+    let address = &failure.address;
+    let may_be_full = failure.max_clients.is_some_and(|max| {
+        // A probe holds up to a quarter of the slots, and a client that reconnects holds two.
+        clients.count.is_none_or(|count| max as usize <= 2 * count + HANDSHAKE_SLOTS)
+    });
+    let (level, how) = match failure.stage {
+        FailureStage::Absent => {
+            let cause = format!(
+                "jeton finds no process of the VPN server {server}, and nothing listens at {address}"
+            );
+            let remedy = "start the VPN server, or remove it from `openvpn.config`";
+            return Some(Problem::warning(cause).named("server-not-running").with_remedy(remedy));
+        }
+        FailureStage::Silent | FailureStage::Dropped if may_be_full => {
+            (Level::Warning, "it may have reached `max-clients`")
+        }
+        FailureStage::MaybeRefusedName => {
+            (Level::Warning, "a check of names may refuse only the test user")
+        }
+        FailureStage::Silent => (Level::Fault, "it does not answer"),
+        FailureStage::Dropped => (Level::Fault, "it stops before it shows its certificate"),
+        FailureStage::Distrusted => (Level::Fault, "the client refuses the server's certificate"),
+        FailureStage::Refused => (Level::Fault, "it refuses the device's certificate"),
+    };
+
+    if clients.device_connected_at.is_some() && failure.since <= clients.device_connected_at {
+        return None;
+    }
+    let cause = format!(
+        "the VPN server {server} refuses a valid test device at {address}, and no device from jeton \
+         has connected since the server changed: {how}"
+    );
+    Some(Problem::new(level, cause).named("test-device-refused").with_remedy(SEE_DOCTOR))
+}
+
+#[cfg(test)]
+mod tests {
+    use FailureStage::{Absent, Dropped, MaybeRefusedName, Refused, Silent};
+    use Level::{Fault, Warning};
+
+    use super::*;
+
+    #[test]
+    fn a_refusal_is_a_fault_unless_a_real_device_or_a_limit_speaks_against_it() {
+        // The server changed at 100.
+        for (stage, max_clients, connected_at, count, expected) in [
+            (Refused, None, None, None, Some(Fault)),
+            (Refused, None, Some(99), Some(1), Some(Fault)),
+            (Refused, None, Some(100), Some(0), None),
+            (Refused, Some(10), None, Some(10), Some(Fault)),
+            (MaybeRefusedName, None, None, Some(0), Some(Warning)),
+            (MaybeRefusedName, None, Some(101), Some(1), None),
+            (Dropped, None, None, None, Some(Fault)),
+            (Dropped, Some(100), None, Some(3), Some(Fault)),
+            (Dropped, Some(100), None, Some(90), Some(Warning)),
+            (Silent, Some(100), None, None, Some(Warning)),
+            (Absent, None, Some(101), None, Some(Warning)),
+        ] {
+            let since = Some(UnixSeconds::new(100));
+            let failure = ControlFailure { address: String::new(), stage, max_clients, since };
+            let clients =
+                RealClients { device_connected_at: connected_at.map(UnixSeconds::new), count };
+            let level = judge("server.conf", &failure, clients).map(|problem| problem.level);
+            assert_eq!(level, expected, "{failure:?} {clients:?}");
+        }
+    }
+}
