@@ -1,7 +1,5 @@
 //! What a restored ledger takes over from its copy and from the VPN server.
 
-use std::collections::BTreeSet;
-
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::raft::LedgerCopy;
@@ -25,10 +23,7 @@ fn take_over_new(config: &Config) -> Takeover {
 fn with_copy() -> (Machine, UnixSeconds) {
     let machine = Machine::new();
     machine.create_dir("node/keys/trusted");
-    let now = SystemClock.now();
-    let mut dated = LedgerCopy::empty();
-    dated.set_time_back(now, BTreeSet::new());
-    ledger::create_from(&machine.path("copy"), now, &dated).unwrap();
+    ledger::create(&machine.path("copy"), SystemClock.now()).unwrap();
     let end = LedgerCopy::read(&machine.path("copy")).unwrap().log_time();
     (machine, end)
 }
