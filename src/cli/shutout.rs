@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
-use jeton_service::base::api::verdict::{AccessVerdict, Verdict, VerdictList, VerdictQuery};
-use jeton_service::base::api::ways_in::{WayIn, WayInKind};
+use jeton_service::base::api::verdict::{AccessVerdict, VerdictList, VerdictQuery};
+use jeton_service::base::api::ways_in::{Verdict, WayIn, WayInKind};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{Subject, VerdictFacts, decide};
+use jeton_service::people::verdict::{VerdictSubject, VerdictFacts, decide};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -23,7 +23,7 @@ use crate::setup::local_pki::{self, LocalPki};
 const OLDER_NODE: &str = "the service runs an older jeton, which checks less; finish the upgrade";
 
 /// What the service has recorded.
-pub(super) struct Recorded {
+pub(super) struct RecordedChanges {
     pub(super) query: VerdictQuery,
     /// One for each verdict that `query` asks for.
     pub(super) changes: Vec<RecordedChange>,
@@ -32,7 +32,7 @@ pub(super) struct Recorded {
 }
 
 pub(super) struct RecordedChange {
-    pub(super) subject: Subject,
+    pub(super) subject: VerdictSubject,
     /// The only user whose certificates root may revoke for it.
     pub(super) owner: Option<UserName>,
     /// The ways that were open at first.
@@ -59,7 +59,7 @@ impl<'a> Shutout<'a> {
     }
 
     /// Revokes in the PKI what root may revoke, and waits once for all verdicts.
-    pub(super) fn finish(self, mut recorded: Recorded) -> Result<ShutoutResult, Failure> {
+    pub(super) fn finish(self, mut recorded: RecordedChanges) -> Result<ShutoutResult, Failure> {
         let outcome = self.pki.revoke(&pki_targets(&recorded.changes), &Passphrase::none());
         let revoked: BTreeSet<_> = outcome.revoked.iter().map(|target| target.serial).collect();
         for change in &mut recorded.changes {
@@ -79,7 +79,7 @@ impl<'a> Shutout<'a> {
     }
 }
 
-impl Recorded {
+impl RecordedChanges {
     /// Waits for the verdicts.
     pub(super) fn judge(
         &self,
@@ -168,7 +168,7 @@ impl ShutoutResult {
                     ));
                 }
                 for (number, WayIn { cause, remedy, .. }) in open_ways.iter().enumerate() {
-                    let start = if number == 0 { summary } else { "  still open" };
+                    let start = if number == 0 { summary.as_str() } else { "  still open" };
                     lines.extend([format!("{start}: {cause}"), format!("  to close it: {remedy}")]);
                 }
             }

@@ -41,7 +41,7 @@ const SERVICE: &Layers = &[
     &[("base", &[])],
     &[("certificates", &[]), ("mint", &[])],
     &[("redeem", &[]), ("mail", &[])],
-    &[("people", &[]), ("enforce", &[])],
+    &[("people", &[]), ("enforce", &["people"])],
     &[("sign_in", &[])],
     &[("service", &[])],
     &[("listeners", &[])],

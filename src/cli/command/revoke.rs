@@ -20,7 +20,7 @@ use crate::cli::confirmation::WaitArgs;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
-use crate::cli::shutout::{Recorded, RecordedChange, ShutoutResult};
+use crate::cli::shutout::{RecordedChanges, RecordedChange, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table;
@@ -163,14 +163,14 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     judged.conclude()
 }
 
-fn recorded(done: &[DoneRevocation<'_>]) -> Recorded {
+fn recorded(done: &[DoneRevocation<'_>]) -> RecordedChanges {
     let change = |(target, info): &DoneRevocation<'_>| RecordedChange {
         subject: (*target).into(),
         owner: None,
         open_ways: Vec::from_iter(info.unendable.as_deref().map(WayIn::unlisted)),
     };
     let revocations = done.iter().map(|(target, _)| (*target).clone()).collect();
-    Recorded {
+    RecordedChanges {
         query: VerdictQuery { revocations, ..VerdictQuery::default() },
         changes: done.iter().map(change).collect(),
         positions: done
@@ -200,7 +200,7 @@ fn show(
     format: ChangeFormat,
     downloads: bool,
 ) -> Result<(), Failure> {
-    let lines = done.iter().map(|(target, info)| for_programs(target, info));
+    let mut lines = done.iter().map(|(target, info)| for_programs(target, info));
     match (format, judged) {
         (ChangeFormat::Text, None) if downloads => done.iter().try_for_each(|(target, info)| {
             output::show(&format!("{}\n", describe(target, info.issued_until)))
@@ -208,7 +208,7 @@ fn show(
         (ChangeFormat::Text, None) => Ok(()),
         (ChangeFormat::Text, Some(judged)) => output::show(&judged.text()),
         (ChangeFormat::Json, None) => {
-            lines.into_iter().try_for_each(|line| output::show(&table::to_json(&line)?))
+            lines.try_for_each(|line| output::show(&table::to_json(&line)?))
         }
         (ChangeFormat::Json, Some(judged)) => {
             judged.to_json(lines).iter().try_for_each(|line| output::show(&table::to_json(line)?))

@@ -154,7 +154,9 @@ class Browser(Case):
         self.assert_profile(world.download(expiring.token))
         [download] = Operator(world).must("GET", "downloads")["downloads"]
         status = directory / "status"
-        status.write_text(f"CLIENT_LIST,bob.{download['serial'][:8].lower()},127.0.0.1:1\n")
+        header = "HEADER,CLIENT_LIST,Common Name,Real Address,Virtual Address"
+        client = f"CLIENT_LIST,bob.{download['serial'][:8].lower()},127.0.0.1:1,10.8.0.2"
+        status.write_text(f"{header}\n{client}\nGLOBAL_STATS\nEND\n")
         world.node.kill()
         world.change("[gate]\n", f'[gate]\nstatus = "{status}"\n')
         world.change("certificate_days = 10", "certificate_days = 100")

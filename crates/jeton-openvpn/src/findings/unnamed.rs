@@ -5,8 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
 use jeton_core::os::file_version::FileStamp;
-use jeton_core::x509::{Certificate, Crl};
-use jeton_ledger::PkiSerial;
+use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use serde::{Deserialize, Serialize};
 
 use super::inspection::ServerInspection;

@@ -9,8 +9,7 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::token::UserName;
-use jeton_core::x509::{CLIENT_AUTH, Certificate};
-use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial};
 use serde::{Deserialize, Serialize};
 
 use super::ca_certificate_file;
@@ -55,7 +54,7 @@ impl CertificateFiles {
             return Vec::new();
         };
         let is_named_after_entry = |file: &Path| {
-            let stem = file.file_stem().and_then(|stem| stem.to_str()?.parse().ok());
+            let stem = file.file_stem().and_then(|stem| stem.to_str()?.parse::<PkiSerial>().ok());
             !file.with_file_name("").ends_with("issued")
                 && stem.is_some_and(|serial| indexed.contains(&serial))
         };
@@ -88,7 +87,7 @@ impl CertificateFiles {
 }
 
 fn certificate_files(pki: &Path) -> impl Iterator<Item = PathBuf> {
-    let entries = |dir| fs::read_dir(pki.join(dir)).into_iter().flatten().flatten().take(FILES_MAX);
+    let entries = move |dir| fs::read_dir(pki.join(dir)).into_iter().flatten().flatten().take(FILES_MAX);
     let paths = DIRECTORIES.into_iter().flat_map(entries).map(|entry| entry.path());
     paths.filter(|path| path.extension().is_some_and(|end| end == "crt" || end == "pem"))
 }

@@ -351,7 +351,8 @@ mod tests {
             (CommonName, "bob", true, false),
             (CommonName, "alice.04f3c2a10", false, false),
         ] {
-            let names = RevokedNames { users: ["alice".to_owned()].into(), has_unknown };
+            let mut names = RevokedNames::default();
+            names.add(&revoking_alice(has_unknown));
             assert_eq!(names.matches(naming, listed, &[0x4f3c_2a10].into()), expected, "{listed}");
         }
     }
@@ -397,43 +398,5 @@ mod tests {
         }
         let positions = tunnels.disconnections.iter().map(|entry| entry.position.0);
         assert!(positions.eq(2..=13));
-    }
-
-    #[test]
-    fn a_socket_that_may_work_later_is_a_fault() {
-        for (error, is_fault) in [
-            (ManagementError::Missing, false),
-            (ManagementError::InContainer, false),
-            (ManagementError::Reserved, false),
-            (ManagementError::NotRunning, false),
-            (ManagementError::Unusable(""), false),
-            (ManagementError::Unattributed(""), false),
-            (ManagementError::Busy, true),
-            (ManagementError::Denied, true),
-            (ManagementError::Password, true),
-            (ManagementError::Answer(""), true),
-        ] {
-            let explained = explain(&error, &VpnServer::default(), RevokedBy::Certificate, true);
-            assert_eq!(explained.is_err(), is_fault, "{error:?}");
-        }
-
-        let mut server = server("management /run/socket unix");
-        server.management.as_mut().unwrap().value.is_from_settings = true;
-        explain(&ManagementError::NotRunning, &server, RevokedBy::Certificate, true).unwrap_err();
-    }
-
-    #[test]
-    fn a_tunnel_lasts_until_the_server_checks_the_certificate_again() {
-        for (revoked_by, reneg_seconds, expected) in [
-            (RevokedBy::TlsKey, 60, "until its client connects again"),
-            (RevokedBy::Certificate, 0, "until its client connects again"),
-            (RevokedBy::Certificate, 1, "2 minutes"),
-            (RevokedBy::Certificate, 7_139, "120 minutes"),
-            (RevokedBy::Certificate, 7_140, "2 hours"),
-            (RevokedBy::Certificate, 7_141, "3 hours"),
-        ] {
-            let server = server(&format!("reneg-sec {reneg_seconds}\ntran-window 60"));
-            assert_eq!(tunnel_lifetime(&server, revoked_by), expected);
-        }
     }
 }

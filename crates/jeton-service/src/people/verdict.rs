@@ -10,8 +10,8 @@ use jeton_openvpn::findings::ServerAdmission;
 use crate::base::api::connections::SocketState;
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
-use crate::base::api::verdict::{AccessVerdict, Verdict};
-use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use crate::base::api::verdict::AccessVerdict;
+use crate::base::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 
 /// The doubt of a node without a server.
 pub(crate) const NO_SERVER: &str = "jeton knows no VPN server to check; name its configuration as \
@@ -22,7 +22,7 @@ const NAMES_MAX: usize = 8;
 
 /// What is judged.
 #[derive(Clone, Debug)]
-pub enum Subject {
+pub enum VerdictSubject {
     /// A user who is to be out, with all ways in.
     User(JudgedUser),
     /// The certificate of the PKI with this name in lists.
@@ -94,10 +94,10 @@ impl From<UserAccess> for VerdictFacts<'_> {
 }
 
 /// Returns the verdict about `subject`.
-pub fn decide(subject: &Subject, facts: VerdictFacts<'_>) -> AccessVerdict {
+pub fn decide(subject: &VerdictSubject, facts: VerdictFacts<'_>) -> AccessVerdict {
     let mut reasons =
         Reasons { open_ways: facts.open_ways, doubts: facts.doubts, tunnels: Vec::new() };
-    if let Subject::User(user) = subject {
+    if let VerdictSubject::User(user) = subject {
         reasons.add_other_names(user);
     }
     if let Some(confirmation) = facts.confirmation {
@@ -175,7 +175,7 @@ impl Reasons {
 
     fn add_servers(
         &mut self,
-        subject: &Subject,
+        subject: &VerdictSubject,
         confirmation: &ServerConfirmation,
         local: &[ServerAdmission],
     ) {
@@ -184,9 +184,9 @@ impl Reasons {
             let takes_only_passwords = server.state == ServerState::Failed
                 && local.iter().any(|own| own.name == server.label && own.ignores_certificates);
             match (subject, server.open_way()) {
-                (Subject::User(_), Some(_)) if takes_only_passwords => {}
+                (VerdictSubject::User(_), Some(_)) if takes_only_passwords => {}
                 // The server's CRL shows whether it has a revocation of the PKI.
-                (Subject::PkiDevice(_), Some(way)) => {
+                (VerdictSubject::PkiDevice(_), Some(way)) => {
                     self.doubts.push(format!("{}; {}", way.cause, way.remedy));
                 }
                 (_, Some(way)) => self.open_ways.push(way),
@@ -202,7 +202,7 @@ impl Reasons {
             self.doubts.push(format!("jeton finds no process that runs with {}", server.name));
         }
         let has_own_evidence =
-            !local.is_empty() && matches!(subject, Subject::User(_) | Subject::PkiDevice(_));
+            !local.is_empty() && matches!(subject, VerdictSubject::User(_) | VerdictSubject::PkiDevice(_));
         if !has_own_evidence && self.doubts.iter().all(|doubt| doubt != NO_SERVER) {
             self.doubts.push(NO_SERVER.to_owned());
         }
@@ -246,7 +246,7 @@ fn listed(users: &[UserName], conjunction: &str) -> String {
     names.join(conjunction)
 }
 
-impl From<&NewRevocation> for Subject {
+impl From<&NewRevocation> for VerdictSubject {
     fn from(revocation: &NewRevocation) -> Self {
         Self::DevicesOf(match revocation {
             NewRevocation::Download(one) => return Self::Device(one.download.to_string()),
@@ -258,7 +258,7 @@ impl From<&NewRevocation> for Subject {
     }
 }
 
-impl Subject {
+impl VerdictSubject {
     /// Returns the subject of a sentence, and its form of "to be".
     fn words(&self) -> (String, &'static str) {
         match self {
@@ -269,31 +269,31 @@ impl Subject {
     }
 }
 
-fn open_summary(subject: &Subject, ways: &[WayIn]) -> String {
+fn open_summary(subject: &VerdictSubject, ways: &[WayIn]) -> String {
     let is_other_user = ways.iter().any(|way| way.kind == WayInKind::OtherUser);
     let who = match subject {
-        Subject::User(user) if is_other_user => listed(&user.related, " and "),
-        Subject::User(_) | Subject::PkiDevice(_) | Subject::Device(_) | Subject::DevicesOf(_) => {
+        VerdictSubject::User(user) if is_other_user => listed(&user.related, " and "),
+        VerdictSubject::User(_) | VerdictSubject::PkiDevice(_) | VerdictSubject::Device(_) | VerdictSubject::DevicesOf(_) => {
             subject.words().0
         }
     };
     format!("{who} can STILL connect")
 }
 
-fn unchecked_summary(subject: &Subject) -> String {
+fn unchecked_summary(subject: &VerdictSubject) -> String {
     let (who, is) = subject.words();
     let done = match subject {
-        Subject::User(JudgedUser { is_known: false, .. }) => {
+        VerdictSubject::User(JudgedUser { is_known: false, .. }) => {
             return format!("jeton knows no user {who}, and has blocked the name anyway");
         }
-        Subject::User(JudgedUser { is_past_last_day: true, .. }) => "past the last day",
-        Subject::User(_) => "blocked",
-        Subject::PkiDevice(_) | Subject::Device(_) | Subject::DevicesOf(_) => "revoked",
+        VerdictSubject::User(JudgedUser { is_past_last_day: true, .. }) => "past the last day",
+        VerdictSubject::User(_) => "blocked",
+        VerdictSubject::PkiDevice(_) | VerdictSubject::Device(_) | VerdictSubject::DevicesOf(_) => "revoked",
     };
     format!("{who} {is} {done}, but jeton could not check everything")
 }
 
-fn out_summary(subject: &Subject, devices: usize, connections: usize) -> String {
+fn out_summary(subject: &VerdictSubject, devices: usize, connections: usize) -> String {
     let (who, is) = subject.words();
     let mut done = Vec::new();
     if devices > 0 {

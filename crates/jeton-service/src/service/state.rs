@@ -7,9 +7,9 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
+use parking_lot::Mutex;
 
 use super::link_records::LinkRecords;
-use super::ways_in::net::Net;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
@@ -18,6 +18,7 @@ use crate::certificates::issuing::Issuing;
 use crate::enforce::coordinator::Coordinator;
 use crate::mail::Mailer;
 use crate::mint::Minter;
+use crate::people::connections::Intrusions;
 use crate::people::sources::PeopleSources;
 use crate::redeem::{KeyStore, ProfileStore, Redeemer};
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
@@ -40,7 +41,9 @@ pub struct Service {
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
     pub(crate) access_sources: Arc<AccessSources>,
-    pub(super) net: Net,
+    /// The connections of users who must be out.
+    pub(super) intrusions: Mutex<Intrusions>,
+    pub(super) started_at: UnixSeconds,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) coordinator: Arc<Coordinator>,
@@ -99,7 +102,8 @@ impl Service {
             activity: Arc::clone(&activity),
         }));
         Self {
-            net: Net::new(ledger.now()),
+            intrusions: Mutex::default(),
+            started_at: ledger.now(),
             redeemer,
             keys,
             profiles,

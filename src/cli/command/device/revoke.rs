@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use jeton_core::failure::Failure;
 use jeton_service::base::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::Subject;
+use jeton_service::people::verdict::VerdictSubject;
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{Recorded, RecordedChange, Shutout};
+use crate::cli::shutout::{RecordedChanges, RecordedChange, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::{self, AdminClient};
@@ -57,16 +57,16 @@ pub(super) fn run(
         return Err(Failure::say(cause, "the PKI is unchanged; see the log of the service"));
     }
     let change = RecordedChange {
-        subject: Subject::Device(recorded.device.clone()),
+        subject: VerdictSubject::Device(recorded.device.clone()),
         owner: Some(recorded.user.clone()),
         open_ways: recorded.open_ways.clone(),
     };
-    let result = shutout.finish(Recorded {
+    let result = shutout.finish(RecordedChanges {
         query: VerdictQuery { device: Some(recorded.device.clone()), ..VerdictQuery::default() },
         changes: vec![change],
         positions: recorded.since.into_iter().chain(recorded.position).collect(),
     })?;
     let json = result.to_json([&recorded]).pop();
-    output::show_change(args.format, result.text().trim_end().to_owned(), &json)?;
+    output::show_change(args.format, result.text().trim_end(), &json)?;
     result.conclude()
 }

@@ -12,11 +12,11 @@ use jeton_service::base::api::users::BlockInfo;
 use jeton_service::base::api::verdict::VerdictQuery;
 use jeton_service::base::api::ways_in::{WayIn, WayInKind};
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{JudgedUser, Subject};
+use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{Recorded, RecordedChange, Shutout, ShutoutResult};
+use crate::cli::shutout::{RecordedChanges, RecordedChange, Shutout, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
@@ -117,7 +117,7 @@ pub(super) fn block_users(
     // The names come from the command line, because root revokes only certificates with these names.
     let changes = users.iter().zip(&blocks).map(|(user, info)| change(user, info)).collect();
     let query = VerdictQuery { users, ..VerdictQuery::default() };
-    let result = shutout.finish(Recorded { query, changes, positions })?;
+    let result = shutout.finish(RecordedChanges { query, changes, positions })?;
 
     // A link that is minted in the second of the block would stay revoked after `unblock`.
     while Some(SystemClock.now()) == last_second {
@@ -142,7 +142,7 @@ fn change(user: &UserName, info: &BlockInfo) -> RecordedChange {
         related: Vec::from_iter(info.did_you_mean.clone()),
         ..JudgedUser::new(user.clone())
     };
-    RecordedChange { subject: Subject::User(judged), owner: Some(user.clone()), open_ways }
+    RecordedChange { subject: VerdictSubject::User(judged), owner: Some(user.clone()), open_ways }
 }
 
 impl BlockOutcome {

@@ -5,10 +5,10 @@ use jeton_core::token::UserName;
 use jeton_service::base::api::verdict::VerdictQuery;
 use jeton_service::base::api::ways_in::UserAccess;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{JudgedUser, Subject};
+use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{Recorded, RecordedChange, Shutout};
+use crate::cli::shutout::{RecordedChanges, RecordedChange, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
@@ -59,7 +59,7 @@ pub(super) fn run(
         let names = users.iter().map(|access| access.user.clone()).collect();
         let query = VerdictQuery { users: names, ..VerdictQuery::default() };
         let changes = users.iter().map(change).collect();
-        let result = shutout.finish(Recorded { query, changes, positions })?;
+        let result = shutout.finish(RecordedChanges { query, changes, positions })?;
         match args.format {
             ChangeFormat::Text => output::show(&result.text())?,
             ChangeFormat::Json => {
@@ -82,5 +82,5 @@ pub(super) fn run(
 fn change(UserAccess { user, open_ways, .. }: &UserAccess) -> RecordedChange {
     let judged = JudgedUser { is_past_last_day: true, ..JudgedUser::new(user.clone()) };
     let (owner, open_ways) = (Some(user.clone()), open_ways.clone());
-    RecordedChange { subject: Subject::User(judged), owner, open_ways }
+    RecordedChange { subject: VerdictSubject::User(judged), owner, open_ways }
 }

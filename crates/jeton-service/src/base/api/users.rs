@@ -8,8 +8,7 @@ use utoipa::ToSchema;
 
 use super::people::DeviceInfo;
 use super::tokens::TokenInfo;
-use super::verdict::Verdict;
-use crate::base::api::ways_in::WayIn;
+use crate::base::api::ways_in::{Verdict, WayIn};
 
 /// All users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
@@ -191,7 +190,7 @@ pub struct BlockInfo {
 }
 
 impl BlockInfo {
-    pub(crate) const fn unblocked(user: UserName, was_blocked: bool) -> Self {
+    pub const fn unblocked(user: UserName, was_blocked: bool) -> Self {
         Self {
             user,
             blocked: false,

@@ -7,18 +7,7 @@ use utoipa::ToSchema;
 
 use super::revocations::NewRevocation;
 use super::servers::ServerConfirmation;
-use crate::base::api::ways_in::WayIn;
-
-/// `out`: each way in is closed, the running servers were seen to refuse, and no tunnel is left.
-/// `unchecked`: no way is known to be open, but see `doubts`. `open`: see
-/// `open_ways`.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Verdict {
-    Open,
-    Unchecked,
-    Out,
-}
+use super::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 
 /// Whether a user, a device, or the devices of a revocation can still connect.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
@@ -39,6 +28,21 @@ pub struct AccessVerdict {
     /// For a user: whether the PKI has a valid certificate; `null` if that is not known.
     #[schema(required = true)]
     pub pki_certificate: Option<bool>,
+}
+
+impl AccessVerdict {
+    /// Returns `true` if the subject itself has a way in, and not only a user with a related name.
+    pub(crate) fn has_own_way(&self) -> bool {
+        self.open_ways.iter().any(|way| way.kind != WayInKind::OtherUser)
+    }
+}
+
+impl UserAccess {
+    pub(crate) fn judged(user: UserName, judged: AccessVerdict) -> Self {
+        let AccessVerdict { verdict, summary, open_ways, doubts, pki_certificate, .. } = judged;
+        let (verdict, summary) = (Some(verdict), Some(summary));
+        Self { user, open_ways, doubts, pki_certificate, verdict, summary }
+    }
 }
 
 /// What to judge. Each list may be missing.

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::servers::{ServerInfo, ServerState};
-use super::verdict::{AccessVerdict, Verdict};
 
 /// The most users in one request. Their names then fit into its body, even with escapes.
 pub const USERS_MAX: usize = 60;
@@ -16,6 +15,17 @@ pub const USERS_MAX: usize = 60;
 const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audit log: \
                                           `jeton revoke --downloads ID/1`. Then, or if there are \
                                           none: `jeton ledger acknowledge-loss`";
+
+/// `out`: each way in is closed, the running servers were seen to refuse, and no tunnel is left.
+/// `unchecked`: no way is known to be open, but see `doubts`. `open`: see
+/// `open_ways`.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    Open,
+    Unchecked,
+    Out,
+}
 
 /// Something with which a user can still connect.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
@@ -113,12 +123,6 @@ impl UserAccess {
             verdict: None,
             summary: None,
         }
-    }
-
-    pub fn judged(user: UserName, judged: AccessVerdict) -> Self {
-        let AccessVerdict { verdict, summary, open_ways, doubts, pki_certificate, .. } = judged;
-        let (verdict, summary) = (Some(verdict), Some(summary));
-        Self { user, open_ways, doubts, pki_certificate, verdict, summary }
     }
 }
 

@@ -27,7 +27,7 @@ use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
-use crate::base::api::verdict::Verdict;
+use crate::base::api::ways_in::Verdict;
 use crate::service::Service;
 use crate::sign_in::{SessionText, SignIn};
 use jeton_core::token::UserName;

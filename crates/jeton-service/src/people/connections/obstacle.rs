@@ -77,3 +77,52 @@ pub(crate) fn tunnel_lifetime(server: &VpnServer, revoked_by: RevokedBy) -> Stri
         7_200.. => counted(seconds.div_ceil(3_600), "hour"),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn server(lines: &str) -> VpnServer {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("tls-server\n{lines}\n")).unwrap();
+        VpnServer::read(file.path()).unwrap()
+    }
+
+    #[test]
+    fn a_socket_that_may_work_later_is_a_fault() {
+        for (error, is_fault) in [
+            (ManagementError::Missing, false),
+            (ManagementError::InContainer, false),
+            (ManagementError::Reserved, false),
+            (ManagementError::NotRunning, false),
+            (ManagementError::Unusable(""), false),
+            (ManagementError::OtherServer, false),
+            (ManagementError::Busy, true),
+            (ManagementError::Denied, true),
+            (ManagementError::Password, true),
+            (ManagementError::Answer(""), true),
+        ] {
+            let explained = explain(&error, &VpnServer::default(), RevokedBy::Certificate, true);
+            assert_eq!(explained.is_err(), is_fault, "{error:?}");
+        }
+
+        let mut server = server("management /run/socket unix");
+        server.management.as_mut().unwrap().value.is_from_settings = true;
+        explain(&ManagementError::NotRunning, &server, RevokedBy::Certificate, true).unwrap_err();
+    }
+
+    #[test]
+    fn a_tunnel_lasts_until_the_server_checks_the_certificate_again() {
+        for (revoked_by, reneg_seconds, expected) in [
+            (RevokedBy::TlsKey, 60, "until its client connects again"),
+            (RevokedBy::Certificate, 0, "until its client connects again"),
+            (RevokedBy::Certificate, 1, "2 minutes"),
+            (RevokedBy::Certificate, 7_139, "120 minutes"),
+            (RevokedBy::Certificate, 7_140, "2 hours"),
+            (RevokedBy::Certificate, 7_141, "3 hours"),
+        ] {
+            let server = server(&format!("reneg-sec {reneg_seconds}\ntran-window 60"));
+            assert_eq!(tunnel_lifetime(&server, revoked_by), expected);
+        }
+    }
+}

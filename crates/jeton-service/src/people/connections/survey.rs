@@ -35,7 +35,7 @@ impl<'a> TunnelSurvey<'a> {
         for list in servers {
             for tunnel in list.tunnels.iter().flat_map(|tunnels| tunnels.iter()) {
                 let owner = owners.owner(list.naming, tunnel);
-                let users = match &owner {
+                let users: Vec<_> = match &owner {
                     TunnelOwner::Among(persons) | TunnelOwner::Resembles(persons) => {
                         persons.iter().map(|person| Some(&person.name)).collect()
                     }

@@ -5,10 +5,10 @@ use jeton_openvpn::findings::ServerAdmission;
 
 use crate::base::api::connections::SocketState;
 use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
-use crate::base::api::verdict::Verdict::{Open, Out, Unchecked};
-use crate::base::api::verdict::{AccessVerdict, Verdict};
-use crate::base::api::ways_in::{WayIn, WayInKind};
-use crate::people::verdict::{JudgedUser, Subject, TunnelCheck, VerdictFacts, decide};
+use crate::base::api::verdict::AccessVerdict;
+use crate::base::api::ways_in::Verdict::{Open, Out, Unchecked};
+use crate::base::api::ways_in::{Verdict, WayIn, WayInKind};
+use crate::people::verdict::{JudgedUser, VerdictSubject, TunnelCheck, VerdictFacts, decide};
 
 /// A block of mira that has worked, at one server.
 struct Situation {
@@ -63,7 +63,7 @@ impl Situation {
         self.check.as_mut().unwrap().socket = socket;
     }
 
-    fn decide(change: Change, subject: Option<Subject>) -> AccessVerdict {
+    fn decide(change: Change, subject: Option<VerdictSubject>) -> AccessVerdict {
         let mut situation = Self::new();
         change(&mut situation);
         let Self { user, server, local, check, facts } = situation;
@@ -75,7 +75,7 @@ impl Situation {
             tunnels: Vec::from_iter(check),
             ..facts
         };
-        decide(&subject.unwrap_or(Subject::User(user)), facts)
+        decide(&subject.unwrap_or(VerdictSubject::User(user)), facts)
     }
 }
 
@@ -141,7 +141,7 @@ fn judges_a_device_by_what_can_refuse_it() {
         (|it| it.user.related = names(&["Mira"]), Out, Out),
     ];
     for (number, (change, from_jeton, from_pki)) in cases.into_iter().enumerate() {
-        let subjects = [Subject::Device(String::new()), Subject::PkiDevice(String::new())];
+        let subjects = [VerdictSubject::Device(String::new()), VerdictSubject::PkiDevice(String::new())];
         let found = subjects.map(|subject| Situation::decide(change, Some(subject)).verdict);
         assert_eq!(found, [from_jeton, from_pki], "case {number}");
     }

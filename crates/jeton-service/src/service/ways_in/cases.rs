@@ -4,16 +4,29 @@ use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{DeviceId, DownloadRule, State};
 
-use super::verdicts::Judged;
 use super::view::{AccessView, OtherNames};
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::ways_in::{WayIn, WayInKind};
-use crate::people::verdict::{Subject, VerdictFacts};
+use crate::people::verdict::{VerdictSubject, VerdictFacts};
 use crate::service::Service;
+
+/// What to judge.
+#[derive(Clone, Debug)]
+pub(crate) enum Judged {
+    User(UserName),
+    Device(UserName, DeviceId),
+    Revocation(NewRevocation),
+}
+
+impl Judged {
+    pub(super) const fn user(&self) -> Option<&UserName> {
+        if let Self::User(user) = self { Some(user) } else { None }
+    }
+}
 
 /// A subject with all facts that need no answer of a running server.
 pub(super) struct Case {
-    pub(super) subject: Subject,
+    pub(super) subject: VerdictSubject,
     pub(super) facts: VerdictFacts<'static>,
     /// The user under whose name the servers list the subject's tunnels. `None` for devices from
     /// jeton, which the enforcement loop finds by itself.
@@ -61,7 +74,7 @@ fn user_case(view: &AccessView<'_>, names: &OtherNames<'_>, user: &UserName) -> 
     let mut judged = names.judged_user(user);
     // A fingerprint shows that the name is right, although no list has that user.
     judged.is_known |= facts.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
-    Case { subject: Subject::User(judged), facts, tunnels_of: Some(user.clone()) }
+    Case { subject: VerdictSubject::User(judged), facts, tunnels_of: Some(user.clone()) }
 }
 
 fn device_case(view: &AccessView<'_>, user: &UserName, id: DeviceId) -> Case {
@@ -75,13 +88,13 @@ fn device_case(view: &AccessView<'_>, user: &UserName, id: DeviceId) -> Case {
     };
     if matches!(id, DeviceId::Pki(_)) {
         facts.doubts.extend(view.facts.pki_doubts());
-        return Case { subject: Subject::PkiDevice(name), facts, tunnels_of: Some(user.clone()) };
+        return Case { subject: VerdictSubject::PkiDevice(name), facts, tunnels_of: Some(user.clone()) };
     }
 
     if device.is_none_or(|device| device.revoked_at.is_none()) {
         facts.open_ways.push(not_recorded());
     }
-    Case { subject: Subject::Device(name), facts, tunnels_of: None }
+    Case { subject: VerdictSubject::Device(name), facts, tunnels_of: None }
 }
 
 fn revocation_case(view: &AccessView<'_>, state: &State, revocation: &NewRevocation) -> Case {
@@ -90,11 +103,11 @@ fn revocation_case(view: &AccessView<'_>, state: &State, revocation: &NewRevocat
     let records = records.filter(|one| one.ended_at.is_some() && view.people.now < one.not_after);
     let records: Vec<_> = records.collect();
 
-    let subject = Subject::from(revocation);
+    let subject = VerdictSubject::from(revocation);
     let mut facts = VerdictFacts {
         open_ways: view.judge_downloads(&records),
         doubts: view.facts.unnamed_doubts().collect(),
-        devices_revoked: if matches!(subject, Subject::Device(_)) { 0 } else { records.len() },
+        devices_revoked: if matches!(subject, VerdictSubject::Device(_)) { 0 } else { records.len() },
         ..VerdictFacts::default()
     };
     let recorded = if let DownloadRule::User { user, .. } = rule {

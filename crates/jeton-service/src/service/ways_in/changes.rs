@@ -3,14 +3,14 @@
 //! Each has three steps. The service prepares the change, the listener records it under the name of
 //! its operator, and the service adds the verdict.
 
-use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::token::UserName;
 use jeton_ledger::{
     AccessChange, DeviceRef, DownloadRule, LastDay, LastDayState, Ledger, LedgerError,
     RegistryChange, RevocationCause, StateVersion,
 };
 use tokio::time::Instant;
 
-use super::verdicts::Judged;
+use super::cases::Judged;
 use super::view::{OtherNames, pki_certificates};
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::users::BlockInfo;
@@ -21,7 +21,6 @@ use crate::service::{Service, ServiceError};
 /// A block that is not recorded yet.
 pub(crate) struct PreparedBlock {
     info: BlockInfo,
-    at: UnixSeconds,
     /// The revocations of the user's certificates in the PKI.
     requests: Vec<RegistryChange>,
 }
@@ -32,7 +31,8 @@ impl PreparedBlock {
     }
 
     pub(crate) async fn record(self, ledger: &dyn Ledger) -> Result<BlockInfo, LedgerError> {
-        let Self { info, at, requests } = self;
+        let Self { info, requests } = self;
+        let at = ledger.now();
         let block = |at| AccessChange::Block { user: info.user.clone(), at };
         ledger.change_access(block(at)).await?;
         // The links worked until the commit. If that was in a later second, so may a download be.
@@ -89,7 +89,7 @@ impl Service {
             let certificates = recordable.flat_map(|people| pki_certificates(people, user));
             let cause = RevocationCause::Block;
             let requests = certificates.map(|certificate| RegistryChange::RevokeInPki { certificate, cause });
-            blocks.push(PreparedBlock { info, at, requests: requests.collect() });
+            blocks.push(PreparedBlock { info, requests: requests.collect() });
         }
         blocks
     }

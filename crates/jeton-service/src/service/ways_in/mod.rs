@@ -10,9 +10,9 @@
 //! review     the same facts as problems, for `jeton status` and the pages
 //! ```
 
-mod cases;
+pub(crate) mod cases;
 pub(crate) mod changes;
-pub(super) mod net;
+mod net;
 mod review;
 pub(crate) mod sources;
 pub(crate) mod verdicts;

@@ -9,11 +9,10 @@ use jeton_core::os::{durable, input};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{RevocationPosition, State};
 use jeton_openvpn::server::TunnelNames;
-use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use super::verdicts::{Judged, has_own_way};
+use super::cases::Judged;
 use super::view::AccessView;
 use crate::base::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
 use crate::base::api::verdict::AccessVerdict;
@@ -23,9 +22,10 @@ use crate::people::connections::{
 use crate::people::{People, ViewScope, must_be_out};
 use crate::service::Service;
 
-/// The shortest pause between two rounds. A pause is also this many times as long as its round.
+/// The bounds of the pause between two rounds. Within them, it is this many times as long as a round.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_FACTOR: u32 = 50;
+const PAUSE_MAX: Duration = Duration::from_secs(15);
+const PAUSE_FACTOR: u32 = 20;
 
 /// For how many seconds after a block or an intrusion the servers are asked for their lists, and how
 /// often. At other times they report once a minute, because they log each question.
@@ -43,18 +43,6 @@ const IN_EFFECT_AFTER_S: u64 = 60;
 
 /// For how many seconds a block counts as recent, so that its doubts are shown.
 const RECENT_S: u64 = 86_400;
-
-#[derive(Debug)]
-pub(crate) struct Net {
-    pub(super) intrusions: Mutex<Intrusions>,
-    started_at: UnixSeconds,
-}
-
-impl Net {
-    pub(crate) fn new(now: UnixSeconds) -> Self {
-        Self { intrusions: Mutex::default(), started_at: now }
-    }
-}
 
 /// Closes once the tunnels that a revoked certificate of the PKI may have. The servers list them under
 /// the name of the user, whose other devices connect again.
@@ -93,7 +81,7 @@ impl Service {
     pub(crate) async fn watch_intruders(&self, dir: &Path) {
         let file = dir.join("intrusions");
         let saved = input::regular(&file, input::LIST_MAX).unwrap_or_default();
-        self.net.intrusions.lock().restore(&saved);
+        self.intrusions.lock().restore(&saved);
         tokio::join!(self.save_intrusions(&file, saved.to_vec()), self.close_intrusions());
     }
 
@@ -104,7 +92,7 @@ impl Service {
         }
         loop {
             sleep(SAVE_EVERY).await;
-            let current = self.net.intrusions.lock().save(self.now());
+            let current = self.intrusions.lock().save(self.now());
             if current != saved {
                 saved.clone_from(&current);
                 let file = file.to_owned();
@@ -133,7 +121,7 @@ impl Service {
             }
 
             let began = Instant::now();
-            let is_waiting = |user: &UserName| !self.net.intrusions.lock().is_in_effect(user);
+            let is_waiting = |user: &UserName| !self.intrusions.lock().is_in_effect(user);
             let waiting: Vec<_> = shut_out.into_iter().filter(is_waiting).map(Judged::User).collect();
             if !waiting.is_empty() {
                 // A verdict notes the blocks that are in effect. After an error, the next round does.
@@ -147,7 +135,7 @@ impl Service {
                 seen = version;
                 is_closing = self.close_tunnels(&people, &connections.tunnels(None), None) > 0;
             }
-            pause = PAUSE_MIN.max(began.elapsed() * PAUSE_FACTOR).min(Duration::from_secs(30));
+            pause = (began.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX);
             if is_closing {
                 connections.refresh().await;
             }
@@ -161,7 +149,7 @@ impl Service {
         let users = state.access().blocked().iter().chain(with_last_day);
         let users: BTreeSet<_> = users.filter(|user| must_be_out(&state, user)).cloned().collect();
 
-        let mut intrusions = self.net.intrusions.lock();
+        let mut intrusions = self.intrusions.lock();
         intrusions.retain(|user| users.contains(user));
         let revoked = state.access().users_since(RevocationPosition::default());
         let blocked_at = revoked.filter(|(user, _)| users.contains(*user)).map(|(_, at)| at);
@@ -171,7 +159,7 @@ impl Service {
 
     /// Forgets the connections of `user`, who has access again.
     pub(crate) fn forget_intrusions(&self, user: &UserName) {
-        self.net.intrusions.lock().retain(|other| other != user);
+        self.intrusions.lock().retain(|other| other != user);
     }
 
     /// Notes the users among `judged` whose `verdicts` show no way in. Unless jeton `has_looked`, a
@@ -184,11 +172,11 @@ impl Service {
     ) {
         let revoked_at = revocation_times(&self.ledger.copy().state);
         let now = self.now().plus(u64::from(!has_looked));
-        let mut intrusions = self.net.intrusions.lock();
+        let mut intrusions = self.intrusions.lock();
         for (judged, verdict) in judged.iter().zip(verdicts) {
-            let Some(user) = judged.user().filter(|_| !has_own_way(verdict)) else { continue };
+            let Some(user) = judged.user().filter(|_| !verdict.has_own_way()) else { continue };
             let assumed = revoked_at.get(user).map(|at| at.plus(IN_EFFECT_AFTER_S));
-            let since = assumed.filter(|at| *at < self.net.started_at).unwrap_or(now);
+            let since = assumed.filter(|at| *at < self.started_at).unwrap_or(now);
             intrusions.note_in_effect(user, since);
         }
     }
@@ -242,7 +230,7 @@ impl Service {
         let mut to_close = Vec::new();
         for (person, found) in survey.intruders() {
             let user = &person.name;
-            if self.net.intrusions.lock().note(user, found.server, found.tunnel, self.now()) {
+            if self.intrusions.lock().note(user, found.server, found.tunnel, self.now()) {
                 let server = found.server;
                 self.record_own_action(format!("found {user} connected to {server} after the block"));
             }

@@ -15,7 +15,7 @@ use super::view::{AccessView, OtherNames};
 use crate::base::api::connections::SocketState;
 use crate::base::api::ways_in::WayIn;
 use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
-use crate::people::verdict::{JudgedUser, Subject, VerdictFacts, decide};
+use crate::people::verdict::{JudgedUser, VerdictSubject, VerdictFacts, decide};
 use crate::people::ways_in::NAME_IT;
 use crate::people::{Device, People, Person};
 use crate::service::Service;
@@ -81,7 +81,7 @@ impl Service {
             return Some(named(CONNECTED, Problem::fault(cause), closing_remedy(list)));
         }
 
-        let cause = self.net.intrusions.lock().after_block(user, self.now())?.describe(user);
+        let cause = self.intrusions.lock().after_block(user, self.now())?.describe(user);
         let remedy = "the server's log has the certificate or the login that it admitted; revoke or \
                       disable that. This fault ends after a day";
         Some(named(CONNECTED, Problem::fault(cause), remedy))
@@ -136,7 +136,7 @@ fn recent_doubts(view: &AccessView<'_>, survey: &TunnelSurvey<'_>, user: JudgedU
         }
     }
     let facts = VerdictFacts { tunnels, ..VerdictFacts::from(view.judge(&user.name)) };
-    decide(&Subject::User(user), facts).doubts
+    decide(&VerdictSubject::User(user), facts).doubts
 }
 
 fn closing_remedy(list: Option<&ServerTunnels>) -> String {

@@ -4,18 +4,17 @@
 use std::time::Duration;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, RevocationPosition};
+use jeton_ledger::RevocationPosition;
 use tokio::time::{Instant, sleep};
 
-use super::cases::Case;
+use super::cases::{Case, Judged};
 use super::net::{Sweep, is_recent, revocation_times};
 use super::view::AccessView;
-use crate::base::api::revocations::NewRevocation;
 use crate::base::api::servers::ServerConfirmation;
-use crate::base::api::verdict::{AccessVerdict, Verdict, VerdictList};
-use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use crate::base::api::verdict::{AccessVerdict, VerdictList};
+use crate::base::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 use crate::people::connections::TunnelSurvey;
-use crate::people::verdict::{Subject, VerdictFacts, decide};
+use crate::people::verdict::{VerdictSubject, VerdictFacts, decide};
 use crate::people::{People, ViewScope};
 use crate::service::{Service, ServiceError};
 
@@ -28,21 +27,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// How long the look at the tunnels may take even after the deadline.
 const TUNNELS_WITHIN: Duration = Duration::from_secs(3);
 
-/// What to judge.
-#[derive(Clone, Debug)]
-pub(crate) enum Judged {
-    User(UserName),
-    Device(UserName, DeviceId),
-    Revocation(NewRevocation),
-}
-
 fn is_closing(ways: &[WayIn]) -> bool {
     ways.iter().any(|way| way.closing)
-}
-
-/// Returns `true` if the subject itself has a way in, and not only a user with a related name.
-pub(super) fn has_own_way(verdict: &AccessVerdict) -> bool {
-    verdict.open_ways.iter().any(|way| way.kind != WayInKind::OtherUser)
 }
 
 impl Service {
@@ -66,7 +52,7 @@ impl Service {
                 continue;
             }
 
-            for case in cases.iter_mut().filter(|case| matches!(case.subject, Subject::User(_))) {
+            for case in cases.iter_mut().filter(|case| matches!(case.subject, VerdictSubject::User(_))) {
                 case.facts.open_ways.extend(unreadable.clone());
             }
             let confirmation = self.confirmation_by(since, deadline).await;
@@ -129,8 +115,8 @@ impl Service {
         let cut = if cases.len() == 1 { cut as usize } else { 0 };
         let decide_one = |Case { subject, mut facts, tunnels_of }| {
             let mut closed = 0;
-            if let (Subject::User(_), Some(user)) = (&subject, &tunnels_of) {
-                let intrusions = self.net.intrusions.lock();
+            if let (VerdictSubject::User(_), Some(user)) = (&subject, &tunnels_of) {
+                let intrusions = self.intrusions.lock();
                 let came_back = intrusions.after_block(user, now);
                 facts.doubts.extend(came_back.map(|intrusion| intrusion.describe(user)));
                 facts.tunnels = survey.checks(user, |_| true);
@@ -169,7 +155,7 @@ impl Service {
         let revoked_at = revocation_times(&self.ledger.copy().state);
         let is_unfinished = |(user, judged): &(UserName, AccessVerdict)| {
             let is_recent = is_recent(revoked_at.get(user), self.now());
-            has_own_way(judged) || (judged.verdict == Verdict::Unchecked && is_recent)
+            judged.has_own_way() || (judged.verdict == Verdict::Unchecked && is_recent)
         };
         let pairs = users.into_iter().zip(list.verdicts);
         Ok(pairs.filter(is_unfinished).map(|(user, _)| user).collect())
@@ -194,16 +180,10 @@ impl Service {
     }
 }
 
-impl Judged {
-    pub(super) const fn user(&self) -> Option<&UserName> {
-        if let Self::User(user) = self { Some(user) } else { None }
-    }
-}
-
 impl Case {
     /// Returns the tunnels to close for a certificate of the PKI that the servers refuse by `now`.
     fn sweep(&self, now: UnixSeconds) -> Option<Sweep> {
-        let is_due = matches!(self.subject, Subject::PkiDevice(_)) && self.facts.open_ways.is_empty();
+        let is_due = matches!(self.subject, VerdictSubject::PkiDevice(_)) && self.facts.open_ways.is_empty();
         Some(Sweep::new(self.tunnels_of.clone().filter(|_| is_due)?, now))
     }
 }

@@ -46,14 +46,12 @@ fn looks_again_at_a_client_in_its_handshake() {
 }
 
 #[test]
-fn reports_a_tunnel_whose_login_may_be_that_of_the_user() {
+fn leaves_a_tunnel_that_is_named_by_a_login_to_the_node() {
     let machine = Machine::new();
     let management = with_socket(&machine, "username-as-common-name");
-    management.list(&["Mira", "Mira olga"]);
+    management.list(&["mira Mira olga"]);
     assert!(disconnect(&machine, &["mira"]).is_empty());
-    let failures = disconnect(&machine, &["mira"]);
-    assert!(matches!(failures[..], [(_, ManagementError::Unattributed(_))]), "{failures:?}");
-    assert_eq!(management.take_killed(), "Mira Mira");
+    assert_eq!(management.take_killed(), "");
 }
 
 #[test]

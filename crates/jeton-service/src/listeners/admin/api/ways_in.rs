@@ -20,8 +20,9 @@ use crate::base::api::ways_in::{
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::service::ways_in::cases::Judged;
 use crate::service::ways_in::changes;
-use crate::service::ways_in::verdicts::{DEFAULT_WAIT, Judged};
+use crate::service::ways_in::verdicts::DEFAULT_WAIT;
 
 fn read_deadline(fields: &mut Fields) -> Result<Instant, AdminError> {
     let seconds = fields.number("wait", 0..=WAIT_MAX_S)?;

@@ -28,7 +28,7 @@ use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::route::Route;
 use super::{intent, response};
-use crate::base::api::verdict::Verdict;
+use crate::base::api::ways_in::Verdict;
 use crate::base::net::http_server::body::read_form;
 use crate::base::net::web_security::{clear_cache, set_cookie};
 use crate::sign_in::{
