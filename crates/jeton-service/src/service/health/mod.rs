@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! survey        what takes long to find out: the ways in of users, and the room on the disks
+//! surveying     making a survey, on request and in the background
 //! node          the ledger, its members, and the audit log
 //! certificate   the certificate of the links
 //! test_device   a server that does not accept the valid test device
@@ -12,7 +13,8 @@
 mod certificate;
 mod disks;
 mod node;
-mod survey;
+pub(super) mod survey;
+mod surveying;
 mod test_device;
 
 use jeton_core::problem::{Problem, Topic};
@@ -20,7 +22,7 @@ use jeton_ledger::MemberList;
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 
 pub use self::certificate::CertificateState;
-pub(crate) use self::survey::{Survey, Surveys};
+use self::survey::Survey;
 use super::Service;
 use crate::people::binding;
 
@@ -63,7 +65,7 @@ impl Service {
     /// Returns the problems without a look at a file, the leader or the sign-in provider. What
     /// needs a file is as of the last survey.
     pub(crate) fn recent_problems(&self) -> Vec<Problem> {
-        self.problems(&self.cluster.members_known_here(), &self.surveys.latest())
+        self.problems(&self.cluster.members_known_here(), &self.surveys.latest.load())
     }
 
     /// Returns the texts of the problems for which `jeton cluster status --check` fails: the faults
