@@ -19,3 +19,5 @@ pub(crate) mod platform;
 pub mod processors;
 #[cfg(feature = "system")]
 pub mod random;
+#[cfg(feature = "program")]
+mod staged_file;

@@ -67,7 +67,9 @@ names! {
     NameRulesBypassed "name-rules-bypassed",
     UserNotAdmitted "user-not-admitted",
     ClientConfigUnreadable "client-config-unreadable",
+    FixedAddressInPool "fixed-address-in-pool",
     ScriptCannotRun "script-cannot-run",
+    OwnKeyCheck "own-key-check",
     CrlVerifyMissing "crl-verify-missing",
     CrlFileDiffers "crl-file-differs",
     CrlUnreadable "crl-unreadable",
@@ -77,11 +79,13 @@ names! {
     GateCannotRun "gate-cannot-run",
     GateRulesUnread "gate-rules-unread",
     GateTmpDirFull "gate-tmp-dir-full",
+    GateTaskLimitLow "gate-task-limit-low",
     ManagementSocketExposed "management-socket-exposed",
     OtherAuthority "other-authority",
     RevokedUserHasDownloads "revoked-user-has-downloads",
     DevicesExpire "devices-expire",
     DevicesOutdated "devices-outdated",
+    DevicesHaveOldRoot "devices-have-old-root",
 }
 
 impl FindingName {
@@ -91,7 +95,13 @@ impl FindingName {
 
     /// Returns `true` if the finding comes from the view of users, which only a node can build.
     pub const fn is_about_people(self) -> bool {
-        matches!(self, Self::RevokedUserHasDownloads | Self::DevicesExpire | Self::DevicesOutdated)
+        matches!(
+            self,
+            Self::RevokedUserHasDownloads
+                | Self::DevicesExpire
+                | Self::DevicesOutdated
+                | Self::DevicesHaveOldRoot
+        )
     }
 
     /// Returns `true` if the finding concerns one user, even when there is no other user.
@@ -207,6 +217,11 @@ impl VpnFinding {
 
     pub fn is_fault(&self) -> bool {
         self.level == Level::Fault
+    }
+
+    /// Returns `true` if a profile certainly cannot connect because of the finding.
+    pub const fn is_refusal(&self) -> bool {
+        self.is_refusal
     }
 
     /// Returns `true` if printing this finding after `known` would say the same thing twice.

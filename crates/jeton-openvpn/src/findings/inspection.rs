@@ -13,11 +13,11 @@ use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::tmp_dir;
+use super::{addresses, task_limit, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
-use crate::server::{ConfigLine, CrlVerify, PemSource, ServerError, VpnServer, key_digest};
+use crate::server::{ConfigLine, CrlVerify, FixedAddress, PemSource, ServerError, VpnServer, key_digest};
 use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 
 /// The most entries of a directory that are looked at.
@@ -54,9 +54,9 @@ pub struct ServerInspection {
     /// Whether the process is older than its configuration.
     #[serde(skip)]
     pub is_config_newer: bool,
-    /// The directory of the process in `/proc`, if `is_older`. A restart removes it.
+    /// The directory of the process in `/proc`, if a finding lasts until a restart removes it.
     #[serde(skip)]
-    pub(super) older_process: Option<PathBuf>,
+    pub(super) awaiting_restart: Option<PathBuf>,
     /// Whether the command line has options that may affect clients, and that `server` lacks.
     pub(super) has_other_options: bool,
     /// The CAs that the server trusts.
@@ -84,6 +84,9 @@ pub struct ServerInspection {
     /// The names of all closed files there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) closed_client_names: Vec<String>,
+    /// The addresses in those files, if the server also gives addresses from a pool.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fixed_addresses: Vec<FixedAddress>,
     /// The first closed path of `capath`, which the server reads when a client connects.
     #[serde(rename = "closed_authority_file")]
     pub(super) closed_ca_file: Option<PathBuf>,
@@ -92,8 +95,13 @@ pub struct ServerInspection {
     /// The temporary directory, if `tls-crypt-v2-verify` needs it and it is full.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) full_tmp_dir: Option<PathBuf>,
+    /// The limit on the tasks of the server's user, if it is too low for the gate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) low_task_limit: Option<usize>,
     /// The PKI that the server trusts, if it is in a usual place.
     pub pki: Option<PathBuf>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) pki_owner: Option<pki::PkiOwner>,
     /// The users all of whose certificates are revoked in the PKI.
     pub revoked_users: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -119,7 +127,7 @@ impl ServerInspection {
         let server = VpnServer::read_noting(file, |path| watched.push(FileStamp::new(path)))?;
         let inspection = Self::read(server);
         watched.extend(inspection.stamps.iter().cloned());
-        watched.extend(inspection.older_process.as_deref().map(FileStamp::new));
+        watched.extend(inspection.awaiting_restart.as_deref().map(FileStamp::new));
         Ok(inspection)
     }
 
@@ -142,10 +150,17 @@ impl ServerInspection {
         inspection.read_ignored_crls(&server);
         inspection.read_ca_directory(&server);
         inspection.read_client_files(&server);
+        inspection.fixed_addresses = addresses::read(&server);
         inspection.check_programs(&server);
         inspection.read_pki(&server);
         if server.gate.command.is_some() {
             inspection.full_tmp_dir = tmp_dir::find_full(&server, process.as_ref());
+        }
+        if server.asks_gate() {
+            inspection.low_task_limit = process.as_ref().and_then(task_limit::find_low);
+        }
+        if inspection.is_older || inspection.low_task_limit.is_some() {
+            inspection.awaiting_restart = process.map(|process| process.entry);
         }
         Self { server, ..inspection }
     }
@@ -257,9 +272,6 @@ impl ServerInspection {
         // `ca` and `crl-verify` may name the same file, and jeton writes the CRL.
         let mut read_once = self.stamps.iter().filter(|file| Some(&file.path) != server.crl_file());
         self.is_older = read_once.any(|file| process.is_older_than(&file.path));
-        if self.is_older {
-            self.older_process = Some(process.entry.clone());
-        }
     }
 
     /// Reads `capath`, in which OpenSSL finds `HASH.0` and the CRL `HASH.r0`.
@@ -359,6 +371,7 @@ impl ServerInspection {
         self.pki = pki::find(server);
         self.access = AccessFiles::read(server, self.pki.as_deref());
         let Some(dir) = &self.pki else { return };
+        self.pki_owner = pki::PkiOwner::find(dir);
         self.stamps.push(FileStamp::new(&dir.join("issued")));
 
         let index = dir.join("index.txt");

@@ -5,8 +5,10 @@ use std::path::Path;
 use jeton_core::os::account::Account;
 use jeton_core::os::acl::{self, ENTER};
 
+use super::addresses::fixed_addresses_in_pool;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
+use super::task_limit;
 use crate::server::process::path_in_container;
 use crate::server::{ManagementAddress, VpnServer};
 
@@ -19,6 +21,8 @@ pub(super) fn findings(
     [unknown_option(inspection), not_restarted(inspection), full_tmp_dir(inspection), socket]
         .into_iter()
         .flatten()
+        .chain(task_limit::check(inspection))
+        .chain(fixed_addresses_in_pool(inspection))
         .collect()
 }
 

@@ -3,7 +3,7 @@
 //! `index.txt` does not say what a certificate is for, so each certificate is opened once. A
 //! certificate whose file is gone counts as a client's: to hide a way in would be worse.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,12 +13,15 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::input;
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
-use jeton_core::token::UserName;
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_core::x509::{CLIENT_AUTH, Certificate};
 use jeton_core::x509::{PkiDevice, PkiSerial};
 
-use super::find;
+use super::copies::have_same_ca;
+use super::find_copies;
+use super::renewed_root::RenewedRoot;
 use super::trusted::{certificates_at, read_certificates};
+use super::unindexed::{CertificateFiles, DIRECTORIES};
 use crate::pki::{PkiClient, PkiIndex};
 use crate::server::VpnServer;
 
@@ -38,7 +41,8 @@ impl PkiPlaces {
     /// Returns the directories of the PKIs. A directory may appear twice.
     pub fn find_all(&self) -> Vec<PathBuf> {
         let servers = self.servers.iter().filter_map(|file| VpnServer::read(file).ok());
-        self.dirs.iter().cloned().chain(servers.filter_map(|server| find(&server))).collect()
+        let found = servers.flat_map(|server| find_copies(&server).in_use);
+        self.dirs.iter().cloned().chain(found).collect()
     }
 }
 
@@ -50,6 +54,9 @@ pub struct PkiReader {
     indexes: Arc<[PkiIndex]>,
     /// For each PKI, whether each certificate that was opened is a client's.
     purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
+    /// For each PKI, the start date of each certificate that was opened.
+    start_dates: HashMap<PathBuf, HashMap<PkiSerial, UnixSeconds>>,
+    files: CertificateFiles,
 }
 
 impl PkiReader {
@@ -63,7 +70,10 @@ impl PkiReader {
         let mut dirs = places.dirs.clone();
         let mut server_certificates = Vec::new();
         for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
-            dirs.extend(find(&server));
+            let copies = find_copies(&server);
+            dirs.extend(copies.in_use);
+            // The administrator may go on with another copy.
+            stamps.extend(copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt"))));
             server_certificates.extend(certificates_at(server.cert.as_ref()));
         }
 
@@ -72,8 +82,11 @@ impl PkiReader {
             let dir = fs::canonicalize(&dir).unwrap_or(dir);
             if indexes.iter().all(|index| index.dir != dir) {
                 // easy-rsa writes the index before it moves the certificate into place.
-                stamps.extend(["index.txt", "issued"].map(|name| FileStamp::new(&dir.join(name))));
-                indexes.push(self.read_index(&dir, &server_certificates));
+                let watched = DIRECTORIES.into_iter().filter(|name| !name.is_empty());
+                let watched = watched.chain(["index.txt"]);
+                stamps.extend(watched.map(|name| FileStamp::new(&dir.join(name))));
+                let index = self.read_index(&dir, &server_certificates);
+                indexes.push(without_repeats(index, &indexes));
             }
         }
 
@@ -93,7 +106,14 @@ impl PkiReader {
         });
 
         let now = SystemClock.now();
+        if index.doubt.is_none() {
+            let indexed = entries.iter().filter_map(|entry| PkiSerial::from_bytes(&entry.serial));
+            index.unindexed = self.files.unindexed(dir, &indexed.collect());
+            index.unindexed.retain(|file| now < file.certificate.not_after);
+        }
+
         let purposes = self.purposes.entry(dir.to_owned()).or_default();
+        let start_dates = self.start_dates.entry(dir.to_owned()).or_default();
         for IndexedCertificate { serial, name, not_after, revoked_at } in entries {
             let Some(serial) = PkiSerial::from_bytes(&serial) else {
                 index.doubt = Some(format!("{}: a serial number is too long", file.display()));
@@ -104,6 +124,7 @@ impl PkiReader {
             {
                 let is_client = certificate.has_purpose(CLIENT_AUTH) != Some(false);
                 purposes.insert(serial, is_client && !certificate.is_ca());
+                start_dates.insert(serial, certificate.not_before());
             }
             let is_server = server_certificates.iter().any(|certificate| {
                 has_serial(certificate, serial) && certificate.common_name().as_ref() == Some(&name)
@@ -119,8 +140,21 @@ impl PkiReader {
                 index.odd_names.push(name);
             }
         }
+
+        let serials = index.clients.iter().map(|client| client.certificate.serial);
+        let dated = serials.filter_map(|serial| Some((serial, *start_dates.get(&serial)?)));
+        index.renewed_root = RenewedRoot::read(dir, dated);
         index
     }
+}
+
+/// Leaves out the certificates that an `earlier` copy of the PKI lists in the same state.
+fn without_repeats(mut index: PkiIndex, earlier: &[PkiIndex]) -> PkiIndex {
+    let key = |client: &PkiClient| (client.certificate.serial, client.revoked_at.is_some());
+    let copies = earlier.iter().filter(|other| have_same_ca(&other.dir, &index.dir));
+    let listed: HashSet<_> = copies.flat_map(|copy| &copy.clients).map(key).collect();
+    index.clients.retain(|client| !listed.contains(&key(client)));
+    index
 }
 
 fn read_entries(file: &Path) -> Result<Vec<IndexedCertificate>, String> {

@@ -5,6 +5,7 @@
 //! A [`trial`] compares the handshakes of a revoked and of a valid profile.
 
 mod configuration;
+mod control_failure;
 mod handshake;
 mod outcome;
 mod relay;
@@ -12,6 +13,7 @@ pub mod routes;
 pub mod trial;
 
 pub use configuration::Probe;
+pub use control_failure::{ControlFailure, FailureStage};
 pub use handshake::Handshake;
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 

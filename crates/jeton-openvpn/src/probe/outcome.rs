@@ -7,6 +7,8 @@ use jeton_core::text::plain_fields::plain;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use super::control_failure::ControlFailure;
+
 /// Two profiles of the reserved name, which differ only in that one is revoked.
 #[derive(Clone, Default, Deserialize, Serialize)]
 pub struct ProbeProfiles {
@@ -52,6 +54,8 @@ pub enum ProbeOutcome {
     Reached,
     /// The probe showed nothing, for this reason.
     Inconclusive(#[serde(deserialize_with = "plain")] String),
+    /// The server did not accept the control, for this reason. A node stores it as `Inconclusive`.
+    ControlFailed(#[serde(deserialize_with = "plain")] String, ControlFailure),
     /// No probe was tried.
     Impossible(ProbeObstacle),
 }

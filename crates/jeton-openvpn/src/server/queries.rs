@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use jeton_core::profile::Passwords;
 
 use super::value::{
-    ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol, VpnServer,
+    ConfigLine, ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol,
+    VpnServer,
 };
 
 impl VpnServer {
@@ -29,6 +30,13 @@ impl VpnServer {
     /// Returns `true` if the server has no CA, and lists the fingerprints of its clients instead.
     pub const fn trusts_only_fingerprints(&self) -> bool {
         self.ca.is_none() && self.ca_directory.is_none() && self.peer.fingerprints.is_some()
+    }
+
+    /// Returns the line by which the server may refuse a certificate for its name alone.
+    pub fn name_check(&self) -> Option<&ConfigLine> {
+        let name = self.peer.x509_name.as_ref().map(|name| &name.place);
+        let plugin = self.login.unknown_plugin.as_ref().map(|plugin| &plugin.place);
+        self.peer.script.as_ref().or(name).or(plugin)
     }
 
     /// Returns where this machine has a path that the running server opens.
@@ -60,18 +68,6 @@ impl VpnServer {
     /// Returns the control channel key of this kind.
     pub fn control_key(&self, kind: ControlChannelKind) -> Option<&ControlChannelKey> {
         self.control_keys.iter().find(|key| key.kind == kind)
-    }
-
-    /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
-    /// `gate` in its path, and `script-security` allows that.
-    pub fn asks_gate(&self) -> bool {
-        let is_gate = |words: &[String]| match words {
-            [_, second, ..] => second == "gate",
-            [script] => script.contains("jeton") && script.contains("gate"),
-            [] => false,
-        };
-        self.gate.command.as_ref().is_some_and(|command| is_gate(&command.value))
-            && self.gate.script_security.as_ref().is_some_and(|level| level.value >= 2)
     }
 
     /// Returns what `profiles.passwords` should be. An unknown plugin counts as checking passwords.

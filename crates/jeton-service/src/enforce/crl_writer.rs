@@ -10,6 +10,7 @@ use std::{io, thread};
 use jeton_core::failure::{Failure, NEWER};
 use jeton_core::os::durable;
 use jeton_core::os::file_version::FileWatch;
+use jeton_core::problem::Problem;
 use jeton_core::text::format_version::NewerFormat;
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
@@ -18,7 +19,7 @@ use super::control_loop::{EnforcementSettings, EnforcementTarget};
 use super::crl_readers::CrlReaders;
 use super::disk;
 use super::paths::{self, damaged_path, kept_path};
-use super::shared_file::{FileReading, ReplaceError, SharedFile};
+use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, SETTLED_AFTER, SharedFile};
 use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 use crate::certificates::ca::crl_choice::Shortfall;
 use crate::certificates::ca::crl_file::{
@@ -26,16 +27,9 @@ use crate::certificates::ca::crl_file::{
 };
 use crate::certificates::ca::{CaError, CertificateChain};
 
-/// How long the file must stay unchanged before it is replaced. Installers of OpenVPN run `rm`,
-/// `cp` and `chown` on it.
-const SETTLED_AFTER: Duration = Duration::from_millis(100);
-
 /// After how many seconds without a change an incomplete file counts as abandoned. A program that
 /// appends in pieces does not hold the file open in between.
 const ABANDONED_AFTER_S: u64 = 4;
-
-/// How often the file may change during an update before the update fails.
-const ATTEMPTS: usize = 10;
 
 /// How long a file that has all revocations may lack the latest CRL before that is a fault. Another
 /// jeton process, which has more permissions, has this long to write it.
@@ -114,7 +108,7 @@ impl EnforcementTarget for CrlWriter {
 
     fn apply(&mut self, desired: &DesiredState, now: UnixSeconds) -> ServerFacts {
         let fault = self.write_desired(desired, now).err();
-        ServerFacts { fault, alarm: self.alarm(now), ..ServerFacts::default() }
+        ServerFacts { fault, ..ServerFacts::default() }.with_alarm(self.alarm(now))
     }
 
     fn lost_revocations(&self, now: UnixSeconds) -> Option<AdoptionRequest> {
@@ -161,7 +155,7 @@ impl CrlWriter {
         self.restorations
     }
 
-    pub(super) fn alarm(&self, now: UnixSeconds) -> Option<String> {
+    pub(super) fn alarm(&self, now: UnixSeconds) -> Option<Problem> {
         let (alarm, raised_at) = self.alarm?;
         if now >= raised_at.plus(ALARM_S) {
             return None;
@@ -169,16 +163,20 @@ impl CrlWriter {
 
         let path = self.path().display();
         Some(match alarm {
-            CrlAlarm::FutureCrl(date) => format!(
-                "{path} had a CRL dated {date}, which locked clients out, and jeton replaced it: \
-                 check the clocks of this machine and of the machine that serves the links"
+            CrlAlarm::FutureCrl(date) => Problem::fault(format!(
+                "{path} had a CRL dated {date}, which locked clients out, and jeton replaced it"
+            ))
+            .with_remedy(
+                "check the clocks of this machine and of the machine that serves the links",
             ),
             CrlAlarm::Repaired if !damaged_path(self.path()).exists() => return None,
-            CrlAlarm::Repaired => format!(
-                "another program left a damaged CRL in {path}, and jeton restored the previous \
-                 CRL: copy the PKI's current CRL there again, and then delete {}",
+            CrlAlarm::Repaired => Problem::fault(format!(
+                "another program left a damaged CRL in {path}, and jeton restored the previous CRL"
+            ))
+            .with_remedy(format!(
+                "copy the PKI's current CRL there again, and then delete {}",
                 damaged_path(self.path()).display()
-            ),
+            )),
         })
     }
 

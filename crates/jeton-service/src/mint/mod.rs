@@ -3,6 +3,7 @@
 //! Minting needs a private key, a time and random bytes, but no network and no node. The command
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
+pub mod access_end;
 pub mod bulk;
 pub mod expiry;
 pub mod order_check;

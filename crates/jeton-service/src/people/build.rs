@@ -11,8 +11,8 @@ use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, State, TokenUse};
 use super::device::Device;
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
-use super::sightings;
 use super::view::People;
+use super::{old_root, sightings};
 
 impl People {
     pub fn new(evidence: &Evidence<'_>) -> Self {
@@ -26,10 +26,12 @@ impl People {
         let watched_since = sightings::watched_since(evidence);
         let mut persons: Vec<_> = by_name.0.into_values().collect();
         persons.sort_unstable_by(|left, right| left.name.cmp(&right.name));
+        let other_logins = sightings::other_logins(&persons, evidence.clients);
         for person in &mut persons {
             person.has_profile |= evidence.serves_any_user && !person.is_former();
             judge_devices(person, evidence);
-            sightings::add(person, evidence, watched_since);
+            let logins = other_logins.get(&person.name).map_or(&[][..], Vec::as_slice);
+            sightings::add(person, logins, evidence, watched_since);
         }
 
         let pkis = evidence.pkis;
@@ -41,6 +43,7 @@ impl People {
             pki_dirs: read.map(|pki| pki.dir.clone()).collect(),
             pki_doubts: pkis.iter().filter_map(|pki| pki.doubt.clone()).collect(),
             odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
+            unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,
             has_plain_names: evidence.has_plain_names,
             persons,
@@ -117,8 +120,10 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
     let mut known = HashSet::new();
     for pki in evidence.pkis {
         let dir = Arc::<Path>::from(pki.dir.as_path());
+        // Another PKI that counts its serial numbers may give the user the same number.
+        let mut listed = HashSet::new();
         for client in &pki.clients {
-            if known.insert((client.certificate.serial, &client.certificate.user)) {
+            if listed.insert((client.certificate.serial, &client.certificate.user)) {
                 devices.push(Device {
                     revoked_at: client.revoked_at,
                     pki_dir: Some(Arc::clone(&dir)),
@@ -126,6 +131,8 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
                 });
             }
         }
+        known.extend(listed);
+        old_root::mark(&mut devices, pki, evidence.now);
     }
 
     for record in evidence.state.registry().pki_devices() {
@@ -159,7 +166,8 @@ fn judge_devices(person: &mut Person, evidence: &Evidence<'_>) {
             && device.revoked_at.is_none()
             && now < device.expires_at
         {
-            device.outdated_by = (evidence.profile_change)(&device.user, origin);
+            device.outdated_by =
+                (evidence.profile_change)(&device.user, origin).or(device.outdated_by);
         }
         device.state = device.state_at(now);
         device.is_due = device.is_near_expiry(now)

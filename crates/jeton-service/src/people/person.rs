@@ -1,7 +1,7 @@
 //! A user, with links, devices and settings.
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, TokenState, TokenUse, UserSettings};
+use jeton_ledger::{DeviceId, LastDayState, State, TokenState, TokenUse, UserSettings};
 
 use super::device::{Device, Sighting};
 use crate::base::api::people::DeviceSource;
@@ -40,6 +40,15 @@ impl UserLink {
     }
 }
 
+/// Returns `true` if `user` is blocked, or if the user's last day has taken effect.
+pub(crate) fn must_be_out(state: &State, user: &UserName) -> bool {
+    state.access().blocked().contains(user) || state.registry().user(user).is_some_and(has_ended)
+}
+
+fn has_ended(settings: &UserSettings) -> bool {
+    settings.last_day.is_some_and(|day| day.state == LastDayState::Enforced)
+}
+
 impl Person {
     pub(super) fn new(name: UserName) -> Self {
         Self {
@@ -65,6 +74,11 @@ impl Person {
         !self.is_blocked && self.until().is_none_or(|until| at < until)
     }
 
+    /// Returns `true` if the user is blocked, or if the last day has taken effect.
+    pub(crate) fn must_be_out(&self) -> bool {
+        self.is_blocked || has_ended(&self.settings)
+    }
+
     /// Returns `true` if an account at the sign-in provider has this name.
     pub const fn is_bound(&self) -> bool {
         self.settings.account.is_some()
@@ -84,12 +98,13 @@ impl Person {
         self.devices.iter().filter(|device| device.is_working())
     }
 
-    /// Returns `true` if the user was given a link and has not fetched a profile with it.
+    /// Returns `true` if the user was given a link, and has no working profile from jeton.
     pub(crate) fn is_invited(&self) -> bool {
         // The uses of an unlimited link may not be counted.
         let is_waiting =
             |link: &UserLink| link.state == TokenState::Unused && link.token.uses_left().is_some();
         !self.is_blocked
+            && !self.working_devices().any(Device::is_from_jeton)
             && (self.settings.invited_at.is_some() || self.links.iter().any(is_waiting))
     }
 

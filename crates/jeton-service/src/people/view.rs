@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::PkiSerial;
+use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
+use crate::base::names::NameIndex;
 use super::person::Person;
 use crate::base::api::people::DeviceSource;
 
@@ -29,6 +31,8 @@ pub struct People {
     pub(crate) pki_doubts: Vec<String>,
     /// The valid client certificates that belong to no user, by their common names.
     pub(crate) odd_names: Vec<String>,
+    /// The client certificates that a PKI has as files, although its index lacks them.
+    pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub serves_any_user: bool,
     pub(super) has_plain_names: bool,
@@ -54,6 +58,12 @@ pub(crate) enum PeopleError {
     NoSelfService(UserName),
     #[error("{0} has no mail address")]
     NoAddress(UserName),
+    #[error("{0} is blocked or past the last day of access, and gets no mail")]
+    NoAccess(UserName),
+    #[error(
+        "the device needs no link now: it has one, is replaced or revoked, or its user has no access"
+    )]
+    NeedlessRenewal,
     #[error(transparent)]
     Adoption(#[from] AdoptionError),
 }
@@ -87,20 +97,27 @@ impl People {
         self.persons.get(index)
     }
 
+    /// Returns the index of the users' names and mail addresses. Looks at all users.
+    pub(crate) fn name_index(&self) -> NameIndex {
+        NameIndex::new(self.users().map(|person| (&person.name, person.settings.email.as_ref())))
+    }
+
     /// Returns a user, or an error that suggests other spellings.
     pub(crate) fn find_user(&self, name: &UserName) -> Result<&Person, PeopleError> {
         self.user(name).ok_or_else(|| PeopleError::NoUser {
             name: name.clone(),
-            similar: self.namesakes(name).iter().map(|person| person.name.to_string()).collect(),
+            similar: self
+                .name_index()
+                .near(name.as_str())
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
         })
     }
 
-    /// Returns the users whose names differ from `name` only by letter case. Looks at all users.
+    /// Returns the other users whose login `name` may be. Looks at all users.
     pub fn namesakes(&self, name: &UserName) -> Vec<&Person> {
-        let lower = name.as_str().to_lowercase();
-        self.users()
-            .filter(|person| person.name != *name && person.name.as_str().to_lowercase() == lower)
-            .collect()
+        self.name_index().namesakes(name.as_str()).filter_map(|user| self.user(user)).collect()
     }
 
     /// Returns the device that `text` names: by its listed name, its serial number, the first line
@@ -120,7 +137,12 @@ impl People {
         found.extend(owner.into_iter().flat_map(|owner| self.devices_named_after(owner)));
 
         match found.as_slice() {
-            [only] => Ok(only),
+            // Certificates of two PKIs with the same user and serial number are revoked together.
+            [first, rest @ ..]
+                if rest.iter().all(|other| other.id == first.id && other.user == first.user) =>
+            {
+                Ok(found.iter().copied().find(|device| device.is_working()).unwrap_or(first))
+            }
             [] => {
                 let devices = owner.into_iter().flat_map(Person::working_devices);
                 Err(PeopleError::NoDevice { similar: devices.map(Device::name).collect() })

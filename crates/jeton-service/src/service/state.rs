@@ -7,7 +7,10 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
+use parking_lot::Mutex;
 
+use super::link_records::LinkRecords;
+use super::health::survey::Surveys;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
@@ -16,6 +19,7 @@ use crate::certificates::issuing::Issuing;
 use crate::enforce::coordinator::Coordinator;
 use crate::mail::Mailer;
 use crate::mint::Minter;
+use crate::people::connections::Intrusions;
 use crate::people::sources::PeopleSources;
 use crate::redeem::{KeyStore, ProfileStore, Redeemer};
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
@@ -38,11 +42,16 @@ pub struct Service {
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
     pub(crate) access_sources: Arc<AccessSources>,
+    /// The connections of users who must be out.
+    pub(super) intrusions: Mutex<Intrusions>,
+    pub(super) started_at: UnixSeconds,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
+    pub(crate) surveys: Surveys,
+    pub(crate) link_records: Arc<LinkRecords>,
 }
 
 /// The certificate that the public listener currently presents.
@@ -55,6 +64,11 @@ pub trait ServedCertificate: Debug + Send + Sync {
 
     /// Returns `true` if clients refuse it because of that.
     fn is_refused(&self) -> bool;
+
+    /// Returns `true` if recipients see it, and it has signed itself.
+    fn is_self_signed(&self) -> bool {
+        false
+    }
 
     /// Returns how getting it goes, if the node does that itself.
     fn renewal(&self) -> Option<AcmeStatus> {
@@ -95,6 +109,8 @@ impl Service {
             activity: Arc::clone(&activity),
         }));
         Self {
+            intrusions: Mutex::default(),
+            started_at: ledger.now(),
             redeemer,
             keys,
             profiles,
@@ -111,6 +127,8 @@ impl Service {
             coordinator,
             people_sources,
             sign_in,
+            surveys: Surveys::default(),
+            link_records: Arc::default(),
         }
     }
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use jeton_core::problem::Problem;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::RevocationPosition;
@@ -62,6 +63,9 @@ pub struct DesiredState {
     pub rules: String,
     /// The users of the devices that were revoked after `disconnected_until`.
     pub users: BTreeSet<UserName>,
+    /// Those of `users` who are blocked, or whose last day has taken effect.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub shut_out: BTreeSet<UserName>,
     /// Whether the ledger does not know the user of one of these devices.
     pub has_unknown_users: bool,
 }
@@ -92,17 +96,6 @@ impl AdoptionRequest {
     }
 }
 
-/// Who is connected to one server. The answer is `true` if the node wants a fresh list.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-pub struct ConnectionReport {
-    /// The name of the server's configuration file.
-    pub server: String,
-    /// The common name of each client; `None` if there is no new list.
-    pub clients: Option<Vec<String>>,
-    /// Whether this report answers the node's request for a fresh list.
-    pub(crate) is_answer: bool,
-}
-
 /// What is in effect at one server.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct EnforcementReport {
@@ -121,6 +114,9 @@ pub struct ServerFacts {
     /// What needs attention although the server refuses revoked devices.
     #[serde(deserialize_with = "plain")]
     pub alarm: Option<String>,
+    /// What to do about `alarm`. Up to jeton 0.3.0, that text includes its remedy.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub(crate) alarm_remedy: Option<String>,
     /// Why no client can be disconnected at this server, and what to do about it.
     #[serde(rename = "uncut", deserialize_with = "plain")]
     pub tunnels_left: Option<String>,
@@ -136,6 +132,16 @@ pub struct ServerFacts {
 }
 
 impl ServerFacts {
+    pub(crate) fn with_alarm(self, alarm: Option<Problem>) -> Self {
+        let Some(Problem { cause, remedy, .. }) = alarm else { return self };
+        let alarm_remedy = remedy.as_deref().map(ServerFault::shortened);
+        Self { alarm: Some(ServerFault::shortened(&cause)), alarm_remedy, ..self }
+    }
+
+    pub fn alarm(&self) -> Option<Problem> {
+        Some(Problem { remedy: self.alarm_remedy.clone(), ..Problem::fault(self.alarm.as_ref()?) })
+    }
+
     /// Returns `true` if the files are written and the clients are disconnected, so that a handshake
     /// can decide. jeton 0.2.0 disconnects no client of a server that seems to need a restart.
     pub fn are_files_written(&self) -> bool {

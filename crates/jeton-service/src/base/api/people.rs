@@ -79,8 +79,8 @@ impl DeviceSource {
     }
 }
 
-/// `expiring`: within 30 days. `outdated`: the server's address, TLS key or root CA has changed
-/// since the download. `replaced`: its renewal link was used, but the certificate is still valid.
+/// `expiring`: within 30 days. `outdated`: the server's address, TLS key, root CA or fingerprint has
+/// changed since the download. `replaced`: its renewal link was used, but the certificate is still valid.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeviceState {
@@ -154,11 +154,17 @@ pub struct ChangedUserSettings {
     pub account: Option<String>,
     /// Whether jeton did not know the user before.
     pub is_new: bool,
-    /// The users whose names differ only by letter case.
+    /// The other users who may be the same person, such as `Mira` for `mira`.
     pub namesakes: Vec<UserName>,
     /// After an extension: the devices that expire on the former last day, and need a new link.
     #[serde(deserialize_with = "plain")]
     pub ending_early: Vec<String>,
+    /// The present devices that jeton will revoke when the last day ends.
+    #[serde(default, deserialize_with = "plain")]
+    pub will_revoke: Vec<String>,
+    /// The certificates of the PKI that will outlast it, because `openvpn.revoke_in_pki` is not set.
+    #[serde(default, deserialize_with = "plain")]
+    pub cannot_revoke: Vec<String>,
 }
 
 /// The state of the service, its VPN servers and its users.
@@ -228,6 +234,13 @@ pub struct ProblemInfo {
 impl ProblemInfo {
     pub fn is_fault(&self) -> bool {
         Level::parse(&self.level) == Some(Level::Fault)
+    }
+
+    /// Returns a problem that prints as the node's does. Its name is part of the cause.
+    pub fn to_problem(&self) -> Problem {
+        let name = self.name.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
+        let level = Level::parse(&self.level).unwrap_or(Level::Warning);
+        Problem { remedy: self.remedy.clone(), ..Problem::new(level, name + &self.cause) }
     }
 }
 

@@ -2,7 +2,7 @@
 //! it is no part of the admin API.
 
 use jeton_ledger::{RevocationPosition, ServerName};
-use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
+use jeton_openvpn::probe::{ControlFailure, ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
 use serde::{Deserialize, Serialize};
 
 /// Tells one run of a VPN server from the next. A handshake holds only while this stays the same.
@@ -50,4 +50,7 @@ pub struct ProbeStatus {
     pub outcome: Option<ProbeOutcome>,
     /// Revocations from this position on have to wait for another probe.
     pub(crate) pending_from: Option<RevocationPosition>,
+    /// How the server, as it runs now, fails the valid test device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) control_failure: Option<ControlFailure>,
 }

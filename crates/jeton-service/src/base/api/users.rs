@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::people::DeviceInfo;
 use super::tokens::TokenInfo;
-use crate::base::api::ways_in::WayIn;
+use crate::base::api::ways_in::{Verdict, WayIn};
 
 /// All users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
@@ -144,6 +144,9 @@ pub struct BlockInfo {
     pub blocked: bool,
     /// Whether they were before.
     pub was_blocked: bool,
+    /// The stored mail address that unblocking has removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub removed_email: Option<MailAddress>,
     /// The last second whose links and devices stay revoked after the block.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UnixSeconds, required = false)]
@@ -161,6 +164,13 @@ pub struct BlockInfo {
     /// Which devices could not be revoked, because a restore has lost them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unendable: Option<String>,
+    /// For a block: whether the user is out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Verdict, required = false)]
+    pub verdict: Option<Verdict>,
+    /// With `verdict`: the same for people.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
     /// How the blocked user can still connect.
     #[serde(default)]
     pub open_ways: Vec<WayIn>,
@@ -180,17 +190,20 @@ pub struct BlockInfo {
 }
 
 impl BlockInfo {
-    pub(crate) const fn unblocked(user: UserName, was_blocked: bool) -> Self {
+    pub const fn unblocked(user: UserName, was_blocked: bool) -> Self {
         Self {
             user,
             blocked: false,
             was_blocked,
+            removed_email: None,
             issued_until: None,
             ends_downloads: false,
             certificates: 0,
             position: None,
             since: None,
             unendable: None,
+            verdict: None,
+            summary: None,
             open_ways: Vec::new(),
             doubts: Vec::new(),
             pki_certificate: None,

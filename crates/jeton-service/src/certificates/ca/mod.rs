@@ -32,6 +32,7 @@ mod revocation_list;
 pub mod self_signed;
 mod signer;
 
+pub(crate) use authority::COMMON_NAME_LEN_MAX;
 pub use authority::CertificateAuthority;
 pub use chain::CertificateChain;
 pub use chain::read_pem;

@@ -90,7 +90,21 @@ impl Coordinator {
                 server, address, "a VPN server accepted a revoked test device"
             );
         }
-        server.schedule.finish(result.id, result.outcome, Instant::now());
+        let finished = server.schedule.finish(result.id, result.outcome.clone(), Instant::now());
+        if let Some(subject) = finished {
+            server.controls.note(subject.identity, &result.outcome, self.redeemer.now());
+        }
+        self.publish_probes(&mut records).await
+    }
+
+    /// Forgets that servers have failed the control, and tries them again: the cause may be mended.
+    pub(crate) async fn retry_failed_controls(&self) -> Result<(), EnforcementError> {
+        let mut records = self.probes.lock().await;
+        for server in records.servers.values_mut() {
+            if server.controls.forget_failures() {
+                server.schedule.repeat(Instant::now());
+            }
+        }
         self.publish_probes(&mut records).await
     }
 
@@ -203,4 +217,25 @@ impl Coordinator {
 fn can_be_probed(server: &ProbedServer) -> bool {
     server.reported_at.is_some_and(|at| at.elapsed().as_secs() <= SILENT_AFTER_S)
         && server.facts.are_files_written()
+}
+
+#[cfg(test)]
+mod tests {
+    use jeton_openvpn::server::ServerFaultKind;
+
+    use super::*;
+
+    #[test]
+    fn probes_only_a_server_that_reports_and_has_its_files() {
+        let fault = ServerFault::new(ServerFaultKind::Finding, "cause", "remedy");
+        let now = Instant::now();
+        let long_ago = now.checked_sub(Duration::from_secs(SILENT_AFTER_S + 1));
+        for (reported_at, fault, expected) in
+            [(Some(now), None, true), (long_ago, None, false), (Some(now), Some(fault), false)]
+        {
+            let facts = ServerFacts { fault, ..ServerFacts::default() };
+            let server = ProbedServer { reported_at, facts, ..ProbedServer::default() };
+            assert_eq!(can_be_probed(&server), expected, "{server:?}");
+        }
+    }
 }

@@ -21,8 +21,10 @@ mod crl;
 mod records;
 mod revoker;
 mod service;
+#[cfg(test)]
+mod tests;
 mod tunnels;
 
-pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, can_revoke_in};
+pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};
 pub use service::PkiService;
 pub use tunnels::disconnect_users;

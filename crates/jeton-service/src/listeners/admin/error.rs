@@ -17,6 +17,7 @@ use crate::people::PeopleError;
 use crate::people::binding::AdoptionError;
 use crate::redeem::Refusal;
 use crate::service::ServiceError;
+use crate::service::link_records::RecordError;
 use crate::sign_in::SignInRefusal;
 
 /// Why a request failed.
@@ -119,6 +120,15 @@ impl From<ServiceError> for AdminError {
         match error {
             ServiceError::Ledger(error) => Self::Ledger(error),
             ServiceError::Profiles(error) => Self::Profiles(error),
+        }
+    }
+}
+
+impl From<RecordError> for AdminError {
+    fn from(error: RecordError) -> Self {
+        match error {
+            RecordError::Ledger(error) => Self::Ledger(error),
+            RecordError::Needless => Self::People(PeopleError::NeedlessRenewal),
         }
     }
 }
@@ -237,6 +247,8 @@ const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static st
         }
         PeopleError::NoSelfService(_) => ("no_self_service", "mint a renewal link instead"),
         PeopleError::NoAddress(_) => ("no_address", "run `jeton user set NAME --email ADDRESS`"),
+        PeopleError::NoAccess(_) => ("no_access", "see `jeton user show NAME`"),
+        PeopleError::NeedlessRenewal => ("needless_renewal", "another run may have renewed it"),
         PeopleError::Adoption(error) => error.code_and_hint(),
     }
 }

@@ -27,7 +27,10 @@ use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
-use crate::sign_in::SignIn;
+use crate::base::api::ways_in::Verdict;
+use crate::service::Service;
+use crate::sign_in::{SessionText, SignIn};
+use jeton_core::token::UserName;
 
 /// The state of the public listener.
 #[derive(Debug)]
@@ -38,7 +41,7 @@ pub struct PublicListener {
     ledger: Arc<dyn Ledger>,
     public_url: PublicUrl,
     pub(super) sender: Sender,
-    sign_in: Option<Arc<SignIn>>,
+    service: Option<Arc<Service>>,
     unserved: UnservedLog,
     pub(super) proxies: TrustedProxies,
     pub(super) qr_codes: QrCodes,
@@ -73,7 +76,7 @@ impl PublicListener {
             ledger,
             public_url,
             sender: Sender::default(),
-            sign_in: None,
+            service: None,
             unserved: UnservedLog::default(),
             proxies,
             qr_codes: QrCodes::new(),
@@ -89,13 +92,32 @@ impl PublicListener {
         Self { sender, ..self }
     }
 
-    pub(crate) fn with_sign_in(self, sign_in: Arc<SignIn>) -> Self {
-        Self { sign_in: Some(sign_in), ..self }
+    pub(crate) fn with_accounts(self, service: Arc<Service>) -> Self {
+        Self { service: Some(service), ..self }
     }
 
-    /// Returns what signs users in, while the configuration has `[sign_in]`.
-    pub(super) fn sign_in(&self) -> Option<&Arc<SignIn>> {
-        self.sign_in.as_ref().filter(|sign_in| sign_in.settings().is_some())
+    /// Returns the verdict about the device with this `name`, if it is one of `user`.
+    pub(super) async fn device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
+        self.service.as_ref()?.own_device_verdict(user, name).await
+    }
+
+    /// Returns what answers `route`, if `[sign_in]` gives the listener that route. Where only
+    /// operators are admitted, `jeton sign-in test` still needs the callback.
+    pub(super) fn sign_in_at(&self, route: Route) -> Option<&Arc<SignIn>> {
+        Some(&self.service.as_ref()?.sign_in).filter(|sign_in| {
+            sign_in.admits_users() || (route == Route::Callback && sign_in.settings().is_some())
+        })
+    }
+
+    /// Returns `true` if a page may invite its reader to sign in.
+    pub(super) fn admits_users(&self) -> bool {
+        self.sign_in_at(Route::SignIn).is_some()
+    }
+
+    /// Returns the path of the page of devices, if `request` comes from a browser that has signed in.
+    pub(super) fn devices_path(&self, request: &HttpRequest) -> Option<String> {
+        let has_session = self.admits_users() && SessionText::find(request.headers()).is_some();
+        has_session.then(|| self.public_path(Route::Account.pattern()))
     }
 
     /// Returns the public path of `route`, which passes on a name for the next device.

@@ -2,6 +2,8 @@
 
 mod devices;
 mod office;
+mod renewals;
 mod sightings;
+mod verdict;
 
 pub(crate) use office::{Office, day, user};

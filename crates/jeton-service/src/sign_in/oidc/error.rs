@@ -31,6 +31,11 @@ pub enum OidcError {
          expired"
     )]
     ClientRefused,
+    #[error(
+        "the sign-in provider answers the request for a token with the status 401, so it probably \
+         refuses `sign_in.client_id` or the client secret"
+    )]
+    Unauthorized,
     #[error("the sign-in provider refuses the code from the browser with the error `{0}`")]
     CodeRefused(&'static str),
     #[error("the sign-in provider's ID token {0}")]
@@ -40,7 +45,7 @@ pub enum OidcError {
 }
 
 /// Why an ID token is not accepted, in the order of the checks.
-#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
+#[derive(Clone, Debug, Eq, Error, PartialEq)]
 pub enum IdTokenFault {
     #[error("is malformed, encrypted, or another type of token")]
     Malformed,
@@ -52,8 +57,8 @@ pub enum IdTokenFault {
     Issuer,
     #[error("is not for `sign_in.client_id`")]
     Audience,
-    #[error("has a further audience that is not in `sign_in.trusted_audiences`")]
-    OtherAudience,
+    #[error("has further audiences that are not in `sign_in.trusted_audiences`: {0:?}")]
+    OtherAudience(Vec<String>),
     #[error("has expired, or is too old; compare the clocks")]
     Expired,
     #[error("is not valid yet; compare the clocks")]

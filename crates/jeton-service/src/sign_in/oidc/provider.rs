@@ -3,7 +3,6 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -24,10 +23,11 @@ use super::id_token::{ProviderKeys, TokenContext};
 use super::messages::{
     AccountClaims, Callback, Discovery, ProviderResponse, ProviderTokens, add_user_info,
 };
+use super::secret_refusals::SecretRefusals;
 use crate::base::net::https_client::on_own_thread;
 use crate::base::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use crate::redeem::cache::digest::{DigestCache, KeyDigest};
-use crate::sign_in::attempt::AttemptProofs;
+use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 
 const LOG_TARGET: &str = "jeton::sign_in::oidc::provider";
@@ -67,8 +67,7 @@ pub struct OidcProvider {
     all_failures: SubnetRates,
     /// The attempts that have succeeded, in case the provider accepts a code twice.
     finished: DigestCache<()>,
-    /// Whether the provider has refused the client secret since it last accepted it.
-    is_client_refused: AtomicBool,
+    secret_refusals: Arc<SecretRefusals>,
     opened: Instant,
 }
 
@@ -120,16 +119,31 @@ impl OidcProvider {
             client_failures: SubnetRates::new(CLIENT_FAILURES, REMEMBERED),
             all_failures: SubnetRates::new(ALL_FAILURES, NonZeroUsize::MIN),
             finished: DigestCache::recently_used(REMEMBERED.get() as u64, None),
-            is_client_refused: AtomicBool::new(false),
+            secret_refusals: Arc::default(),
             opened: Instant::now(),
         }
+    }
+
+    /// Keeps what `earlier` has learned about the client secret, if that is still the same.
+    pub(in crate::sign_in) fn continue_from(&mut self, earlier: &Self) {
+        if self.secret == earlier.secret
+            && self.settings.client_id == earlier.settings.client_id
+            && self.settings.issuer == earlier.settings.issuer
+        {
+            self.secret_refusals = Arc::clone(&earlier.secret_refusals);
+        }
+    }
+
+    /// Returns `true` if the provider keeps refusing jeton's requests without saying why.
+    pub(in crate::sign_in) fn is_secret_suspect(&self) -> bool {
+        self.secret_refusals.is_suspect()
     }
 
     /// Checks that the provider sends its configuration and keys, and has not refused the secret.
     pub async fn check(&self) -> Result<(), OidcError> {
         let discovery = self.discovery(KEPT_BRIEFLY).await?;
         self.keys(&discovery, KEPT_BRIEFLY).await?;
-        if self.is_client_refused.load(Ordering::Relaxed) {
+        if self.secret_refusals.is_refused() {
             return Err(OidcError::ClientRefused);
         }
         Ok(())
@@ -139,9 +153,11 @@ impl OidcProvider {
     /// `redirect`.
     pub(in crate::sign_in) async fn authorization_url(
         &self,
-        proofs: &AttemptProofs,
+        attempt: &SignInAttempt,
+        target: SignInTarget,
         redirect: &str,
     ) -> Result<String, OidcError> {
+        let proofs = attempt.proofs(target);
         let discovery = self.discovery(KEPT).await?;
         let mut url = Url::parse(&discovery.authorization_endpoint)
             .map_err(|_| OidcError::Malformed("configuration"))?;
@@ -155,6 +171,9 @@ impl OidcProvider {
             .append_pair("nonce", &proofs.nonce)
             .append_pair("code_challenge", &challenge)
             .append_pair("code_challenge_method", "S256");
+        if attempt.asks_for_account {
+            url.query_pairs_mut().append_pair("prompt", discovery.account_prompt(&self.settings));
+        }
         Ok(url.into())
     }
 
@@ -231,15 +250,13 @@ impl OidcProvider {
         let tokens = self.send(call).await.and_then(|response| ProviderTokens::parse(&response));
         match &tokens {
             Ok(_) => {
-                self.is_client_refused.store(false, Ordering::Relaxed);
+                self.secret_refusals.clear();
                 for (limit, subnet) in limits {
                     limit.refund(subnet);
                 }
             }
-            Err(error @ OidcError::ClientRefused) => {
-                if !self.is_client_refused.swap(true, Ordering::Relaxed) {
-                    tracing::error!(target: LOG_TARGET, %error, "signing in fails");
-                }
+            Err(error) if self.secret_refusals.note(error) => {
+                tracing::error!(target: LOG_TARGET, %error, "signing in fails");
             }
             // Below the default level, because anyone can cause it.
             Err(error) => tracing::debug!(target: LOG_TARGET, %error, "sign-in refused"),
@@ -275,6 +292,8 @@ impl OidcProvider {
         match response.and_then(|response| response.read("UserInfo")) {
             Ok(info) => add_user_info(&mut claims, info)?,
             Err(OidcError::Unreachable(_) | OidcError::Status(..)) if is_complete => {}
+            // AD FS refuses its own access tokens there, so no later attempt would get more claims.
+            Err(OidcError::Status(_, 401 | 403)) => {}
             Err(error) => return Err(error),
         }
         Ok(claims)

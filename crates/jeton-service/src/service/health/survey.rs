@@ -1,0 +1,39 @@
+//! The problems that take long to find, as of one moment.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use jeton_core::problem::Problem;
+use jeton_core::token::UnixSeconds;
+use jeton_openvpn::findings::VpnFinding;
+use parking_lot::Mutex;
+
+/// The result of one survey.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    pub(super) user_problems: Vec<Problem>,
+    pub(super) full_disks: Vec<Problem>,
+    /// The findings about users; `None` to use those of the node's last periodic look.
+    pub(super) people_findings: Option<Vec<VpnFinding>>,
+    /// Why the sign-in provider cannot be used, if it was asked.
+    pub(super) provider_error: Option<String>,
+}
+
+/// What the service keeps between surveys.
+#[derive(Debug, Default)]
+pub(crate) struct Surveys {
+    pub(super) latest: ArcSwap<Survey>,
+    /// The directories whose file systems must have room.
+    pub(super) written_dirs: ArcSwap<Vec<PathBuf>>,
+    /// For each server, the start of the latest connection of a device from jeton.
+    pub(super) device_connections: Mutex<BTreeMap<String, UnixSeconds>>,
+}
+
+impl Surveys {
+    /// Watches the room in `dirs` from now on.
+    pub(crate) fn watch_dirs(&self, dirs: Vec<PathBuf>) {
+        self.written_dirs.store(Arc::new(dirs));
+    }
+}
