@@ -4,8 +4,9 @@ use std::path::PathBuf;
 
 use jeton_core::profile::Passwords;
 
+use super::ConfigLine;
 use super::value::{
-    ConfigLine, ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol,
+    ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol,
     VpnServer,
 };
 
