@@ -92,7 +92,7 @@ impl Coordinator {
         }
         let finished = server.schedule.finish(result.id, result.outcome.clone(), Instant::now());
         if let Some(subject) = finished {
-            server.controls.note(subject.identity, &result.outcome, self.redeemer.now());
+            server.controls.note(subject.identity, &result.outcome, self.ledger.now());
         }
         self.publish_probes(&mut records).await
     }
