@@ -2,7 +2,7 @@
 CARGO ?= cargo
 MAKEFLAGS += --no-print-directory
 # The last release, which the tests of upgrades run beside the present program.
-RELEASE = 508350c
+RELEASE = c2bb6f4
 TEST = $(CARGO) test --locked --no-fail-fast
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation --no-default-features --features raft

@@ -77,8 +77,13 @@ class Node:
         file.write_text(text.replace('"easy-rsa"', '"issue"'))
         return True
 
-    def request(self, path: str, method: str = "GET", *, admin: bool = False) -> tuple[int, str]:
+    def request(
+        self, path: str, method: str = "GET", *, admin: bool = False, bearer: str = "", body: Any = None
+    ) -> tuple[int, str]:
         """Returns the status and the body of a response; the status is 0 without one."""
+        headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
+        if body is not None:
+            headers["Content-Type"], body = "application/json", json.dumps(body)
         connection: http.client.HTTPConnection
         if admin:
             connection = http.client.HTTPConnection("127.0.0.1", self.admin, timeout=TIMEOUT)
@@ -90,7 +95,7 @@ class Node:
                 "127.0.0.1", self.public, timeout=TIMEOUT, context=tls
             )
         with contextlib.closing(connection), contextlib.suppress(OSError):
-            connection.request(method, path)
+            connection.request(method, path, body, headers)
             response = connection.getresponse()
             return response.status, response.read().decode()
         return 0, ""

@@ -19,6 +19,7 @@ import sys
 import tarfile
 import tempfile
 import time
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -39,6 +40,21 @@ def download(node: Node, token: str) -> int:
     return node.request(f"/rest/GetProfileViaToken?token={token}")[0]
 
 
+def account_code(account: str) -> str:
+    """Returns the code of a company account: 16 bytes and the end of their CRC-32."""
+    digest = account.encode().ljust(16, b".")
+    return (digest + zlib.crc32(digest).to_bytes(4, "big")[2:]).hex()
+
+
+def registered(node: Node, user: str) -> Any:
+    """Returns what the ledger's registry has of a user, without what depends on the PKI."""
+    shown = node.json("user", "show", user)
+    settings = "user", "email", "until", "blocked", "closed_elsewhere", "account"
+    facts = "name", "serial", "label", "platform", "profile_type", "created_at", "revoked_at"
+    devices = sorted([device[key] for key in facts] for device in shown["devices"])
+    return {"devices": devices, **{key: shown.get(key) for key in settings}}
+
+
 class Writer:
     """Fills a new home with links in every state, both in its snapshot and in its log."""
 
@@ -47,6 +63,7 @@ class Writer:
         self.links: list[dict[str, Any]] = []
         self.ended: list[str] = []
         self.blocked: list[str] = []
+        self.registered: list[str] = []
         node.run("init", "--demo", "--dir", ".")
         file = node.home / "jeton.toml"
         file.write_text(re.sub(r"(?m)^signing_key = .*\n", "", file.read_text()))
@@ -96,6 +113,18 @@ class Writer:
         self.node.run("user", "block", f"unblocked-{place}")
         self.node.run("user", "unblock", f"unblocked-{place}")
 
+    def register(self, place: str) -> None:
+        """Gives a user each setting, and devices with labels, of which one is revoked."""
+        run, user = self.node.run, f"registered-{place}"
+        link = self.add(f"labeled ({place})", 3, 1, user=user, uses="4", note="from the link")
+        run("device", "label", "--", link["id"] + "/2", "Grüße")
+        self.ended.append(link["id"] + "/3")
+        run("device", "revoke", "--", self.ended[-1])
+        settings = "--email", f"{place}@example.com", "--until", "400d"
+        run("user", "set", user, *settings, "--adopt", account_code(place))
+        run("user", "set", f"blocked-{place}", "--closed-elsewhere")
+        self.registered += user, f"blocked-{place}"
+
     def force_snapshot(self) -> None:
         """Records links with long notes until the node writes a snapshot."""
         mint = ("mint", "--csv", "-", "--key", self.key, "--expires", "366d", "--record")
@@ -114,8 +143,10 @@ class Writer:
         node.run("revoke", "--user", "bob")
         node.run("user", "allow-autologin", "bob")
         self.block("snapshot")
+        self.register("snapshot")
         self.force_snapshot()
         self.block("log")
+        self.register("log")
         self.add_every_state("log", "dora")
         self.add("autologin denied (log)", 1, 0, *AUTOLOGIN, user="bob")
         node.run("user", "deny-autologin", "bob")
@@ -127,6 +158,7 @@ class Writer:
             "list": node.json("list", "--state", "all"),
             "autologin": ["alice", "dora"],
             "blocked": sorted(self.blocked),
+            "users": [registered(node, user) for user in self.registered],
         }
         if self.issues:
             downloads = expected["downloads"] = node.json("downloads", "--all")
@@ -190,6 +222,8 @@ def lasting(node: Node, expected: Any, when: str) -> Iterator[Comparison]:
     users = node.json("user", "list")
     blocked = sorted(row["user"] for row in users if "blocked" in (row["problem"] or ""))
     yield f"blocked users {when}", blocked, expected.get("blocked", [])
+    for user in expected.get("users", []):
+        yield f"{user['user']} {when}", registered(node, user["user"]), user
     if "downloads" in expected:
         downloads = node.json("downloads", "--all")
         yield from rows(f"downloads {when}", "download", downloads, expected["downloads"])

@@ -2,8 +2,8 @@
 """Checks that a program goes on with the files that a release keeps beside its ledger.
 
 These are the private keys, the ACME store, a journal of mails, the files of `jeton enforce`, and the
-reports and credentials of VPN servers. They are useless without their keys, so the archive is a whole
-demo, with keys that were made for it and protect nothing.
+reports and credentials of VPN servers, and renewal links. They are useless without their keys, so the
+archive is a whole demo, with keys that were made for it and protect nothing.
 """
 
 import argparse
@@ -82,6 +82,19 @@ def server_names(node: Node) -> list[str]:
     return [server["name"] for server in node.json("cluster", "status")["servers"]]
 
 
+def report_status(node: Node, credential: str) -> int:
+    """Returns the status of a report that another machine sends with its credential."""
+    facts: Any = {"alarm": None, "uncut": None, "cuts": []}
+    body = {"server": "server.conf", "position": 0, "facts": facts}
+    return node.request("/enforce/v1/report", "POST", admin=True, bearer=credential, body=body)[0]
+
+
+def links_of(node: Node, user: str) -> Any:
+    """Returns a user's address, and when each link was mailed and which device it renews."""
+    shown = node.json("user", "show", user)
+    return [shown["email"], [[link["mailed_at"], link["renews"]] for link in shown["links"]]]
+
+
 def served_certificate(node: Node) -> str:
     """Returns the certificate of the public listener."""
     return ssl.get_server_certificate(("127.0.0.1", node.public))
@@ -120,7 +133,10 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
             raise RuntimeError("the ACME server issues no certificate")
         download(node, node.json("mint", "--user", "mira")["token"])
         node.run("user", "block", "mira")
-        node.run("enforce", "add", "gateway2")
+        credential = node.run("enforce", "add", "gateway2").strip()
+        renewal = node.json("device", "renew", "--from-pki", "--user", "alice", "--include-idle")
+        node.run("mint", "--user", "gus", "--expires", "30d", "--mail", "gus@example.com")
+        take_mailed_tokens(node)
         (node.home / "crash").touch()
         node.attempt(*MAIL_RUN)
         (node.home / "crash").unlink()
@@ -131,6 +147,9 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
             servers=server_names(node),
             revoked=revoked_serials(node),
             mailed=take_mailed_tokens(node),
+            credential=credential,
+            renewal=renewal,
+            links={user: links_of(node, user) for user in ("alice", "gus")},
         )
     (node.home / "expected.json").write_text(json.dumps(expected))
     for name in "ledger/clock", "log", "audit.jsonl":
@@ -138,6 +157,17 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
     with tarfile.open(archive, "w:xz") as tar:
         for path in sorted(node.home.iterdir()):
             tar.add(path, path.name)
+
+
+def compare_registry(node: Node, expected: Any) -> Iterator[Comparison]:
+    """Uses what releases store from 0.3.0 on."""
+    for user, links in expected["links"].items():
+        yield f"the links of {user}", links_of(node, user), links
+    renewal = expected["renewal"]
+    yield "the renewal link", download(node, renewal["token"]), 200
+    states = {device["name"]: device["state"] for device in node.json("device", "list")}
+    yield "the renewed device", states.get(renewal["device"]), "replaced"
+    yield "the credential is accepted", report_status(node, expected["credential"]) // 100, 2
 
 
 def compare(node: Node, archive: Path) -> Iterator[Comparison]:
@@ -158,6 +188,8 @@ def compare(node: Node, archive: Path) -> Iterator[Comparison]:
     with node.serving():
         yield "the certificate from ACME", served_certificate(node), expected["certificate"]
         yield "VPN servers", server_names(node), expected["servers"]
+        if "renewal" in expected:
+            yield from compare_registry(node, expected)
         node.run(*MAIL_RUN)
         mailed = take_mailed_tokens(node)
         yield "the mail in doubt has the same link", mailed[0] == expected["mailed"][1], True

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from node import RELEASES, Node
+from node import RELEASES, Node, free_ports
 
 REST = "/rest/GetProfileViaToken"
 
@@ -52,6 +52,17 @@ OUTPUT_CALLS = (
     "ledger backup saved",
     "revoke TOKEN",
     "revoke --user bob",
+    "user set alice --email alice@example.com --until 9d",
+    "device label -- DEVICE phone",
+    "user show alice",
+    "device list",
+    "status",
+    "user sync staff.csv",
+    "device renew --from-pki --dry-run",
+    "device renew --from-pki",
+    "device revoke -- DEVICE",
+    "user block eve",
+    "user unblock eve",
 )
 
 # Their exit codes are compared.
@@ -61,26 +72,58 @@ EXIT_CALLS = (
     "sacli --user alice AddProfileToken",
     "sacli ListProfileTokens",
     "cluster status --check",
+    "status",
 )
 
-# An option in a help text: its letter, its name, the start of its value, and its description.
-OPTION = re.compile(r"(?m)^  (?:(-\w), |    )(--[\w-]+)( <)?(.*(?:\n(?: {8,}.*|$))*)")
+# The routes that exist only with [sign_in], and whether the admin listener has them.
+SIGN_IN_ROUTES = {
+    "/account": False,
+    "/account/sign-in": False,
+    "/account/callback": False,
+    "/rest/GetUserlogin": False,
+    "/rest/GetAutologin": False,
+    "/sign-in/callback": True,
+}
+
+SIGN_IN = """
+[sign_in]
+issuer = "https://127.0.0.1:{port}"
+client_id = "jeton"
+client_secret_file = "secret"
+users = ["group:users"]
+admins = ["group:admins"]
+"""
+
+# A long option in a help text, and its description.
+OPTION = re.compile(r"(?m)^ {2,6}(?:-\w, )?(--[\w-]+)(.*(?:\n(?: {8,}.*|$))*)")
 
 
-def commands(node: Node, *path: str) -> Iterator[str]:
-    """Yields a command, its options, and the same for the commands below it."""
-    text, name = node.attempt(*path, "--help").stdout, " ".join(("jeton", *path))
+def flags(case: str, name: str) -> Iterator[str]:
+    """Yields the flags and their values in a command's case of the completions for bash."""
+    takes = dict(re.findall(r"(?m)^ +(--[\w-]+)\)\n((?:.*\n)*?) +;;", case))
+    for flag in re.findall(r'(?<=[" ])-[\w-]+', case.partition("\n")[0]):
+        yield f"flag {name} {flag}" + (" VALUE" if flag in takes else "")
+        for words in re.findall(r'compgen -W "(.*?)"', takes.get(flag, "")):
+            yield from (f"value {name} {flag} {word}" for word in words.split())
+
+
+def commands(node: Node, completions: str, label: str = "jeton", *path: str) -> Iterator[str]:
+    """Yields a command, its options, and the same for the commands below it.
+
+    They come from the completions, which also have what the help hides. Only the help has the
+    variables, and says that a value is optional.
+    """
+    name = " ".join(("jeton", *path))
     yield f"command {name}"
-    for letter, flag, value, about in OPTION.findall(text):
-        yield f"flag {name} {flag}" + (" VALUE" if value else "")
-        if letter:
-            yield f"flag {name} {letter}"
+    for case in re.findall(rf"(?ms)^ +{label}\)\n( +opts=.*?^ +esac)", completions):
+        yield from flags(case, name)
+    for flag, about in OPTION.findall(node.attempt("help", *path).stdout):
+        if about.startswith((" [<", "[=<")):
+            yield f"flag {name} {flag}"
         yield from (f"variable {name} {flag} {v}" for v in re.findall(r"\[env: (\w+)", about))
-        yield from (f"value {name} {flag} {v}" for v in re.findall(r"(?m)^ +- ([\w-]+):", about))
-    below = re.search(r"(?m)^Commands:\n((?:  .*\n)+)", text)
-    for command in re.findall(r"(?m)^  ([a-z][\w-]*)", below[1] if below else ""):
+    for command, below in re.findall(rf'(?m)^ +{label},([\w-]+)\)\n +cmd="(\w+)"', completions):
         if command != "help":
-            yield from commands(node, *path, command)
+            yield from commands(node, completions, below, *path, command)
 
 
 def settings(node: Node) -> Iterator[str]:
@@ -165,14 +208,19 @@ def fields(value: Any, at: str = "") -> Iterator[str]:
             yield from fields(inner, f"{at}[]")
 
 
-def outputs(node: Node, token: str) -> Iterator[str]:
+def outputs(node: Node, link: Any) -> Iterator[str]:
     """Yields the JSON fields, the CSV columns and the exit codes of commands."""
+    (node.home / "staff.csv").write_text("user\nalice\nbob\n")
     for call in OUTPUT_CALLS:
-        words = call.replace("TOKEN", token).split()
-        done = node.attempt(*words, "--format", "json")
+        line = call.replace("DEVICE", link["id"] + "/1").replace("TOKEN", link["token"])
+        words, *operands = map(str.split, line.partition(" -- "))
+        last = [word for part in operands for word in part]
+        done = node.attempt(*words, "--format", "json", *last)
         if done.returncode == 0 and done.stdout:
-            yield from (f"json {call}: {field}" for field in fields(json.loads(done.stdout)))
-        done = node.attempt(*words, "--format", "csv")
+            # Some commands print one object for each line.
+            first = json.JSONDecoder().raw_decode(done.stdout)[0]
+            yield from (f"json {call}: {field}" for field in fields(first))
+        done = node.attempt(*words, "--format", "csv", *last)
         if done.returncode == 0 and done.stdout:
             columns = enumerate(done.stdout.splitlines()[0].split(","))
             yield from (f"csv {call}: {number} {name}" for number, name in columns)
@@ -190,15 +238,26 @@ def metrics(text: str) -> Iterator[str]:
 
 def served(node: Node) -> Iterator[str]:
     """Yields what needs a running node."""
-    token = node.json("mint", "--user", "alice", "--uses", "9", "--record", "--note", "n")["token"]
+    link = node.json("mint", "--user", "alice", "--uses", "9", "--record", "--note", "n")
     for call in PUBLIC_CALLS:
         method, path = call.split()
-        status = node.request(path.replace("TOKEN", token), method)[0]
+        status = node.request(path.replace("TOKEN", link["token"]), method)[0]
         if status != 404 or "junk" in call:
             yield f"public {call} {status}"
-    yield from outputs(node, token)
+    yield from outputs(node, link)
     yield from Api(json.loads(node.request("/openapi.json", admin=True)[1])).items()
     yield from metrics(node.request("/metrics", admin=True)[1])
+
+
+def sign_in_routes(node: Node) -> Iterator[str]:
+    """Adds [sign_in], with a provider that does not answer, and yields the routes that it adds."""
+    (node.home / "secret").write_text("none")
+    with (node.home / "jeton.toml").open("a") as file:
+        file.write(SIGN_IN.format(port=free_ports(1)[0]))
+    with node.serving():
+        for path, is_admin in SIGN_IN_ROUTES.items():
+            if node.request(path, admin=is_admin)[0] not in {0, 404}:
+                yield f"sign-in GET {path}"
 
 
 def surface(program: str) -> set[str]:
@@ -209,7 +268,8 @@ def surface(program: str) -> set[str]:
         node.environment["JETON_CLUSTER_LISTEN"] = f"127.0.0.1:{node.cluster}"
         node.issue_certificates()
         with node.serving():
-            return {*commands(node), *settings(node), *served(node)}
+            items = {*settings(node), *served(node)}
+        return {*items, *commands(node, node.run("completions", "bash")), *sign_in_routes(node)}
 
 
 def breaks(before: set[str], now: set[str]) -> set[str]:

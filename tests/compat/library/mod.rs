@@ -57,4 +57,5 @@ mod keyring;
 mod paths;
 mod profile;
 mod since_0_2;
+mod since_0_3;
 mod token;

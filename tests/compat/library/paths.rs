@@ -26,3 +26,9 @@ mod since_0_2 {
     use jeton::{acme, mail, net};
     use jeton::{os, text};
 }
+
+/// What 0.3.0 added.
+#[cfg(feature = "server")]
+mod since_0_3 {
+    use jeton::sign_in;
+}

@@ -126,12 +126,19 @@ class Upgrade(Story):
     def test_with_a_certificate_for_each_device(self):
         self.install(installers.angristan)
         self.assert_goes_on_working()
+        # A server that 0.2.0 has set up lacks this line.
+        self.replace(f"{SERVER}/server.conf", "^capath .*\n", "")
+        self.must(f"rm -r {SERVER}/jeton-cas; systemctl restart {self.unit}")
         self.assertIn("capath jeton-cas", self.must(SETUP))
         self.assertIn("Nothing needs to change", self.must(SETUP))
 
     def test_with_the_gate(self):
         self.install(installers.angristan, edit=self.without_ca_key)
         self.assert_goes_on_working()
+        # A server that 0.2.0 has set up lacks this line and this file.
+        self.replace(f"{SERVER}/server.conf", "^tmp-dir .*\n", "")
+        self.must(f"rm /etc/systemd/system/{self.unit}.service.d/jeton-gate.conf; systemctl daemon-reload")
+        self.must(f"systemctl restart {self.unit}")
         self.assertRegex(self.must(SETUP), "(?s)tmp-dir /dev/shm.*LimitNPROC")
         self.assertIn("Nothing needs to change", self.must(SETUP))
 
