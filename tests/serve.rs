@@ -151,6 +151,7 @@ fn a_second_node_cannot_open_the_ledger_of_the_first() {
     assert_eq!(first.wait().0, Some(0));
 }
 
+/// A fault of this kind: Keycloak 13867.
 #[test]
 fn a_use_stays_spent_after_a_restart() {
     let (dir, _) = init();

@@ -238,6 +238,7 @@ mod tests {
         assert!(!target.exists());
     }
 
+    /// Root stages the ledger in a directory where the service can create links.
     #[test]
     #[cfg(target_os = "linux")]
     fn writes_through_no_link_that_replaces_the_hidden_directory() {

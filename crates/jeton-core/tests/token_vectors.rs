@@ -144,6 +144,8 @@ fn mints_the_token_of_each_accept_vector() {
     }
 }
 
+/// A malformed expiry must not count as none (jsonwebtoken CVE-2026-25537), and no value may
+/// have a second encoding (hashbrown RUSTSEC-2024-0402).
 #[test]
 fn refuses_each_refuse_vector_with_its_error() {
     let mut seen = BTreeMap::<String, usize>::new();

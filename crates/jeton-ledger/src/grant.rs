@@ -43,6 +43,7 @@ impl Grant {
 mod tests {
     use super::*;
 
+    /// If a minter signs one nonce twice, both tokens share their count and their verdicts.
     #[test]
     fn no_verdict_grants_a_use_beyond_the_limit() {
         let left = |uses, used| Grant::of(uses, used).map(|grant| grant.left());

@@ -148,6 +148,7 @@ fn a_request_id_with_another_token_is_another_request() {
     assert_eq!(state.token(token(2)).unwrap().used, 1);
 }
 
+/// A fault of this kind: Nextcloud files_downloadlimit 420.
 #[test]
 fn each_link_of_a_user_has_a_count_and_a_revocation_of_its_own() {
     let mut state = State::new(at(BORN));

@@ -578,6 +578,7 @@ mod tests {
         }
     }
 
+    /// With a later date, the key from a node that lags would escape the revocation of its user.
     #[test]
     fn a_download_is_dated_before_each_revocation_that_its_node_may_lack() {
         let world = world();

@@ -436,6 +436,7 @@ mod tests {
         }
     }
 
+    /// With `crl-verify`, OpenVPN forgets the CRLs of `capath`.
     #[test]
     fn adds_no_crl_file_beside_the_crls_in_a_ca_directory() {
         let temp = tempfile::tempdir().unwrap();

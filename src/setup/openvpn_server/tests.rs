@@ -301,6 +301,7 @@ fn a_directory_stands_for_its_instances_with_one_authority() {
     assert_has(&machine.failure("server", false), "several servers");
 }
 
+/// With another common name, a device escapes the server's rules for its user.
 #[test]
 fn chooses_the_users_name_if_the_server_may_key_on_it() {
     for (lines, setting, has_one_device) in [

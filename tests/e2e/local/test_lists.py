@@ -164,6 +164,7 @@ class Lists(Case):
                 self.assertIn(remark, done.stderr)
 
     def test_a_doubtful_table_is_refused_with_its_cause(self):
+        # Two stray quotes, for example, would swallow the lines between them.
         for table, words in REFUSED.items():
             with self.subTest(table):
                 done = self.mint(table)

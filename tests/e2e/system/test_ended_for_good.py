@@ -177,6 +177,7 @@ class Ledgers(Running):
 
 class Clocks(Running):
     def test_a_list_after_a_reboot_is_later_than_that_of_the_idle_node(self):
+        # OpenVPN ignores a CRL that is dated before the last one.
         kept, ended = self.download("alice"), self.download("alice")
         # Its last list is 200 s later than the last download.
         self.clock.set("+200")

@@ -203,6 +203,7 @@ def an_emptied_cache_comes_back(site: Site) -> None:
 
 class Grant(unittest.TestCase):
     def test_the_service_reads_only_the_keys_it_needs(self) -> None:
+        # Opening a directory for the service must not open the `ca.key` in it.
         stories = {
             f"{source}, {directory}": partial(reads_only_the_keys_it_needs, source, directory)
             for source, directory in [
@@ -215,6 +216,7 @@ class Grant(unittest.TestCase):
         sites.each(self, stories)
 
     def test_a_playbook_finds_no_mode_to_change(self) -> None:
+        # A playbook runs `chmod 600` on the TLS key each time. jeton must not undo that.
         stories: dict[str, Callable[[Site], None]] = {"new machine": changes_no_mode}
         for source in "issue", "easy-rsa", "directory":
             stories[source] = partial(undoes_no_chmod, source)

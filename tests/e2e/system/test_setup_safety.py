@@ -200,6 +200,7 @@ class WorkingVpn(Story):
         self.assertNotIn("jeton-crl.pem", self.conf.read_text())
 
     def test_adds_a_socket_only_where_the_server_may_create_it(self):
+        # Under AppArmor, a socket in another place keeps OpenVPN from starting.
         self.install(installers.nyr)
         self.override_unit("ProtectSystem=strict", "ExecStart=", "ExecStart=/usr/sbin/openvpn server.conf")
         self.assertRegex(self.must(f"{SETUP} --dry-run 2>&1"), "no management socket, because .* sandbox")

@@ -304,6 +304,7 @@ mod tests {
         assert_eq!(any.unwrap_err(), KeyFileError::WrongPassphrase);
     }
 
+    /// Signing with another public half reveals the private key. Source: RUSTSEC-2022-0093.
     #[test]
     fn refuses_the_public_half_of_another_key() {
         let public = key().verifying_key().to_bytes();

@@ -122,6 +122,7 @@ fn has_tls_key(template: &OvpnDocument<'_>) -> bool {
 mod tests {
     use super::*;
 
+    /// The template's TLS key is in every profile, so the gate cannot refuse a single device.
     #[test]
     fn downloads_have_no_keys_of_their_own_if_the_template_has_one() {
         let template = tempfile::NamedTempFile::new().unwrap();

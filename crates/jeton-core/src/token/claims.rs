@@ -337,6 +337,7 @@ mod tests {
         }
     }
 
+    /// A limit of 0 must not mean "unlimited", as it does in NetBird and OpenBao.
     #[test]
     fn checks_the_bounds_of_lifetimes_and_uses() {
         assert!(Lifetime::from_seconds(0).is_err());

@@ -132,6 +132,7 @@ mod tests {
 
     use super::*;
 
+    /// The unit's sandbox keeps even root from writing a CRL below `/usr`.
     #[test]
     fn root_is_not_told_to_become_root() {
         for (kind, is_root, expected) in [

@@ -254,6 +254,7 @@ mod tests {
         assert_ne!(restored.metadata().unwrap().mtime(), 0);
     }
 
+    /// `gate follow` runs as root, in a directory where the service's user can create links.
     #[test]
     fn follows_no_link_and_replaces_no_file_of_another_program() {
         let dir = tempfile::tempdir().unwrap();

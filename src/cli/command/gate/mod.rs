@@ -152,6 +152,7 @@ mod tests {
         assert_eq!(decide(&path, &["--named-only"], None), "refused");
     }
 
+    /// A pipe in place of the rules must not stall the VPN server.
     #[test]
     fn says_what_to_do_without_current_rules() {
         let temp = tempfile::tempdir().unwrap();

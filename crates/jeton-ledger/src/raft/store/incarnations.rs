@@ -556,6 +556,7 @@ mod tests {
         assert_eq!(without_record, Verdict::OldCopy);
     }
 
+    /// Refusing the second introduction as an old disk would stop a sound node.
     #[test]
     fn introductions_of_one_incarnation_that_arrive_together_are_all_known() {
         let (dir, peer_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -290,6 +290,7 @@ fn the_current_snapshot_is_known_while_the_next_is_written() {
     assert_eq!(files.newest_meta(), Some(meta(3)));
 }
 
+/// An entry that is too long for the log stops the leader.
 #[tokio::test]
 async fn a_burst_of_the_longest_commands_fits_into_the_log() {
     let (_parent, dir) = created().await;

@@ -44,6 +44,7 @@ async fn assert_refused_on(world: &World, node: u64, disks: [SimDisk; 3]) {
     assert!(alarms.concat().iter().any(|alarm| alarm.contains(&remedy)), "{alarms:?}");
 }
 
+/// Unless the follower is refused, it and the leader repeat their messages without end.
 #[test]
 fn a_follower_that_lost_the_last_entry_it_acknowledged_is_refused_and_stops_no_other() {
     for seed in 0..20 {
@@ -130,6 +131,7 @@ fn a_follower_that_lost_entries_of_earlier_leaders_while_it_caught_up_receives_t
     }
 }
 
+/// Voters that do not know of the start would later accept an older disk of this node.
 #[test]
 fn all_voters_know_of_a_start_before_the_node_takes_part() {
     for seed in 0..20 {

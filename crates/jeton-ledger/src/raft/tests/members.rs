@@ -166,6 +166,7 @@ fn learners_become_voters_only_if_they_answer() {
     });
 }
 
+/// The remaining voters must have a majority that answers.
 #[test]
 fn refuses_to_demote_the_voters_that_the_majority_needs() {
     simulate(5, |world| async move {
@@ -270,6 +271,7 @@ fn an_idle_lone_node_writes_nothing() {
     });
 }
 
+/// A pod that has lost its volume joins again, under the address of the lost node.
 #[test]
 fn a_new_node_gets_the_address_of_a_member_only_if_that_one_is_silent() {
     simulate(7, |world| async move {
@@ -306,6 +308,7 @@ fn a_lone_voter_serves_without_its_learner() {
     });
 }
 
+/// A node that is cut off would vouch for a link that was revoked meanwhile.
 #[test]
 fn messages_that_arrive_late_do_not_make_a_node_vouch_again() {
     for delay in [5, 14, 30, 45, 90] {
@@ -608,6 +611,7 @@ async fn refusal_of(ledger: &RaftLedger, from: u64, message: &[u8]) -> PeerRefus
     refusal
 }
 
+/// Its successor counts the uses from then on.
 #[test]
 fn a_sole_voter_grants_nothing_once_it_is_replaced() {
     simulate(1, |world| async move {

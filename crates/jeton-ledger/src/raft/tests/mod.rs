@@ -215,6 +215,7 @@ async fn a_lone_node_grants_as_soon_as_it_is_open() {
     }
 }
 
+/// A second sync can succeed although the bytes are lost, as PostgreSQL found in 2018.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn after_one_failed_sync_nothing_is_granted_until_a_restart() {
     let (_parent, dir) = created().await;

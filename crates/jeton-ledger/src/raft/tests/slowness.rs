@@ -53,6 +53,7 @@ fn a_slow_cluster_elects_a_leader_with_the_advised_timeout() {
     }
 }
 
+/// The follower applies nothing until the piece arrives.
 #[test]
 fn a_lost_piece_of_a_small_snapshot_is_sent_again_within_seconds() {
     simulate(1, |world| async move {

@@ -206,6 +206,7 @@ mod tests {
         }
     }
 
+    /// A replayed CRL must not set the file's date back: a second one could then undo a revocation.
     #[test]
     fn decides_each_kind_of_offer() {
         let early = Some(Shortfall::Early(UnixSeconds::new(101)));

@@ -165,6 +165,7 @@ async fn without_tls_keys_only_the_issuer_waits_until_it_has_applied_a_download(
     assert_eq!(*world.ledger.lookups.lock().unwrap(), 1);
 }
 
+/// Otherwise requests for a used-up link push out other keys, and a repetition wastes a use.
 #[actix_web::test]
 async fn only_a_granted_request_keeps_its_key() {
     let world = world();
@@ -294,6 +295,7 @@ async fn an_issuer_signs_no_download_that_a_stolen_node_has_invented() {
     assert!(!is_signed(short, NOW.plus(60)).await);
 }
 
+/// Otherwise another node spends a use, and gets no certificate for it.
 #[actix_web::test]
 async fn an_issuer_that_is_cut_off_is_not_ready_for_other_nodes() {
     let world = world();
@@ -371,6 +373,7 @@ async fn spends_no_use_while_the_issuer_has_another_authority_than_the_profile()
     assert_eq!(issued(&world), []);
 }
 
+/// The profile would have the chain of the new CA and a certificate of the old CA.
 #[actix_web::test]
 async fn spends_no_use_between_a_new_authority_and_the_reload() {
     let world = world();

@@ -231,6 +231,7 @@ fn restores_the_crls_of_its_present_and_its_former_ca_without_a_node() {
     assert_eq!(site.text(), format!("{OTHER}{former}{own}"));
 }
 
+/// Otherwise a slow copy into the file loses the PKI's CRL.
 #[test]
 fn waits_for_a_process_that_has_the_file_open_for_writing() {
     let site = Site::new();

@@ -117,6 +117,7 @@ fn a_mail_has_the_date_of_its_sending() {
     assert_eq!(dates, ["Mon, 23 Nov 2026 12:10:00 +0000"; 2]);
 }
 
+/// `--dry-run` must not change the journal.
 #[test]
 fn a_torn_journal_is_repaired_only_when_a_run_writes() {
     for torn in ["", "jeton ma", &format!("{FIXTURE}{{\"sent")] {

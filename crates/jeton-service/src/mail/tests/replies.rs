@@ -59,6 +59,7 @@ fn a_problem_of_the_account_is_fatal_and_has_its_hint() {
     }
 }
 
+/// Amazon SES, for example, refuses each unverified recipient.
 #[test]
 fn a_problem_of_one_recipient_concerns_no_other_mail() {
     for reply in [

@@ -75,6 +75,7 @@ fn calls_a_user_idle_only_with_evidence() {
     assert_eq!(idle(&office), [""; 0], "the server no longer reports");
 }
 
+/// Otherwise "last seen" stands still once a user has a second device.
 #[test]
 fn drops_a_saved_time_that_can_no_longer_advance() {
     let mut office = Office::new();

@@ -299,6 +299,7 @@ mod tests {
         }
     }
 
+    /// After the restart, the sender's disk may lack the entry.
     #[tokio::test]
     async fn an_answer_from_before_a_known_restart_leaves_the_outcome_unknown() {
         let (asked, _) = ask(INCARNATION + 1, Between(2, 1)).await;

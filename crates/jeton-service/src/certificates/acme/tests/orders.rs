@@ -323,6 +323,7 @@ async fn answers_the_challenge_after_a_restart_and_while_the_validation_lasts() 
     assert!(is_done(&node.status()) && !node.responder.answers_tls_alpn());
 }
 
+/// The administrator needs that link to lift a pause of the account.
 #[tokio::test]
 async fn shows_the_whole_link_of_a_refusal() {
     let link = format!("https://portal.test/unpause?jwt={}", "x".repeat(900));

@@ -142,6 +142,7 @@ async fn a_viewer_sees_the_members_and_their_alarms() {
     );
 }
 
+/// A replacement with swapped nodes must not remove the new node.
 #[actix_web::test]
 async fn a_change_reports_what_was_done() {
     for (request, changed) in [

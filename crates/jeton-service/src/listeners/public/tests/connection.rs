@@ -12,6 +12,7 @@ use socket2::{Domain, Socket, Type};
 use super::fixture::{Fixture, limits, link, profile_of, request};
 use crate::listeners::public::PublicLimits;
 
+/// A body of ambiguous length can smuggle a second request. Source: RUSTSEC-2021-0081.
 #[test]
 fn rejects_a_get_with_a_body_and_closes_the_connection() {
     let (fixture, server, token) = Fixture::with_token(1);

@@ -62,6 +62,7 @@ fn every_response_has_the_security_headers() {
     }
 }
 
+/// A fault of this kind: transfer.sh 235.
 #[test]
 fn head_returns_the_headers_of_get_and_spends_nothing() {
     let (fixture, server, token) = Fixture::with_token(3);

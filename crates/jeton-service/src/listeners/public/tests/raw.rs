@@ -218,11 +218,14 @@ fn assert_all(tables: &[&[Row]]) {
     assert!(differences.is_empty(), "{differences:#?}");
 }
 
+/// With both `Content-Length` and `Transfer-Encoding`, actix-http before 3.12.1 reads a
+/// smuggled request.
 #[test]
 fn each_request_costs_what_it_delivers() {
     assert_all(&[REQUEST_LINES, TARGETS, HEADERS, BODIES]);
 }
 
+/// If all requests behind a chunked body are decoded at once, a stranger can take gigabytes.
 #[test]
 fn each_pipelined_request_costs_what_it_delivers() {
     assert_all(&[PIPELINES]);

@@ -176,6 +176,7 @@ fn an_unavailable_ledger_spends_nothing_and_sets_retry_after() {
     }
 }
 
+/// This compares the responses, not their times.
 #[test]
 fn responses_do_not_reveal_why_a_token_was_not_verified() {
     let (fixture, server) = Fixture::opened();

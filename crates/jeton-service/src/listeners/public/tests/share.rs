@@ -140,6 +140,7 @@ fn the_page_has_no_link_that_a_scanner_could_follow_to_the_profile() {
     assert_eq!(body.matches(REST_PATH).count(), body.matches(&import).count());
 }
 
+/// Faults of this kind: PrivateBin 1185, wastebin 190.
 #[test]
 fn previews_and_scanners_spend_nothing() {
     let (fixture, server, token) = Fixture::with_token(1);

@@ -162,6 +162,7 @@ fn replacing_the_certificate_fails_no_handshake() {
     assert_eq!(connection.conn.alpn_protocol(), None);
 }
 
+/// The version of h2 that actix-web uses has an unfixed fault. Source: RUSTSEC-2026-0258.
 #[test]
 fn offers_only_http_1() {
     let made = make(0);

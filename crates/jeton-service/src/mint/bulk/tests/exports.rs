@@ -113,6 +113,7 @@ fn never_takes_display_names_silently() {
     assert!(!one_of_three.remarks.concat().contains("display"));
 }
 
+/// In Google's export of a group, the first member can look like a header.
 #[test]
 fn never_takes_a_person_for_the_header() {
     let unknown = GOOGLE_MEMBERS.replace("Member Email", "Mitglied");

@@ -92,6 +92,7 @@ impl Book {
     }
 }
 
+/// Otherwise the links of the lower rows lose their network limit.
 #[test]
 fn a_merged_cell_applies_to_each_of_its_rows() {
     let covered = "0.0.0.0/0";
@@ -120,6 +121,7 @@ fn names_a_merged_cell_that_has_no_single_reading() {
     assert_refused(&book().merged("A2:A3").bytes(), "cell A3 is merged with the cell above");
 }
 
+/// Read as an empty cell, such a formula drops a link's network limit.
 #[test]
 fn names_a_formula_without_a_result() {
     for formula in [FORMULA, "<c t='str'><f>B2</f></c>", "<c><f t='shared' si='0'/></c>"] {

@@ -52,6 +52,7 @@ async fn the_page_of_a_user_offers_each_role_its_own_actions() {
     }
 }
 
+/// In the list, the doctor's name looks like a break-in.
 #[actix_web::test]
 async fn the_doctor_is_listed_only_on_request() {
     let (world, cookie) = signed_in(AdminRole::Admin).await;
