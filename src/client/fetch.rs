@@ -5,6 +5,7 @@ use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::durable;
+use jeton_core::text::file_name;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Claims, ProfileKind, Purpose, UntrustedToken};
 use jeton_service::certificates::ca::certificate_request;
@@ -41,10 +42,8 @@ fn claims(token: &str) -> Option<Claims> {
     UntrustedToken::parse(token).ok()?.untrusted_claims().ok()
 }
 
-/// Returns the name of the user in the token, as a file can have it.
+/// Returns the name of the file for the user in the token.
 pub(crate) fn file_name(token: &str) -> String {
     let claims = claims(token);
-    let user =
-        claims.map_or_else(|| "profile".to_owned(), |claims| claims.user.as_str().to_owned());
-    user.replace(|c: char| c.is_control() || c == '/', "_")
+    file_name::of_profile(claims.as_ref().map_or("profile", |claims| claims.user.as_str()))
 }

@@ -53,7 +53,7 @@ pub(crate) fn run(args: &FetchArgs) -> Result<(), Failure> {
     }
     let out = match &args.out {
         Some(out) => out.clone(),
-        None => PathBuf::from(format!("{}.ovpn", file_name(token))),
+        None => PathBuf::from(file_name(token)),
     };
     fetch(&url, token, &out)?;
     let out = out.display();

@@ -3,6 +3,7 @@
 #[cfg(feature = "server")]
 pub(crate) mod cell;
 pub mod encoding;
+pub mod file_name;
 pub mod format_version;
 pub(crate) mod hex;
 pub mod mail_address;

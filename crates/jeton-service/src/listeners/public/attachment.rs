@@ -9,6 +9,7 @@ use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use futures_util::stream;
 use jeton_core::profile::Profile;
+use jeton_core::text::file_name;
 use jeton_core::token::UserName;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -75,12 +76,13 @@ fn profile_head(delivery: &Delivery) -> HttpResponseBuilder {
 /// Names the file `USER.ovpn` twice: in ASCII for simple clients, then as RFC 8187 has it, because
 /// OpenVPN GUI uses the last name that it understands.
 fn content_disposition(user: &UserName) -> String {
+    let name = file_name::of_profile(user.as_str());
     let mut value = String::with_capacity(128);
     value.push_str("attachment; filename=\"");
-    value.extend(user.as_str().chars().map(plain_or_underscore));
-    value.push_str(".ovpn\"; filename*=utf-8''");
-    value.extend(utf8_percent_encode(user.as_str(), ESCAPED));
-    value + ".ovpn"
+    value.extend(name.chars().map(plain_or_underscore));
+    value.push_str("\"; filename*=utf-8''");
+    value.extend(utf8_percent_encode(&name, ESCAPED));
+    value
 }
 
 /// Keeps the characters that every file system and every parser of a quoted string accepts.
@@ -120,7 +122,7 @@ mod tests {
         assert_eq!(
             disposition("J\u{fc}r\"gen; x=%41"),
             "attachment; filename=\"J_r_gen_ x__41.ovpn\"; \
-             filename*=utf-8''J%C3%BCr%22gen%3B%20x%3D%2541.ovpn"
+             filename*=utf-8''J%C3%BCr_gen_%20x%3D_41.ovpn"
         );
         assert_eq!(
             disposition("alice@example.com"),

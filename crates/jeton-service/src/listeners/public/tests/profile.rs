@@ -110,9 +110,7 @@ fn a_file_is_named_after_its_user() {
     let token = fixture.sign(&Claims { user, ..fixture.claims(1) });
     assert_eq!(
         server.get(&format!("{R}/{}", token.as_str())).header("content-disposition"),
-        Some(
-            "attachment; filename=\"J_rgen _x_.ovpn\"; filename*=utf-8''J%C3%BCrgen%20%22x%22.ovpn"
-        )
+        Some("attachment; filename=\"J_rgen _x_.ovpn\"; filename*=utf-8''J%C3%BCrgen%20_x_.ovpn")
     );
 }
 
