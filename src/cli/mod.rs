@@ -53,12 +53,13 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<(), CliError
     core_dump::forbid();
     let arguments = pasted::mark_ids(arguments.into_iter().collect());
     if sacli::is_called(&arguments) {
-        return sacli::run_called(arguments);
+        return sacli::run_called(&arguments);
     }
     let command_line = help::attach(Root::command(), &arguments, io::stdout().is_terminal());
-    let matches = in_any_case(command_line).try_get_matches_from(arguments);
+    let matches = in_any_case(command_line).try_get_matches_from(&arguments);
     let root = matches.and_then(|mut matches| Root::from_arg_matches_mut(&mut matches));
-    let Root { global, command } = root.map_err(CliError::Usage)?;
+    let Root { global, command } =
+        root.map_err(|error| CliError::Usage(sacli::explain_usage(error, &arguments)))?;
     Ok(command.run(&global, Root::command())?)
 }
 

@@ -82,7 +82,7 @@ impl ClientError {
     ///
     /// [`serde_json::Error`] if the response has none.
     pub(super) fn refusal(body: &[u8]) -> Result<Self, serde_json::Error> {
-        let ErrorBody { error } = serde_json::from_slice(body)?;
+        let ErrorBody { error, .. } = serde_json::from_slice(body)?;
         Ok(Self::Refused { message: error.message, hint: error.hint })
     }
 }

@@ -58,7 +58,7 @@ class OpenApi(Case):
             for method, operation in methods.items():
                 with self.subTest(f"{method} {path}"):
                     self.assertTrue(operation.get("summary") or operation.get("description"))
-                    if path.startswith("/api/"):
+                    if path.startswith("/api/") and "/login/" not in path:
                         self.assertIn("401", operation["responses"])
                     if method != "get":
                         self.assertIn("403", operation["responses"])

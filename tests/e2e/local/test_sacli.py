@@ -92,6 +92,20 @@ class Sacli(Case):
             reply = anonymous.request("POST", "/api/token-url", json.dumps(body))
             self.assertEqual(reply.status, 401)
 
+    def test_a_script_logs_in_with_an_admin_token_and_sets_the_limits(self):
+        with World().with_signing_key() as world:
+            world.serve()
+            anonymous, header = Operator.anonymous(world), {"Content-Type": "application/json"}
+            password = world.must("admin-link", "--role", "operator", "--format", "token")
+            login = json.dumps({"username": "openvpn", "password": password, "request_admin": True})
+            reply = anonymous.request("POST", "/api/auth/login/userpassword", login, header)
+            header["X-OpenVPN-As-AuthToken"] = reply.json["auth_token"]
+            body = {"profile_type": "userlogin", "username": "alice", "lifetime": 600, "usages": 2}
+            reply = anonymous.request("POST", "/api/token-url", json.dumps(body), header)
+            self.assertEqual(reply.status, 200, reply)
+            url = reply.json.removeprefix("openvpn://import-profile/")
+            self.assertEqual([world.curl(url)[0] for _ in range(3)], [200, 200, 410])
+
     def test_tells_a_revoked_user_from_an_unknown_one(self):
         self.assert_failed(self.type("sacli --user carol AddProfileToken"), "revoked")
         self.assert_failed(self.type("sacli --user nobody AddProfileToken"), "unknown user nobody")

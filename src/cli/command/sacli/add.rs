@@ -43,12 +43,12 @@ pub(super) fn run(
     global: &Global,
     written: fn(&Links) -> String,
 ) -> Result<(), Failure> {
-    let node = ReachableNode::find(minter, global)?;
+    let passwords = minting::passwords(global);
+    let node = ReachableNode::find(minter, global)?
+        .map(|node| ReachableNode { check: node.check.with_passwords(passwords), ..node });
     match &node {
         Some(node) => node.check.accept(order)?,
-        None => OrderCheck::offline(permission.read()?)
-            .with_passwords(minting::passwords(global))
-            .accept(order)?,
+        None => OrderCheck::offline(permission.read()?).with_passwords(passwords).accept(order)?,
     }
     let minted = minter.open(global)?.mint_one(order, SystemClock.now(), random::fill)?;
     let remark = match &node {

@@ -2,37 +2,37 @@
 //! Each verb has its own file.
 
 mod add;
+mod api_call;
 mod delete;
 mod list;
+mod other_verbs;
 mod property;
 
 use std::ffi::OsString;
-use std::fmt;
 use std::path::Path;
 
-use clap::Parser;
+use clap::{Arg, ArgAction, Parser};
 use jeton_core::failure::Failure;
 use jeton_core::token::{Lifetime, NewUserName, ProfileKind, UseLimit, UserName};
 use jeton_service::mint::{Links, Order};
-use serde::Deserialize;
-use serde_json::json;
 
 use crate::cli::error::CliError;
 use crate::cli::global::{Global, VERSION};
 use crate::cli::minting::{MinterArgs, PermissionArgs};
 use crate::cli::terminal::format::ListFormat;
 use crate::client::AdminClient;
+pub(crate) use other_verbs::explain_usage;
 
 const EXAMPLES: &str = "\
 Examples:
   sacli --user alice AddProfileToken
   sacli --user alice --profile_type autologin AddProfileToken
   sacli --user alice --token_expire=\"1200\" --token_usage_count=\"3\" AddProfileToken
-  sacli --user alice --key prop_autologin --value true UserPropPut
+  sacli -u alice -k prop_autologin -v true UserPropPut
   sacli ListProfileTokens
   sacli --id QmF0Y2hFeGFtcGxlSWQwMQ DeleteProfileToken
   sacli --method POST --url api/token-url \\
-    --value '{\"profile_type\":\"userlogin\",\"username\":\"alice\"}' apicall
+    --value '{\"profile_type\":\"userlogin\",\"username\":\"alice\",\"lifetime\":86400,\"usages\":2}' apicall
 
 Run `jeton sacli`, or give this program the name `sacli` as well:
   ln -s \"$(command -v jeton)\" /usr/local/sbin/sacli
@@ -54,10 +54,10 @@ const API: &str = "apicall";
 
 /// Use the command line of OpenVPN Access Server
 #[derive(clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, args = login_options(), mut_arg("key", |key| key.short('k')))]
 pub(crate) struct SacliArgs {
     /// User of the new link, or of the listed links
-    #[arg(long)]
+    #[arg(short, long)]
     user: Option<UserName>,
 
     /// Kind of profile: user-locked (or userlogin), autologin, or server-locked (or generic)
@@ -96,7 +96,7 @@ pub(crate) struct SacliArgs {
     url: Option<String>,
 
     /// Body of an apicall, or the value of a property
-    #[arg(long, hide = true)]
+    #[arg(short, long, hide = true)]
     value: Option<String>,
 
     /// Options of verbs that are not supported, so that the hint is about the verb
@@ -124,14 +124,25 @@ struct SacliCommand {
     global: Global,
 }
 
+/// Returns the options with which a script logs in at Access Server. They have no effect: jeton's
+/// commands sign in with the admin key, which the caller must be able to read.
+fn login_options() -> [Arg; 3] {
+    [
+        Arg::new("admin").short('a').help("Ignored"),
+        Arg::new("password").short('p').help("Ignored").allow_hyphen_values(true),
+        Arg::new("prompt").short('i').help("Ignored").action(ArgAction::SetTrue),
+    ]
+    .map(|option| option.hide(true))
+}
+
 /// Returns `true` if the program was called by the name `sacli`.
 pub(crate) fn is_called(args: &[OsString]) -> bool {
     args.first().map(Path::new).and_then(Path::file_name).is_some_and(|name| name == NAME)
 }
 
-pub(crate) fn run_called(arguments: Vec<OsString>) -> Result<(), CliError> {
-    let SacliCommand { global, args } =
-        SacliCommand::try_parse_from(arguments).map_err(CliError::Usage)?;
+pub(crate) fn run_called(arguments: &[OsString]) -> Result<(), CliError> {
+    let SacliCommand { global, args } = SacliCommand::try_parse_from(arguments)
+        .map_err(|error| CliError::Usage(explain_usage(error, arguments)))?;
     Ok(run(args, &global)?)
 }
 
@@ -150,12 +161,8 @@ pub(crate) fn run(args: SacliArgs, global: &Global) -> Result<(), Failure> {
             add::run(&order, &args.minter, &args.permission, global, written)
         }
         API => {
-            let order = api_order(&args)?;
-            let written = |links: &Links| {
-                let urls = json!({ "import_url": links.import, "download_url": links.download });
-                format!("{urls}\n")
-            };
-            add::run(&order, &args.minter, &args.permission, global, written)
+            let call = api_call::read(&args)?;
+            add::run(&call.order, &args.minter, &args.permission, global, call.written)
         }
         LIST => {
             let node = AdminClient::open(&global.load()?, None, &args.minter.passphrase)?;
@@ -174,41 +181,8 @@ pub(crate) fn run(args: SacliArgs, global: &Global) -> Result<(), Failure> {
             let node = AdminClient::open(&global.load()?, None, &args.minter.passphrase)?;
             property::set(&node, &user, allowed)
         }
-        verb => Err(unsupported_verb(verb)),
+        _ => Err(other_verbs::failure(&args)),
     }
-}
-
-/// Returns the order in a call of Access Server's API, which makes a link for one use and an hour.
-fn api_order(args: &SacliArgs) -> Result<Order, Failure> {
-    let path = args.url.as_deref().unwrap_or_default().trim_start_matches('/');
-    let method = args.method.as_deref().unwrap_or("POST");
-    if path != "api/token-url" || !method.eq_ignore_ascii_case("POST") {
-        return Err(Failure::say(
-            format!("apicall does not support {method} {path}"),
-            "it supports POST api/token-url; docs/guide/access-server.md lists jeton's own API",
-        ));
-    }
-    let wrong = |error: &dyn fmt::Display| {
-        let example = r#"--value '{"profile_type":"userlogin","username":"alice"}'"#;
-        Failure::say(format!("--value: {error}"), example)
-    };
-    let body: TokenUrlBody = serde_json::from_str(args.value.as_deref().unwrap_or_default())
-        .map_err(|error| wrong(&error))?;
-    Ok(Order {
-        user: body.username.parse().map_err(|error| wrong(&error))?,
-        kind: body.profile_type.parse().map_err(|error| wrong(&error))?,
-        lifetime: args.token_expire,
-        uses: args.token_usage_count,
-        network: None,
-    })
-}
-
-/// The body of `POST api/token-url`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct TokenUrlBody {
-    profile_type: String,
-    username: String,
 }
 
 fn new_user(user: Option<UserName>) -> Result<NewUserName, Failure> {
@@ -256,43 +230,13 @@ fn minutes(text: &str) -> Result<Lifetime, String> {
     })
 }
 
-/// Returns the failure of a verb that is not supported; the hint names the command to use instead.
-fn unsupported_verb(verb: &str) -> Failure {
-    let hint = match verb {
-        "GetUserlogin" | "GetAutologin" | "GetGeneric" => {
-            "`sacli --user NAME AddProfileToken` mints a link to the profile"
-        }
-        PUT | UNSET => {
-            return Failure::say(
-                format!("{verb} of this property is not supported"),
-                "`--key prop_autologin` is the only property that jeton has; it is the same as \
-                 `jeton user allow-autologin NAME`",
-            );
-        }
-        "SetLocalPassword" | "RemoveLocalPassword" => {
-            "jeton keeps no passwords: the VPN server checks them"
-        }
-        "UserPropGet" | "UserPropProfileCount" => {
-            "`jeton user list` lists the users and who may have autologin"
-        }
-        "start" | "stop" | "Reset" | "status" | "Status" => {
-            "use the service manager: `systemctl status jeton`"
-        }
-        _ => {
-            "jeton supports AddProfileToken, ListProfileTokens, DeleteProfileToken and apicall; \
-             `jeton help` lists its own commands"
-        }
-    };
-    Failure::say(format!("the verb {verb} is not supported"), hint)
-}
-
 #[cfg(test)]
 mod tests {
     use clap::{Args as _, CommandFactory as _, FromArgMatches as _};
 
     use super::*;
 
-    fn parsed(line: &str) -> Result<SacliArgs, clap::Error> {
+    pub(super) fn parsed(line: &str) -> Result<SacliArgs, clap::Error> {
         let command = SacliArgs::augment_args(clap::Command::new("sacli"));
         let matches =
             command.try_get_matches_from(["sacli"].into_iter().chain(line.split_whitespace()))?;
@@ -355,43 +299,13 @@ mod tests {
     }
 
     #[test]
-    fn the_hint_for_other_verbs_names_the_command_to_use() {
-        for (line, command) in [
-            ("--user a GetAutologin", "AddProfileToken"),
-            (
-                "--user a --key prop_superuser --value true UserPropPut",
-                "jeton user allow-autologin",
-            ),
-            ("--pfilt a UserPropGet", "jeton user list"),
-            ("--user a --new_pass b SetLocalPassword", "no passwords"),
-            ("Whatever", "ListProfileTokens"),
-        ] {
-            let failure = run(parsed(line).unwrap(), &Global::default()).unwrap_err().to_string();
-            assert!(failure.contains("is not supported\nhint: "), "{failure}");
-            assert!(failure.contains(command), "{failure}");
-        }
-    }
-
-    #[test]
-    fn reads_the_calls_of_the_tutorial() {
-        for (kind, expected) in [
-            ("userlogin", ProfileKind::UserLocked),
-            ("autologin", ProfileKind::Autologin),
-            ("generic", ProfileKind::ServerLocked),
-        ] {
-            let value = format!(r#"--value={{"profile_type":"{kind}","username":"alice"}}"#);
-            let line = format!("--method POST --url api/token-url {value} apicall");
-            let order = api_order(&parsed(&line).unwrap()).unwrap();
-            assert_eq!((order.kind, order.user.name().as_str()), (expected, "alice"));
-            assert_eq!((order.lifetime.seconds(), order.uses), (3_600, UseLimit::ONCE));
-        }
-        for (line, reason) in [
-            ("--method GET --url api/users apicall", "apicall does not support GET api/users"),
-            ("--url api/token-url apicall", "--value: EOF while parsing"),
-            ("--url api/token-url --value={} apicall", "--value: missing field"),
-        ] {
-            let failure = api_order(&parsed(line).unwrap()).unwrap_err();
-            assert!(failure.reason().contains(reason), "{failure}");
+    fn parses_the_short_options() {
+        for login in ["", "-a openvpn -p -secret", "-a openvpn -i"] {
+            let args = parsed(&format!("{login} -u alice -k prop_autologin -v true UserPropPut"));
+            let args = args.unwrap();
+            assert_eq!(args.user, Some(UserName::new("alice").unwrap()));
+            assert!(args.minter.names_key(property::AUTOLOGIN));
+            assert_eq!((args.value.as_deref(), args.verb.as_str()), (Some("true"), PUT));
         }
     }
 

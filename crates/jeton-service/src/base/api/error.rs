@@ -9,6 +9,9 @@ use utoipa::ToSchema;
 #[schema(as = Failure)]
 pub(crate) struct ErrorBody {
     pub(crate) error: ErrorInfo,
+    /// The message and the hint, only for a request that expects the responses of Access Server.
+    #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
+    pub(crate) reason: Option<String>,
 }
 
 /// What is wrong, and what to do about it.

@@ -6,6 +6,7 @@
 
 pub(crate) mod access;
 pub(crate) mod access_limits;
+pub(crate) mod access_server;
 pub(crate) mod cluster;
 pub(crate) mod downloads;
 pub(crate) mod enforcement;

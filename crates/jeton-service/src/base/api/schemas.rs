@@ -143,6 +143,15 @@ pub(super) fn uses() -> RefOr<Schema> {
     uses.description(Some("How many uses it has, or `unlimited`; the default is one.")).into()
 }
 
+/// Returns the schema of the uses of a new token in Access Server's words.
+pub(super) fn usages() -> RefOr<Schema> {
+    let count = ObjectBuilder::new()
+        .schema_type(SchemaType::from_iter([Type::Integer, Type::Null]))
+        .minimum(Some(1))
+        .maximum(Some(u32::MAX));
+    count.description(Some("How many uses it has; the default is one.")).into()
+}
+
 /// Returns the schema of an optional kind of profile in Access Server's words.
 pub(super) fn access_server_kind() -> RefOr<Schema> {
     let words = ProfileKind::ALL.map(ProfileKind::access_server_name);

@@ -180,17 +180,6 @@ pub(crate) struct NewToken {
     pub(crate) renews: Option<String>,
 }
 
-/// A token to mint, in the words of Access Server.
-#[derive(ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct NewTokenUrl {
-    /// The user whose profile it gives.
-    pub(crate) username: NewUserName,
-    /// The kind of profile.
-    #[schema(schema_with = schemas::access_server_kind, required = false)]
-    pub(crate) profile_type: Option<ProfileKind>,
-}
-
 /// A new token, and the links that carry it. This is the only response that has them.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct MintedToken {

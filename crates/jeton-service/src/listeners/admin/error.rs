@@ -27,6 +27,8 @@ pub(super) enum AdminError {
     NotAdmitted,
     #[error(transparent)]
     Time(TimeError),
+    #[error("login failed: {0}")]
+    Login(Box<Self>),
     #[error("this needs the role {needs}; the admin token has the role {has}")]
     AdminRole { has: AdminRole, needs: AdminRole },
     #[error("this key signed the admin token of this request")]
@@ -122,6 +124,8 @@ impl From<AdoptionError> for AdminError {
 
 const NOT_ADMITTED_HINT: &str = "check that jeton trusts the admin key and that the token is not \
     revoked or older than the ledger";
+const LOGIN_HINT: &str =
+    "the password is what `jeton admin-link --role operator --format token` prints";
 const SHARED_TLS_KEY_HINT: &str = "revoke the user's certificate, or use tls-crypt-v2 and set \
     `profiles.tls_crypt_v2_server`, without a TLS key in the template";
 
@@ -129,6 +133,22 @@ impl AdminError {
     /// Returns what to do about it.
     pub(super) const fn hint(&self) -> &'static str {
         self.code_and_hint().1
+    }
+
+    /// Returns the response for a script of Access Server, which reads the field `reason`.
+    pub(super) fn response_with_reason(&self) -> HttpResponse {
+        self.response(Some(format!("{self}; {}", self.hint())))
+    }
+
+    fn response(&self, reason: Option<String>) -> HttpResponse {
+        let (status, (code, hint)) = (self.status_code(), self.code_and_hint());
+        let mut response = HttpResponse::build(status);
+        if status == StatusCode::UNAUTHORIZED {
+            response.insert_header((header::WWW_AUTHENTICATE, "Bearer"));
+        }
+        let (code, hint) = (code.to_owned(), hint.to_owned());
+        let error = ErrorInfo { code, message: self.to_string(), hint };
+        response.json(ErrorBody { error, reason })
     }
 
     /// Returns `true` if the request may have been carried out.
@@ -148,6 +168,7 @@ impl AdminError {
             Self::NoToken => ("no_token", "send the header `Authorization: Bearer TOKEN`"),
             Self::NotAdmitted => ("not_admitted", NOT_ADMITTED_HINT),
             Self::Time(_) => ("not_valid_now", "mint a new admin token, or compare the clocks"),
+            Self::Login(_) => ("login", LOGIN_HINT),
             Self::AdminRole { .. } => ("role", "use an admin token with that role"),
             Self::NeedsToken => ("needs_admin_token", "run the command on the server"),
             Self::SignIn(_) => ("sign_in", "correct [sign_in], and reload the service"),
@@ -335,6 +356,7 @@ impl ResponseError for AdminError {
             Self::Request(_) => StatusCode::BAD_REQUEST,
             Self::NoToken | Self::NotAdmitted | Self::Time(_) => StatusCode::UNAUTHORIZED,
             Self::AdminRole { .. }
+            | Self::Login(_)
             | Self::NeedsToken
             | Self::CrossSite
             | Self::Unlisted
@@ -375,13 +397,6 @@ impl ResponseError for AdminError {
     }
 
     fn error_response(&self) -> HttpResponse {
-        let (status, (code, hint)) = (self.status_code(), self.code_and_hint());
-        let mut response = HttpResponse::build(status);
-        if status == StatusCode::UNAUTHORIZED {
-            response.insert_header((header::WWW_AUTHENTICATE, "Bearer"));
-        }
-        let code = code.to_owned();
-        let hint = hint.to_owned();
-        response.json(ErrorBody { error: ErrorInfo { code, message: self.to_string(), hint } })
+        self.response(None)
     }
 }

@@ -37,6 +37,11 @@ macro_rules! errors {
 errors! {
     /// The failures of a request that reads the ledger.
     ReadErrors = READ,;
+    /// The failures of a request that needs a role, and has no body.
+    RoleErrors = READ, ROLE;
+    /// The failures of a login.
+    LoginErrors = [REQUEST, TOO_LARGE, CONTENT_TYPE, LEDGER],
+        ("403", "The password is no admin token that is accepted and may mint links");
     /// The failures of a request that reads the users.
     UserErrors = READ, PROFILES;
     /// The failures of a request for one user.

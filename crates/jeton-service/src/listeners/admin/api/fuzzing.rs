@@ -3,9 +3,10 @@
 use jeton_core::text::plain_text::steers;
 
 use super::fields::Fields;
+use crate::base::api::access_server::NewTokenUrl;
 use crate::base::api::cluster::NewMemberChange;
 use crate::base::api::revocations::NewRevocation;
-use crate::base::api::tokens::{NewToken, NewTokenUrl};
+use crate::base::api::tokens::NewToken;
 use crate::listeners::admin::error::AdminError;
 
 /// No error can steer a terminal, and a revocation is read as the command line writes it.
@@ -13,6 +14,7 @@ pub fn body(data: &[u8]) {
     read(data, NewToken::read);
     read(data, NewTokenUrl::read);
     read(data, NewMemberChange::read);
+    read(data, super::access_server::password);
     read(data, super::records::read);
     read(data, super::staff::read);
     if let Some(revocation) = read(data, NewRevocation::read) {

@@ -4,7 +4,6 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::os::random;
@@ -18,7 +17,7 @@ use super::fields::{Fields, integer};
 use super::mailing::MailRequest;
 use super::records::{store, store_mailing};
 use super::renewals::renewed_device;
-use crate::base::api::tokens::{MintedToken, NewToken, NewTokenUrl, RecordedToken};
+use crate::base::api::tokens::{MintedToken, NewToken, RecordedToken};
 use crate::base::qr::QrDrawing;
 use crate::base::share::Language;
 use crate::listeners::admin::error::AdminError;
@@ -63,38 +62,19 @@ pub(super) async fn mint(
         _ => None,
     };
     let (order, note) = new.order(renewed);
-    mint_and_record(&listener, operator, order, note, mail, renewed).await
+    let minted = mint_and_record(&listener, operator, order, note, mail, renewed).await?;
+    Ok(HttpResponse::Created().json(minted))
 }
 
-/// Mint a link in the words of Access Server
-///
-/// For scripts that use its Web API. The token has one use and is valid for an hour. The admin token
-/// may also be in the header `X-OpenVPN-As-AuthToken`. Role: operator.
-#[utoipa::path(
-    post,
-    path = "/api/token-url",
-    operation_id = "mint_token_url",
-    request_body = NewTokenUrl,
-    responses((status = 201, description = "The token", body = MintedToken), MintErrors),
-)]
-pub(super) async fn token_url(
-    request: HttpRequest,
-    listener: Data<AdminListener>,
-    body: RequestBody,
-) -> Result<HttpResponse, AdminError> {
-    let operator = listener.enter(&request, AdminRole::Operator)?;
-    let new = Fields::from_body(&request, &body)?.read(NewTokenUrl::read)?;
-    mint_and_record(&listener, operator, new.order(), Note::default(), None, None).await
-}
-
-async fn mint_and_record(
+/// Mints a link that works now, and records it.
+pub(super) async fn mint_and_record(
     listener: &AdminListener,
     operator: Operator,
     order: Order,
     note: Note,
     mail: Option<MailRequest>,
     renewed: Option<&Device>,
-) -> Result<HttpResponse, AdminError> {
+) -> Result<MintedToken, AdminError> {
     let minter = listener.minter.load_full().ok_or(AdminError::NoSigningKey)?;
     let (minted, profile_valid_until) = mint_usable(listener, &minter, order).await?;
     let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
@@ -127,9 +107,7 @@ async fn mint_and_record(
         );
     }
 
-    let response =
-        MintedToken { profile_valid_until, mail, ..MintedToken::new(minted, note, qr_svg) };
-    Ok(HttpResponse::build(StatusCode::CREATED).json(response))
+    Ok(MintedToken { profile_valid_until, mail, ..MintedToken::new(minted, note, qr_svg) })
 }
 
 /// Mints a token, and returns it if a download with it would deliver the profile now. Also returns
@@ -223,25 +201,7 @@ impl NewToken {
     }
 }
 
-impl NewTokenUrl {
-    pub(super) fn read(fields: &mut Fields) -> Result<Self, AdminError> {
-        let kind =
-            fields.one_of("profile_type", &ProfileKind::ALL, ProfileKind::access_server_name)?;
-        Ok(Self { username: fields.required("username")?, profile_type: kind })
-    }
-
-    fn order(self) -> Order {
-        Order {
-            user: self.username,
-            kind: self.profile_type.unwrap_or_default(),
-            lifetime: Lifetime::HOUR,
-            uses: UseLimit::ONCE,
-            network: None,
-        }
-    }
-}
-
-fn lifetime(fields: &mut Fields) -> Result<Lifetime, AdminError> {
+pub(super) fn lifetime(fields: &mut Fields) -> Result<Lifetime, AdminError> {
     let seconds =
         fields.number("lifetime", 1..=Lifetime::MAX.seconds())?.unwrap_or(Lifetime::HOUR.seconds());
     Lifetime::from_seconds(seconds).map_err(|error| fields.wrong("lifetime", error.to_string()))

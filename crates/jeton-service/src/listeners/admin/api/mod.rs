@@ -5,6 +5,7 @@
 //! `openapi` describes all of it. The listener decides who may enter.
 
 mod access_limits;
+mod access_server;
 mod activity;
 mod blocks;
 mod body;

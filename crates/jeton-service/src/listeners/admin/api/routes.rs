@@ -11,9 +11,9 @@ use utoipa::OpenApi;
 
 use super::totals::Totals;
 use super::{
-    access_limits, activity, blocks, clock, devices, downloads, health, inspect, invites, loss,
-    members, metrics, mint, openapi, overview, records, renewals, revocations, servers,
-    session_info, staff, state, status, tokens, user_settings, users, ways_in,
+    access_limits, access_server, activity, blocks, clock, devices, downloads, health, inspect,
+    invites, loss, members, metrics, mint, openapi, overview, records, renewals, revocations,
+    servers, session_info, staff, state, status, tokens, user_settings, users, ways_in,
 };
 use crate::listeners::admin::error::AdminError;
 
@@ -44,7 +44,9 @@ routes! {
     GET "/api/v1/session" => session_info::show;
     GET "/api/v1/tokens" => tokens::list;
     POST "/api/v1/tokens" => mint::mint;
-    POST "/api/token-url" => mint::token_url;
+    POST "/api/token-url" => access_server::token_url;
+    POST "/api/auth/login/userpassword" => access_server::log_in;
+    POST "/api/auth/token/renew" => access_server::renew;
     POST "/api/v1/records" => records::record;
     GET "/api/v1/access-limits" => access_limits::list;
     GET "/api/v1/renewals" => renewals::plan;

@@ -25,6 +25,9 @@ use crate::sign_in::OperatorAccount;
 /// The header for tokens of Access Server's API.
 const ACCESS_SERVER_TOKEN: HeaderName = HeaderName::from_static("x-openvpn-as-authtoken");
 
+/// What the login of Access Server's API puts before an admin token. No token begins with it.
+pub(in crate::listeners::admin) const LOGIN_PREFIX: &str = "SESS_TOKEN_";
+
 /// The longest lifetime of an admin token that is accepted by a clock that may be wrong. The
 /// command line makes a token for each request, which lives no longer.
 const SHORT_LIFETIME_S: u32 = 60;
@@ -73,12 +76,18 @@ impl AdminListener {
         request: &HttpRequest,
         needed: AdminRole,
     ) -> Result<Operator, AdminError> {
-        let operator = self.operator_of(request, Knowledge::Fresh)?;
-        let has = operator.holder.role;
-        if has < needed {
-            return Err(AdminError::AdminRole { has, needs: needed });
-        }
-        Ok(operator)
+        with_role(self.operator_of(request, Knowledge::Fresh)?, needed)
+    }
+
+    /// Checks the admin token `text` as [`enter`](Self::enter) checks that of a header, and returns
+    /// its holder.
+    pub(in crate::listeners::admin) fn holder_of(
+        &self,
+        request: &HttpRequest,
+        text: &str,
+        needed: AdminRole,
+    ) -> Result<Holder, AdminError> {
+        Ok(with_role(self.operator_of_token(request, text, Knowledge::Fresh)?, needed)?.holder)
     }
 
     /// Admits a request as [`enter`](Self::enter) does, but not that of a company account. It is for
@@ -124,15 +133,18 @@ impl AdminListener {
         request: &HttpRequest,
         knowledge: Knowledge,
     ) -> Result<Operator, AdminError> {
-        let of_access_server = values(request.headers(), ACCESS_SERVER_TOKEN);
-        let authorization = values(request.headers(), header::AUTHORIZATION);
-        let text = match (authorization.as_slice(), of_access_server.as_slice()) {
-            ([], []) => return self.operator_of_session(request, knowledge),
-            ([], [value]) => value.ok_or(AdminError::NoToken)?,
-            ([value], _) => value.and_then(bearer).ok_or(AdminError::NoToken)?,
-            // A proxy in between may have judged another one.
-            ([], _) | ([_, _, ..], _) => return Err(RequestFault::TwoTokens.into()),
-        };
+        match token_in_headers(request)? {
+            Some(text) => self.operator_of_token(request, text, knowledge),
+            None => self.operator_of_session(request, knowledge),
+        }
+    }
+
+    fn operator_of_token(
+        &self,
+        request: &HttpRequest,
+        text: &str,
+        knowledge: Knowledge,
+    ) -> Result<Operator, AdminError> {
         let token = self.redeemer.verify(text).map_err(|_| AdminError::NotAdmitted)?;
         Ok(self.admit(request, &token, knowledge)?)
     }
@@ -291,6 +303,34 @@ pub(in crate::listeners::admin) fn client_address(request: &HttpRequest) -> IpAd
     let client = proxies.and_then(|proxies| proxies.client(request).ok());
     let peer = || request.peer_addr().map(|peer| peer.ip());
     client.or_else(peer).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST))
+}
+
+fn with_role(operator: Operator, needs: AdminRole) -> Result<Operator, AdminError> {
+    let has = operator.holder.role;
+    if has < needs { Err(AdminError::AdminRole { has, needs }) } else { Ok(operator) }
+}
+
+/// Returns the unverified admin token of a request; `None` if it has no header for one.
+pub(in crate::listeners::admin) fn token_in_headers(
+    request: &HttpRequest,
+) -> Result<Option<&str>, AdminError> {
+    let of_access_server = values(request.headers(), ACCESS_SERVER_TOKEN);
+    let authorization = values(request.headers(), header::AUTHORIZATION);
+    let text = match (authorization.as_slice(), of_access_server.as_slice()) {
+        ([], []) => return Ok(None),
+        ([], [value]) => value.map(|text| text.strip_prefix(LOGIN_PREFIX).unwrap_or(text)),
+        ([value], _) => value.and_then(bearer),
+        // A proxy in between may have judged another one.
+        ([], _) | ([_, _, ..], _) => return Err(RequestFault::TwoTokens.into()),
+    };
+    text.map(Some).ok_or(AdminError::NoToken)
+}
+
+/// Returns `true` if a request has an auth token in the form that the login of Access Server's API
+/// returns. That admits no one.
+pub(in crate::listeners::admin) fn is_logged_in(request: &HttpRequest) -> bool {
+    let value = request.headers().get(ACCESS_SERVER_TOKEN);
+    value.is_some_and(|value| value.as_bytes().starts_with(LOGIN_PREFIX.as_bytes()))
 }
 
 /// Returns the token in a value of `Authorization`.

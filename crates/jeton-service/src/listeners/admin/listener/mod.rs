@@ -27,7 +27,9 @@ use crate::redeem::Redeemer;
 use crate::service::ways_in::sources::AccessSources;
 use crate::sign_in::{AccountSources, SignIn, SignInSettings};
 
-pub(super) use admission::{Exposed, TokenFault, client_address};
+pub(super) use admission::{
+    Exposed, LOGIN_PREFIX, TokenFault, client_address, is_logged_in, token_in_headers,
+};
 pub(super) use audit::{Changeable, MAILED_TO};
 pub use operator::Operator;
 pub(super) use operator::{Holder, StaleViewer};

@@ -109,7 +109,7 @@ async fn a_node_that_is_cut_off_shows_the_state_of_the_nodes_and_nothing_else() 
     for route in ROUTES {
         let is_open =
             route.path.ends_with("z") || route.path == "/metrics" || route.path.ends_with("json");
-        if is_open || ["/api/v1/cluster", "/api/v1/status"].contains(&route.path) {
+        if is_open || ["/api/v1/cluster", "/api/v1/status", LOGIN].contains(&route.path) {
             continue;
         }
         let uri = route.path.replace("{user}", "alice");

@@ -13,7 +13,7 @@ use jeton_core::token::{
 use regex_lite::Regex;
 use serde_json::{Value, json};
 
-use super::{admin, minting_world};
+use super::{LOGIN, admin, minting_world};
 use crate::base::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
 use crate::listeners::admin::api::{DOCUMENT, ROUTES};
 
@@ -49,7 +49,7 @@ fn every_operation_has_a_unique_id_and_its_security() {
     for (method, path, operation) in operations(&document) {
         assert!(names.insert(operation["operationId"].as_str().unwrap().to_owned()), "{path}");
         let is_open = operation["security"] == json!([{}]);
-        assert_eq!(is_open, !path.starts_with("/api/"), "{method} {path}");
+        assert_eq!(is_open, !path.starts_with("/api/") || path == LOGIN, "{method} {path}");
         assert!(is_open || operation["responses"]["401"].is_object(), "{method} {path}");
     }
 }
@@ -88,7 +88,7 @@ fn request_bodies_allow_no_unknown_fields() {
             bodies += 1;
         }
     }
-    assert_eq!(bodies, 31);
+    assert_eq!(bodies, 32);
 }
 
 #[test]

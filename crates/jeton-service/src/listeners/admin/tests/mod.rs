@@ -1,5 +1,6 @@
 //! The admin listener over HTTP, on a ledger in memory.
 
+mod access_server;
 mod admission;
 mod document;
 mod downloads;
@@ -35,6 +36,9 @@ use crate::redeem::Redeemer;
 use crate::redeem::cache::CacheSizes;
 use crate::redeem::fake_profiles::FakeProfiles;
 use crate::service::ServedCertificate;
+
+/// The one route below `/api/` that needs no header with an admin token.
+const LOGIN: &str = "/api/auth/login/userpassword";
 
 pub(super) const NOW: u64 = 1_790_000_000;
 

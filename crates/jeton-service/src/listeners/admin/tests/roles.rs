@@ -48,6 +48,7 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::POST, "/api/v1/devices/labels", json!({ "name": "0A", "label": "phone" })),
         (Method::POST, "/api/v1/tokens", json!({ "user": "alice" })),
         (Method::POST, "/api/token-url", json!({ "username": "alice" })),
+        (Method::POST, "/api/auth/token/renew", Value::Null),
         (Method::POST, "/api/v1/records", json!({ "tokens": [profile] })),
         (Method::POST, "/api/v1/revocations", json!({ "batch": "08080808" })),
         (Method::POST, "/api/v1/revocations", json!({ "user": "bob" })),
@@ -75,7 +76,9 @@ async fn each_role_may_do_what_the_table_says() {
         (AdminRole::Admin, admin_only.as_slice()),
     ];
     let requests = || table.iter().flat_map(|(_, requests)| requests.iter());
-    for route in ROUTES.iter().filter(|route| route.path.starts_with("/api/")) {
+    for route in
+        ROUTES.iter().filter(|route| route.path.starts_with("/api/") && route.path != LOGIN)
+    {
         let is_listed = |(method, uri, _): &(Method, &str, Value)| {
             *method == route.method && matches_route(uri, route.path)
         };
