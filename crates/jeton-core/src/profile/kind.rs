@@ -12,7 +12,8 @@
 //! ```
 //!
 //! If the server asks for no passwords, a user-locked profile has no `auth-user-pass` either. There
-//! are no server-locked ones then, or if it takes no client without a certificate.
+//! are no server-locked ones then, or if it takes no client without a certificate. A name without
+//! ASCII characters is left out where that is possible: see [`has_ascii`].
 //!
 //! OpenVPN 3 reads the metadata; for OpenVPN 2, it is a comment. If a profile has neither a
 //! certificate nor `setenv CLIENT_CERT 0`, OpenVPN 3 looks for the certificate in the device's
@@ -85,6 +86,19 @@ impl Passwords {
     }
 }
 
+/// Returns `true` if a profile of `kind` names its user in the metadata `USERNAME`. The name only
+/// fills in the login, so a profile without a login has it only if it does no harm.
+pub(super) fn is_locked(kind: ProfileKind, passwords: Passwords, user: &UserName) -> bool {
+    has_certificate(kind) && (passwords.are_asked_by(kind) || has_ascii(user.as_str()))
+}
+
+/// Returns `true` if `value` has a visible ASCII character. The OpenVPN 3 client for Linux drops
+/// all other characters from a profile and from a login, and does not start if metadata is then
+/// empty. Source: openvpn3-linux, `filter_ctrl_chars`.
+fn has_ascii(value: &str) -> bool {
+    value.bytes().any(|byte| byte.is_ascii_graphic())
+}
+
 /// Returns the first lines of a rendered profile of `kind`. `asks` is the line that makes a client
 /// ask for credentials, if the template has one.
 pub(super) fn header(
@@ -95,10 +109,10 @@ pub(super) fn header(
     asks: Option<&Directive>,
 ) -> Vec<String> {
     let mut lines = Vec::new();
-    if has_certificate(kind) {
+    if is_locked(kind, passwords, user) {
         lines.push(format!("{META_PREFIX}USERNAME={}", user.as_str()));
     }
-    if let Some(name) = profile_name(kind, user, host) {
+    if let Some(name) = profile_name(kind, user, host).filter(|name| has_ascii(name)) {
         lines.push(format!("{META_PREFIX}PROFILE={name}"));
     }
     if kind == ProfileKind::Autologin {
@@ -224,6 +238,24 @@ mod tests {
             "# OVPN_ACCESS_SERVER_USERNAME=alice\n\
              # OVPN_ACCESS_SERVER_PROFILE=alice@vpn.example.com"
         );
+    }
+
+    #[test]
+    fn a_name_without_ascii_is_in_the_metadata_only_for_a_login() {
+        for (name, kind, passwords, is_named) in [
+            ("\u{674e}\u{96f7}", ProfileKind::UserLocked, Passwords::None, false),
+            ("\u{674e} \u{96f7}", ProfileKind::UserLocked, Passwords::None, false),
+            ("\u{674e}\u{96f7}", ProfileKind::Autologin, Passwords::Asked, false),
+            ("\u{674e}\u{96f7}", ProfileKind::UserLocked, Passwords::Asked, true),
+            ("Jos\u{e9}", ProfileKind::UserLocked, Passwords::None, true),
+        ] {
+            let lines = header(kind, passwords, &user(name), Some("vpn.example.com"), None);
+            let named = format!("{META_PREFIX}USERNAME={name}");
+            assert_eq!(lines.contains(&named), is_named, "{lines:?}");
+        }
+        let without_host =
+            header(ProfileKind::UserLocked, Passwords::None, &user("\u{674e}"), None, None);
+        assert_eq!(without_host, [""; 0]);
     }
 
     #[test]

@@ -87,8 +87,8 @@ pub(super) fn lint_document(
         lint.report(None, "", Rule::ProfileTooLong);
     }
     lint.required(document);
-    if let Subject::Profile { kind, passwords, .. } = subject {
-        lint.required_by_kind(document, kind, passwords);
+    if let Subject::Profile { kind, passwords, user } = subject {
+        lint.required_by_kind(document, kind, passwords, user);
     }
     Findings(lint.findings)
 }
@@ -326,6 +326,7 @@ impl Lint {
         document: &OvpnDocument<'_>,
         kind: ProfileKind,
         passwords: Passwords,
+        user: &UserName,
     ) {
         let has_block = |name: &str| document.block(name).is_some();
         let has = |test: fn(&Directive) -> bool| document.directives().any(|(_, d)| test(d));
@@ -341,7 +342,8 @@ impl Lint {
         if passwords.are_asked_by(kind) && !has(|d| d.name() == "auth-user-pass") {
             self.report(None, "", Rule::NoAuthUserPass);
         }
-        if kind == ProfileKind::UserLocked && !names_user(document) {
+        let is_locked = kind::is_locked(kind, passwords, user);
+        if kind == ProfileKind::UserLocked && is_locked && !names_user(document) {
             self.report(None, "", Rule::NoUsername);
         }
     }
