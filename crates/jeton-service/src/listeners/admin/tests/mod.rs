@@ -1,7 +1,7 @@
 //! The admin listener over HTTP, on a ledger in memory.
 
 mod access_server;
-mod admission;
+mod authentication;
 mod document;
 mod downloads;
 mod invalid_requests;
@@ -35,7 +35,7 @@ use crate::mint::Minter;
 use crate::redeem::Redeemer;
 use crate::redeem::cache::CacheSizes;
 use crate::redeem::fake_profiles::FakeProfiles;
-use crate::service::ServedCertificate;
+use crate::service::Service;
 
 /// The one route below `/api/` that needs no header with an admin token.
 const LOGIN: &str = "/api/auth/login/userpassword";
@@ -90,16 +90,16 @@ pub(super) fn world() -> World {
         CacheSizes::default(),
     ));
     let cluster = Arc::new(members::TwoNodes::default());
+    let service = Service::new(
+        redeemer,
+        ledger.clone(),
+        cluster.clone(),
+        Arc::default(),
+        Arc::default(),
+        Some(Arc::new(ValidUntil2100)),
+    );
     World {
-        listener: Arc::new(AdminListener::new(
-            redeemer,
-            ledger.clone(),
-            cluster.clone(),
-            Some(Arc::new(members::Invites)),
-            Arc::default(),
-            Arc::default(),
-            Some(Arc::new(ValidUntil2100)),
-        )),
+        listener: Arc::new(AdminListener::new(Arc::new(service), Some(Arc::new(members::Invites)))),
         ledger,
         cluster,
         clock,
@@ -111,7 +111,7 @@ pub(super) fn minting_world() -> World {
     let world = world();
     let public_url = "https://vpn.example.com".parse().unwrap();
     let minter = Minter::new(&key(KeyPurpose::Profile), public_url);
-    world.listener.mint_with(Some(minter));
+    world.listener.service.mint_with(Some(minter));
     world
 }
 
