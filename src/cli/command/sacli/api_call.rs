@@ -69,10 +69,10 @@ fn as_object(links: &Links) -> String {
 #[cfg(test)]
 mod tests {
     use jeton_core::token::ProfileKind;
-    use jeton_service::mint::samples::mint;
 
     use super::super::tests::parsed;
     use super::*;
+    use crate::samples::mint;
 
     fn call(fields: &str) -> Result<ApiCall, Failure> {
         let value = format!(r#"--value={{"username":"alice"{fields}}}"#);

@@ -145,7 +145,8 @@ mod tests {
     fn an_unknown_option_does_not_hide_that_command() {
         let line = "-u a --client_reason bye DisconnectUser";
         for (program, is_named) in [("sacli", true), ("jeton sacli", true), ("jeton mint", false)] {
-            let words: Vec<_> = format!("{program} {line}").split(' ').map(Into::into).collect();
+            let typed = format!("{program} {line}");
+            let words: Vec<_> = typed.split(' ').map(OsString::from).collect();
             let error = explain_usage(parsed(line).err().unwrap(), &words).to_string();
             assert_eq!(error.contains("`jeton user block NAME`"), is_named, "{error}");
         }
