@@ -33,10 +33,10 @@ impl ServerFile {
         block::lines(&self.text).map_err(|error| self.damaged(&error))
     }
 
-    /// Returns `true` if the file has a block, or the line that outlasts a block.
+    /// Returns `true` if the file has a block, or a line that outlasts a block.
     pub(super) fn has_lines_of_jeton(&self) -> bool {
         let has = |marker: &&str| memchr::memmem::find(&self.text, marker.as_bytes()).is_some();
-        [block::BEGIN, block::KEPT].iter().any(has)
+        [block::BEGIN, block::KEPT, block::KEPT_POOL].iter().any(has)
     }
 
     /// Returns jeton's lines that have to give way to lines of the administrator.
@@ -114,14 +114,9 @@ impl ServerFile {
         let staged = durable::write_beside_like(&self.path, &old, &text).map_err(&unwritable)?;
 
         // Syncing the new file can take seconds, so the comparison comes after that.
-        let replaced = self
-            .check_unchanged()
-            .and_then(|()| durable::rename(&staged, &self.path).map_err(&unwritable));
-        if replaced.is_err() {
-            // The first error is the one to report.
-            let _ = fs::remove_file(&staged);
-        }
-        replaced.map(|()| Self { path: self.path.clone(), text })
+        self.check_unchanged()?;
+        durable::rename(&staged, &self.path).map_err(&unwritable)?;
+        Ok(Self { path: self.path.clone(), text })
     }
 
     fn damaged(&self, error: &OpenBlock) -> Failure {

@@ -22,6 +22,8 @@ mod file;
 mod finding;
 #[doc(hidden)]
 pub mod fuzzing;
+#[doc(hidden)]
+pub mod groups;
 mod index;
 mod index_editor;
 mod index_queries;

@@ -13,11 +13,11 @@ use jeton_core::token::UnixSeconds;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::tmp_dir;
+use super::{addresses, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
-use crate::server::{ConfigLine, CrlVerify, PemSource, ServerError, VpnServer, key_digest};
+use crate::server::{ConfigLine, CrlVerify, FixedAddress, PemSource, ServerError, VpnServer, key_digest};
 use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 
 /// The most entries of a directory that are looked at.
@@ -84,6 +84,9 @@ pub struct ServerInspection {
     /// The names of all closed files there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) closed_client_names: Vec<String>,
+    /// The addresses in those files, if the server also gives addresses from a pool.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fixed_addresses: Vec<FixedAddress>,
     /// The first closed path of `capath`, which the server reads when a client connects.
     #[serde(rename = "closed_authority_file")]
     pub(super) closed_ca_file: Option<PathBuf>,
@@ -94,6 +97,8 @@ pub struct ServerInspection {
     pub(super) full_tmp_dir: Option<PathBuf>,
     /// The PKI that the server trusts, if it is in a usual place.
     pub pki: Option<PathBuf>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) pki_owner: Option<pki::PkiOwner>,
     /// The users all of whose certificates are revoked in the PKI.
     pub revoked_users: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -142,6 +147,7 @@ impl ServerInspection {
         inspection.read_ignored_crls(&server);
         inspection.read_ca_directory(&server);
         inspection.read_client_files(&server);
+        inspection.fixed_addresses = addresses::read(&server);
         inspection.check_programs(&server);
         inspection.read_pki(&server);
         if server.gate.command.is_some() {
@@ -359,6 +365,7 @@ impl ServerInspection {
         self.pki = pki::find(server);
         self.access = AccessFiles::read(server, self.pki.as_deref());
         let Some(dir) = &self.pki else { return };
+        self.pki_owner = pki::PkiOwner::find(dir);
         self.stamps.push(FileStamp::new(&dir.join("issued")));
 
         let index = dir.join("index.txt");

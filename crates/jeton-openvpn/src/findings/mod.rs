@@ -4,6 +4,7 @@
 //! reading
 //!   inspection         a server's configuration, with the public content of the files that it names
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
+//!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   published          what root writes for a node that may not read those files
 //!   loading            chooses between the files and what root has published
 //!   access_files       whose the fingerprints are, and how easy-rsa revokes: only root can read that
@@ -15,6 +16,7 @@
 //! checks of one server
 //!   instance           its process and its management socket
 //!   permissions        what its user can open
+//!   addresses          whether its pool has the fixed address of a user
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
@@ -30,6 +32,7 @@
 //! packet. What jeton cannot judge, such as a signature of an unknown algorithm, gives no finding.
 
 mod access_files;
+mod addresses;
 mod admission;
 mod authority;
 mod comparison;
@@ -55,10 +58,12 @@ mod tests;
 mod tmp_dir;
 mod transport;
 mod trust;
+mod unnamed;
 mod users;
 
 pub(crate) use access_files::AccessFiles;
 pub use access_files::{EasyRsaRecipe, blank_fingerprint};
+pub use addresses::fixed_addresses_in_pool;
 pub use admission::{FormerCa, ServerAdmission, read_admission};
 pub use comparison::check_profile;
 pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
@@ -72,3 +77,4 @@ pub use revocation::{RevocationMethod, check_revocation};
 pub use server_names::ServerNames;
 pub(crate) use stops::NameAdmission;
 pub use stops::Stops;
+pub use unnamed::UnnamedServer;

@@ -80,11 +80,11 @@ pub struct PkiRevoker {
     pkis: Vec<(PathBuf, Result<PkiRecords, Failure>)>,
 }
 
-/// Returns `true` if `jeton enforce` can revoke in `pki` without help.
-pub fn can_revoke_in(pki: &Path, now: UnixSeconds) -> bool {
-    check_owner(pki).is_ok()
-        && read_index(pki).is_ok()
-        && open_authority(pki, Authorization::Service, now).is_ok()
+/// Fails unless `jeton enforce` can revoke in `pki` without help.
+pub fn check_can_revoke(pki: &Path, now: UnixSeconds) -> Result<(), Failure> {
+    check_owner(pki)?;
+    read_index(pki)?;
+    open_authority(pki, Authorization::Service, now).map(drop)
 }
 
 impl PkiRevoker {
@@ -123,8 +123,11 @@ impl PkiRevoker {
         for (pki, records) in &self.pkis {
             // The view of the users reports an index that cannot be read.
             let Ok(index) = read_index(pki) else { continue };
-            let listed: Vec<_> =
-                targets.iter().filter(|target| is_revoked(&index, target).is_some()).collect();
+            let mut seen = BTreeSet::new();
+            let is_listed = |target: &&PkiTarget| {
+                is_revoked(&index, target).is_some() && seen.insert(target.serial)
+            };
+            let listed: Vec<_> = targets.iter().filter(is_listed).collect();
 
             let cause = match records {
                 Ok(records) => {
@@ -274,10 +277,7 @@ impl PkiChange<'_> {
         let path = self.pki.join("index.txt");
         let old = input::open_regular(&path)?;
         let staged = durable::write_beside_like(&path, &old, self.index.to_text().as_bytes())?;
-        if let Err(failure) = self.check_unused(before) {
-            std::fs::remove_file(staged)?;
-            return Err(io::Error::other(failure.reason()));
-        }
+        self.check_unused(before).map_err(|failure| io::Error::other(failure.reason()))?;
         durable::rename(&staged, &path)
     }
 }

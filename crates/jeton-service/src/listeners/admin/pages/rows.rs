@@ -1,6 +1,7 @@
 //! Users, devices and problems, worded for the reader of a page.
 
 use jeton_core::problem::{Level, Problem};
+use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::ProfileChange;
 
@@ -42,7 +43,6 @@ pub(super) struct UserRow {
     /// The number of devices that are neither expired nor revoked.
     pub(super) devices: usize,
     pub(super) last_connection: LastConnection,
-    pub(super) has_pki_devices: bool,
     pub(super) may_autologin: bool,
     pub(super) is_blocked: bool,
     /// Whether a new link would deliver a profile.
@@ -53,6 +53,8 @@ pub(super) struct DeviceRow {
     pub(super) name: String,
     /// The serial number, and the name in the first line of the profile.
     pub(super) other_names: String,
+    /// The name without characters that change the direction of text.
+    pub(super) shown_name: String,
     pub(super) user: UserName,
     /// As in [`UserRow`].
     pub(super) email: String,
@@ -64,7 +66,6 @@ pub(super) struct DeviceRow {
     pub(super) created: Option<Moment>,
     pub(super) expires: Moment,
     pub(super) last_connection: LastConnection,
-    pub(super) is_from_pki: bool,
     pub(super) is_working: bool,
     pub(super) can_renew: bool,
     /// Whether the device's user has added a device by signing in.
@@ -96,13 +97,14 @@ impl UserRow {
         listener: &AdminListener,
         people: &People,
         users: &[&Person],
-        faults: &[(UserName, Problem)],
+        faults: &[(Option<UserName>, Problem)],
         frame: &Frame,
     ) -> Vec<Self> {
         let infos = users.iter().map(|person| person.to_api(people, false)).collect();
         let infos = listener.service.with_readiness(infos).await;
         let rows = users.iter().zip(infos).map(|(person, info)| {
-            let has_way_in = faults.iter().any(|(user, _)| *user == person.name);
+            let has_way_in =
+                faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
             Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame)
         });
         rows.collect()
@@ -119,7 +121,6 @@ impl UserRow {
             profile_expires: ready.expires_at.map(|at| frame.moment(&at)),
             devices: person.working_devices().count(),
             last_connection: LastConnection::new(person.is_connected, person.last_seen, frame),
-            has_pki_devices: person.working_devices().any(is_from_pki),
             may_autologin: person.may_autologin,
             is_blocked: person.is_blocked,
             can_download: has_profile && person.has_access(frame.now),
@@ -166,6 +167,7 @@ impl DeviceRow {
         let is_renewable = !matches!(device.state, DeviceState::Revoked | DeviceState::Replaced);
         Self {
             name: device.name(),
+            shown_name: without_steering(&device.name()).into_owned(),
             other_names: format!(
                 "serial number {}{}",
                 device.serial(),
@@ -180,7 +182,6 @@ impl DeviceRow {
             created: device.created_at.map(|at| frame.moment(&at)),
             expires: frame.moment(&device.expires_at),
             last_connection: LastConnection::new(device.is_connected, device.last_seen, frame),
-            is_from_pki: is_from_pki(device),
             is_working: device.is_working(),
             can_renew: is_renewable && person.has_profile && person.has_access(frame.now),
             has_self_service_user: person.is_self_service(),

@@ -44,6 +44,7 @@ async fn each_role_may_do_what_the_table_says() {
     let operator = [
         (Method::GET, "/api/v1/renewals", Value::Null),
         (Method::POST, "/api/v1/renewals/reminders", json!({ "device": "0A", "send": false })),
+        (Method::POST, "/api/v1/verdicts", json!({ "users": ["mira"] })),
         (Method::POST, "/api/v1/records", json!({ "links": [{ "token": profile }] })),
         (Method::POST, "/api/v1/devices/labels", json!({ "name": "0A", "label": "phone" })),
         (Method::POST, "/api/v1/tokens", json!({ "user": "alice" })),
@@ -54,6 +55,7 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::POST, "/api/v1/revocations", json!({ "user": "bob" })),
     ];
     let admin_only = [
+        (Method::POST, "/api/v1/staff-tables", json!({ "table": "user\nalice" })),
         (Method::POST, "/api/v1/staff-plans", json!({ "staff": ["alice"] })),
         (Method::POST, "/api/v1/users/alice/settings", json!({ "email": null })),
         (Method::GET, "/api/v1/backup", Value::Null),
