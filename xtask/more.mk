@@ -56,8 +56,8 @@ crashes: ## cut the power at each operation of a simulated disk, with many outco
 	JETON_SEEDS=$(or $(SEEDS),6000) $(TEST_OPTIMIZED) --test ledger_crash \
 	    -- --nocapture a_power_failure_at_any_operation
 
-mutants: ## change the code in one place at a time, and list what no test notices: make mutants F=src/ledger/log
-	python3 -B xtask/planted/mutants.py $(F)
+mutants: ## list the changes of a file or directory that no test notices (needs cargo-mutants): make mutants F=crates/jeton-ledger/src/log
+	$(CARGO) mutants --package jeton-core --package jeton-ledger $(F:%=--file %)
 
 coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
 	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --workspace --lib --test 'ledger_*' --test 'token_*' --test fuzz_seeds \

@@ -45,7 +45,6 @@ PARTS = {
     "old disks": ("make model PART=within_each_scope", printed_table),
     "simulation": ("make simulate SEEDS=1000", printed_table),
     "planted": ("make planted", printed_table),
-    "mutants": ("make mutants", printed_table),
     "coverage": ("make coverage", printed_table),
     "ordeal": ("make ordeal FAULTS=3600 TOKENS=400000", facts),
     "races": ("make races", facts),
