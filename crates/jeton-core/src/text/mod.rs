@@ -2,6 +2,7 @@
 
 mod count;
 pub mod encoding;
+pub mod file_name;
 pub mod format_version;
 pub mod hex;
 pub mod mail_address;

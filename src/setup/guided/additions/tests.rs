@@ -47,6 +47,7 @@ fn leaves_out_a_gate_that_could_refuse_everyone() {
     }
 }
 
+/// With `crl-verify`, OpenVPN forgets the CRLs of `capath`.
 #[test]
 fn adds_no_crl_file_beside_the_crls_in_a_ca_directory() {
     let temp = tempfile::tempdir().unwrap();

@@ -4,6 +4,7 @@
 //! other modules. `listeners/admin/api/` handles the requests.
 
 pub mod access_limits;
+pub(crate) mod access_server;
 pub mod cluster;
 pub mod connections;
 pub mod downloads;

@@ -15,7 +15,9 @@ use crate::listeners::admin::session::Sessions;
 use crate::service::Service;
 
 pub(super) use audit::{Changeable, MAILED_TO};
-pub(super) use authentication::{Exposed, TokenFault, client_address};
+pub(super) use authentication::{
+    Exposed, LOGIN_PREFIX, TokenFault, client_address, is_logged_in, token_in_headers,
+};
 pub use operator::Operator;
 pub(super) use operator::{Holder, StaleViewer};
 
