@@ -16,7 +16,7 @@ use jeton_openvpn::server::{TunnelName, TunnelNames};
 
 use crate::base::api::enforcement::{DesiredState, Disconnection};
 use crate::people::connections::{names_a_tunnel, tunnel_lifetime};
-use crate::people::names::NameIndex;
+use crate::base::names::NameIndex;
 
 /// How many disconnections a report has.
 const DISCONNECTIONS_MAX: usize = 12;

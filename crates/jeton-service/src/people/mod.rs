@@ -44,5 +44,3 @@ pub(crate) use evidence::{ClientNames, Evidence, ViewScope};
 pub(crate) use person::{Person, must_be_out};
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};
-
-pub use crate::base::names;

@@ -6,7 +6,7 @@ use jeton_core::token::UserName;
 use jeton_openvpn::server::TunnelNames;
 
 use crate::base::api::connections::Tunnel;
-use crate::people::names::{NameIndex, NameRelation};
+use crate::base::names::{NameIndex, NameRelation};
 use crate::people::{People, Person};
 
 /// Whose a tunnel is.

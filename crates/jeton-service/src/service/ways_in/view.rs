@@ -9,7 +9,7 @@ use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, PkiSerial, UserSettings}
 use tokio::task::spawn_blocking;
 
 use crate::base::api::ways_in::{UserAccess, WayIn};
-use crate::people::names::NameIndex;
+use crate::base::names::NameIndex;
 use crate::people::verdict::JudgedUser;
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People, Person};
