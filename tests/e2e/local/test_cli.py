@@ -141,7 +141,7 @@ class Codes(Case):
             command = [JETON, "--config", world.config, "healthcheck"]
             code, screen = converse(command, ENVIRONMENT, [("/readyz\r\n", "")])
             self.assertEqual(code, 0)
-            self.assertRegex(screen, r"\Ajeton is ready at https://\S+/readyz\r\n\Z")
+            self.assertRegex(screen, r"\Awarning: .*self-signed.*\njeton is ready at https://\S+/readyz\r\n\Z")
             self.assertEqual(world.must("healthcheck"), "")
 
 
