@@ -2,7 +2,10 @@ use super::super::sandbox::UnitSandbox;
 use super::*;
 
 fn server_in(dir: &Path) -> VpnServer {
-    VpnServer { file: dir.join("server.conf"), directory: dir.into(), ..VpnServer::default() }
+    let mut server = VpnServer::default();
+    server.file = dir.join("server.conf");
+    server.directory = dir.into();
+    server
 }
 
 fn sandboxed(properties: &str) -> Confinement {

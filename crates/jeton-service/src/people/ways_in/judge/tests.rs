@@ -1,8 +1,9 @@
 //! Each decision of the judgment, with the nearest case on its other side.
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::PkiSerial;
-use jeton_openvpn::findings::{FormerCa, ServerAdmission};
+use jeton_ledger::{PkiDevice, PkiSerial};
+use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
+use jeton_openvpn::pki::UnindexedCertificate;
 
 use crate::base::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
 use crate::people::ways_in::{
@@ -38,6 +39,7 @@ fn mira() -> Holdings {
         user: UserName::new("mira").unwrap(),
         devices: Vec::new(),
         certificates: Vec::new(),
+        unindexed: Vec::new(),
         profile: None,
         is_password_closed: false,
     }
@@ -265,6 +267,7 @@ fn doubts_what_it_cannot_see_at_a_server() {
     for (change, words, needs_ca) in [
         (restart, "until it is restarted", false),
         (|facts| facts.servers[1].files.unverified_fingerprints = 1, "1 fingerprint", false),
+        (|facts| facts.servers[1].token_line = Some("b:9".to_owned()), "session token", false),
         (|facts| facts.blind_spots.push("unreadable".to_owned()), "unreadable", false),
         (|facts| facts.servers[1].foreign_cas.push("X".to_owned()), "trusts the CA X", true),
         (|facts| facts.knows_pki = false, "in the PKI of b", true),
@@ -345,4 +348,41 @@ fn assigns_a_single_pki_only_to_servers_with_one_unknown_ca() {
         );
         assert_eq!(facts.servers[1].pki, second.pki);
     }
+}
+
+#[test]
+fn a_certificate_without_an_entry_is_open_unless_each_server_refuses_it() {
+    let not_after = UnixSeconds::new(1_800_000_000);
+    let certificate = PkiDevice { serial: serial(1), user: mira().user, not_after };
+    let file = UnindexedCertificate { certificate, pki: "/a".into(), file: "/a/01.pem".into() };
+    let holdings = Holdings { unindexed: vec![file], ..mira() };
+    for (servers, is_open) in [
+        (vec![], true),
+        (vec![server("a", "/a", &[1])], false),
+        (vec![server("a", "/a", &[1]), server("b", "/a", &[])], true),
+    ] {
+        let expected = is_open.then_some(WayInKind::Profile);
+        assert_eq!(kinds(&facts(servers).judge(&holdings)), expected.as_slice());
+    }
+}
+
+#[test]
+fn a_server_without_a_setting_is_open_only_for_a_wanted_certificate_that_it_admits() {
+    let unnamed =
+        UnnamedServer { refuses_only: Some([serial(1)].into()), ..UnnamedServer::default() };
+    let facts = AccessFacts { unnamed: vec![unnamed], ..facts([server("a", "/a", &[1])]) };
+    let holdings =
+        Holdings { devices: with_device().devices, ..with_certificate(Some("/a"), true) };
+    for (number, ways) in [(1, 0), (9, 1)] {
+        assert_eq!(facts.certificate_ways(&holdings, |held| held == serial(number)).len(), ways);
+    }
+}
+
+#[test]
+fn doubts_a_crl_only_for_a_blind_spot_or_a_server_that_needs_a_restart() {
+    let mut facts = facts([server("a", "/a", &[])]);
+    assert_eq!(facts.pki_doubts().count(), 0);
+    facts.servers[0].needs_restart = true;
+    facts.blind_spots.push("unreadable".to_owned());
+    assert_eq!(facts.pki_doubts().count(), 2);
 }
