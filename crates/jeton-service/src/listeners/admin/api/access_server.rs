@@ -42,9 +42,9 @@ pub(super) async fn log_in(
 ) -> HttpResponse {
     let password = Fields::from_body(&request, &body).and_then(|fields| fields.read(password));
     respond(password.and_then(|password| {
-        auth_token(&request, &listener, password.trim()).map_err(|error| match error {
-            AdminError::Ledger(_) => error,
-            error => AdminError::Login(Box::new(error)),
+        auth_token(&request, &listener, password.trim()).map_err(|error| {
+            let is_undecided = matches!(error, AdminError::Ledger(_));
+            if is_undecided { error } else { AdminError::Login(Box::new(error)) }
         })
     }))
 }
