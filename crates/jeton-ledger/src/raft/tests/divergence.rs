@@ -49,7 +49,7 @@ fn a_node_that_differs_from_the_majority_grants_nothing_until_a_restart_corrects
             world.start(wrong).await;
             sleep(NOTICED_WITHIN).await;
             world.converged().await;
-            assert_eq!(world.node(right).peer_errors(), [""; 0]);
+            assert_eq!(world.node(right).peer_errors(), []);
         });
     }
 }

@@ -257,7 +257,7 @@ fn no_answer_counts_of_a_node_that_has_learned_meanwhile_that_its_disk_is_old() 
         let to = PeerAddress { node_id: NodeId(2), address: "node-2".to_owned() };
         let asked = world.node(1).peers.ask(&to, &Request::Members, Duration::from_secs(1)).await;
         assert!(matches!(asked, Err(CallError::Unknown(_))), "{asked:?}");
-        assert!(world.node(1).peer_errors().concat().contains("old disk"));
+        assert!(world.node(1).peer_errors().iter().any(|error| error.cause.contains("old disk")));
     });
 }
 
@@ -272,7 +272,7 @@ fn a_second_start_does_not_hide_that_the_disk_of_a_sole_voter_is_old() {
         world.start(1).await;
         wait_secs(5).await;
         assert_stopped(&world).await;
-        assert!(world.node(2).peer_errors().concat().contains("old disk"));
+        assert!(world.node(2).peer_errors().iter().any(|error| error.cause.contains("old disk")));
     });
 }
 

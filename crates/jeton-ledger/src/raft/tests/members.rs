@@ -529,17 +529,17 @@ fn a_node_with_a_wrong_address_reports_it() {
         world.cut(1, 2);
         let joined = world.add_learner(2).await;
         wait_secs(9).await;
-        assert_eq!(joined.peer_errors(), [""; 0]);
+        assert_eq!(joined.peer_errors(), []);
         wait_secs(2).await;
         let alarms = joined.peer_errors();
         assert_eq!(alarms.len(), 1, "{alarms:?}");
         let words = ["reached this node at node-2 since", "cluster remove 0000000000000002`"];
         assert!(words.iter().all(|words| alarms[0].to_string().contains(words)), "{alarms:?}");
-        assert!(!world.node(1).peer_errors().iter().any(|error| error.contains("no other node")));
+        assert!(!world.node(1).peer_errors().iter().any(|error| error.cause.contains("no other node")));
 
         world.heal();
         world.converged().await;
-        assert_eq!(joined.peer_errors(), [""; 0]);
+        assert_eq!(joined.peer_errors(), []);
         // It knows the other members now, so the report says how to correct the address.
         drop(joined);
         world.stop(2).await;
@@ -562,7 +562,7 @@ fn a_lone_node_or_leader_does_not_report_that_it_is_unreachable() {
         let first = world.start(1).await;
         wait_secs(60).await;
         assert!(first.is_leader());
-        assert!(!first.peer_errors().iter().any(|error| error.contains("no other node")));
+        assert!(!first.peer_errors().iter().any(|error| error.cause.contains("no other node")));
     });
 }
 

@@ -126,7 +126,7 @@ fn an_error_with_a_node_is_reported_until_it_answers() {
         assert_eq!(world.node(2).peer_errors().len(), 1);
         world.heal();
         assert!(reaches(&world, 2, 4).await);
-        assert_eq!(world.node(2).peer_errors(), [""; 0]);
+        assert_eq!(world.node(2).peer_errors(), []);
     });
 }
 
@@ -146,7 +146,7 @@ fn a_restarted_node_introduces_itself_and_an_old_disk_is_reported() {
             world.start(2).await;
             assert!(!reaches(&world, from, to).await, "{from} to {to}");
             let errors = world.node(4).peer_errors();
-            assert!(matches!(&errors[..], [one] if one.contains("old disk")), "{errors:?}");
+            assert!(matches!(&errors[..], [one] if one.cause.contains("old disk")), "{errors:?}");
         });
     }
 }
