@@ -214,7 +214,7 @@ fn report_addresses(links: &SentLinks, answers: &[RecordedToken]) {
         [] => {}
         [only] => output::remark(&format!("Stored for renewal mails: {only}")),
         several => {
-            output::remark(&format!("Stored for renewal mails: {} addresses", several.len()))
+            output::remark(&format!("Stored for renewal mails: {} addresses", several.len()));
         }
     }
 }

@@ -237,7 +237,9 @@ impl World {
         match answer {
             AccountAnswer::SignedIn(session) => Ok(session),
             AccountAnswer::Refused(refused) => Err(refused.refusal),
-            _ => panic!("no session"),
+            AccountAnswer::Done | AccountAnswer::GoTo(_) | AccountAnswer::Devices(_) => {
+                panic!("no session")
+            }
         }
     }
 
