@@ -58,7 +58,7 @@ impl Intrusions {
         let watched = self.0.entry(user.clone()).or_default();
         // A tunnel of the same second that is known already has begun before.
         let is_taken = watched.latest.as_ref().is_some_and(|latest| latest.began_at == since);
-        watched.in_effect_since.get_or_insert(since.plus(is_taken.into()));
+        watched.in_effect_since.get_or_insert_with(|| since.plus(is_taken.into()));
     }
 
     pub(crate) fn is_in_effect(&self, user: &UserName) -> bool {
