@@ -146,10 +146,9 @@ impl AccountColumns {
     }
 
     pub(super) fn state(&self, line: &TableLine<'_>) -> AccountState {
-        let states = self.marks.iter().map(|(at, mark)| match mark.read(line.cell(Some(*at))) {
-            AccountState::Unclear if *mark == DisabledMark::State => AccountState::Enabled,
-            state => state,
-        });
+        let states = self.marks.iter().map(|(at, mark)| (*mark, mark.read(line.cell(Some(*at)))));
+        let states = states.filter(|read| *read != (DisabledMark::State, AccountState::Unclear));
+        let states = states.map(|(_, state)| state);
         states.max().unwrap_or(AccountState::Enabled)
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use jiff::civil::Date;
 
 use super::account::{AccountState, DisabledMark, answer};
+use super::column_names::key;
 use super::leaving_day::LeavingDay;
 use super::people::is_blank;
 use super::status_words::{
@@ -21,6 +22,8 @@ const VALUES_MAX: usize = 40;
 /// What one column has. The counts are of the people who would stay.
 pub(super) struct ColumnSurvey {
     topic: HeadingTopic,
+    /// Whether the heading has the very word `status`.
+    is_called_status: bool,
     mark: Option<DisabledMark>,
     /// Each value, and whether someone who would stay has it.
     values: BTreeMap<String, bool>,
@@ -51,6 +54,7 @@ impl ColumnSurvey {
     pub(super) fn new(heading: &str, mark: Option<DisabledMark>) -> Self {
         Self {
             topic: HeadingTopic::of(heading),
+            is_called_status: key(heading).contains("statu"),
             mark,
             values: BTreeMap::new(),
             is_understood: false,
@@ -135,7 +139,7 @@ impl ColumnSurvey {
                 let is_mark = |value: &str| {
                     let is_word = value.contains(char::is_alphabetic) && separates;
                     LeavingDay::read_any(value, today).is_none()
-                        && answer(value).unwrap_or(is_word || value.contains(['/', '-']))
+                        && answer(value).unwrap_or_else(|| is_word || value.contains(['/', '-']))
                 };
                 names_a_leaver || any(&is_mark)
             }
@@ -152,7 +156,10 @@ impl ColumnSurvey {
                     && any(&is_answer)
                     && !any(&|value| !is_blank(value) && !is_answer(value));
                 let has_shape = self.topic == HeadingTopic::Status || is_yes_or_no;
+                // A second status agrees with the first if it has a value of its own for leavers.
+                let may_disagree = self.is_called_status && self.values.values().all(|stays| *stays);
                 names_a_leaver
+                    || (may_disagree && separates)
                     || (any(&sounds_like_staff) && (has_other || (separates && !table.has_status)))
                     || (has_shape && separates && !table.has_status)
             }

@@ -42,6 +42,7 @@ fn asks_about_each_column_that_may_mark_a_leaver() {
         ("enabled", "true|true|maybe", Status),
         ("Employee Status", "Active|Active|Inactive", Status),
         ("Worker Status", "A|A|T", Status),
+        ("Enabled,Worker Status", "True,A|True,A|True,T", Status),
         ("nsaccountlock", "False|False|True", Status),
         ("Terminated", "||yes", Status),
         ("Ty\u{f6}suhde", "Voimassa|Voimassa|P\u{e4}\u{e4}ttynyt", Status),
