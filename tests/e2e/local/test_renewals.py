@@ -83,4 +83,4 @@ class Renewals(unittest.TestCase):
         self.world.must(*RENEW, "--mail")
         self.assertEqual(list(self.mailbox.take()), ["noor"])
         told = said(self.world.jeton("mint", "--user", "mira", "--mail", "new@example.com"), 0)
-        self.assertIn("Stored for renewal mails: new@example.com", told)
+        self.assertIn("Renewal mails go to new@example.com", told)

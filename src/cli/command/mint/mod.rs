@@ -223,15 +223,15 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         _ => None,
     };
 
-    match mailing {
+    let addresses = match mailing {
         Some(mailing) => args.mail(mailing, &minter, Box::new(parts), &orders, service)?,
-        None => args.print(Box::new(parts), &orders, batch, service, global)?,
-    }
+        None => args.print(Box::new(parts), &orders, batch, service, global).map(|()| None)?,
+    };
     // A resumed run keeps its earlier links, which have other dates.
-    if let Some(dates) = dates
-        && resumed.is_none()
-    {
-        output::remark(&dates);
+    let remarks: Vec<_> =
+        dates.filter(|_| resumed.is_none()).into_iter().chain(addresses).collect();
+    if !remarks.is_empty() {
+        output::remark(&remarks.join(" "));
     }
     Ok(())
 }
@@ -293,7 +293,7 @@ impl MintArgs {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
         minting::remark_on_devices(global, orders);
         minting::remark_on_certificate(global);
-        service.map_or(Ok(()), |service| service.record(&shown))
+        service.map_or(Ok(()), |service| service.record(&shown).map(drop))
     }
 
     /// Returns what can be checked without recording: the profiles on this machine, if there are
@@ -412,7 +412,8 @@ impl MintArgs {
         Ok(kept)
     }
 
-    /// Mails the links. Shows and records each mailed link, even if other mails failed.
+    /// Mails the links. Shows and records each mailed link, even if other mails failed. Returns a
+    /// remark on the stored addresses.
     fn mail(
         &self,
         mailing: Mailing,
@@ -420,7 +421,7 @@ impl MintArgs {
         parts: MintedParts<'_>,
         orders: &Orders<'_>,
         service: Option<&MintService>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<String>, Failure> {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
         let is_blocked = |user: &UserName| service.is_some_and(|service| service.is_blocked(user));
         let Mailed { part, addresses, result } =
@@ -430,7 +431,7 @@ impl MintArgs {
         let mailed =
             SentLinks { addresses, ..self.show(parts, count, &orders.other_columns, true)? };
 
-        let recorded = service.map_or(Ok(()), |service| service.record(&mailed));
+        let recorded = service.map_or(Ok(None), |service| service.record(&mailed));
         result.and(recorded)
     }
 

@@ -156,8 +156,8 @@ impl MintService {
         Ok(Some(dates_remark(link, answer.and_then(|answer| answer.profile_valid_until))))
     }
 
-    /// Records the links, and the addresses that they were mailed to.
-    pub(super) fn record(&self, links: &SentLinks) -> Result<(), Failure> {
+    /// Records the links, and the addresses that they were mailed to. Returns a remark on these.
+    pub(super) fn record(&self, links: &SentLinks) -> Result<Option<String>, Failure> {
         let SentLinks { tokens, notes, addresses } = links;
         let bar = if tokens.len() > QUICK_RECORDS_MAX {
             output::remark(
@@ -183,16 +183,19 @@ impl MintService {
         bar.finish_and_clear();
 
         match recorded {
-            Ok(answers) => report_addresses(links, &answers),
-            Err(failure) if !self.is_required => remark_unrecorded(&failure),
-            Err(failure) => return Err(failure),
+            Ok(answers) => Ok(compare_addresses(links, &answers)),
+            Err(failure) if !self.is_required => {
+                remark_unrecorded(&failure);
+                Ok(None)
+            }
+            Err(failure) => Err(failure),
         }
-        Ok(())
     }
 }
 
-/// Says where the renewal mails go, and warns if that is not where a link went.
-fn report_addresses(links: &SentLinks, answers: &[RecordedToken]) {
+/// Warns of each link that went to another address than the stored one. Returns a remark on the
+/// addresses of the other links.
+fn compare_addresses(links: &SentLinks, answers: &[RecordedToken]) -> Option<String> {
     let ids = links.tokens.iter().map(|token| token.id().nonce);
     let mailed_to: HashMap<_, _> = ids.zip(&links.addresses).collect();
     let mut stored_as_mailed = BTreeSet::new();
@@ -211,11 +214,9 @@ fn report_addresses(links: &SentLinks, answers: &[RecordedToken]) {
     }
 
     match Vec::from_iter(stored_as_mailed).as_slice() {
-        [] => {}
-        [only] => output::remark(&format!("Stored for renewal mails: {only}")),
-        several => {
-            output::remark(&format!("Stored for renewal mails: {} addresses", several.len()));
-        }
+        [] => None,
+        [only] => Some(format!("Renewal mails go to {only}.")),
+        _ => Some("Renewal mails go to the same addresses.".to_owned()),
     }
 }
 
