@@ -206,7 +206,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         plan.lines_for_templates().iter().for_each(|paragraph| say(paragraph));
     }
 
-    let advice = plan.restart_advice();
+    let advice = plan.restart_advice().filter(|_| !args.restart_openvpn);
     let agreed = args.agree(&plan.steps(), &plan.restarts(), advice.as_deref())?;
     let Some(may_restart) = agreed else { return Ok(()) };
     conclude(&plan.carry_out(may_restart, output::remark)?)

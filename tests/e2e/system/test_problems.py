@@ -39,7 +39,8 @@ def a_server_refuses_every_new_device(site: Site) -> None:
     wait_for_proof(site)
     # A tunnel from before the change shows nothing about new connections.
     assert site.dial(site.download("mira")).is_up
-    assert levels(site) == SELF_SIGNED
+    usual = SELF_SIGNED | {"own-key-check": "warning"}
+    assert levels(site) == usual
 
     check.write_text("#!/bin/sh\nexit 1\n")
     wait_until("the fault", lambda: levels(site).get(REFUSED) == "fault", 60)
@@ -51,7 +52,7 @@ def a_server_refuses_every_new_device(site: Site) -> None:
     site.download("noor")
 
     check.write_text("#!/bin/sh\n")
-    wait_until("the end of the fault", lambda: levels(site) == SELF_SIGNED, 60)
+    wait_until("the end of the fault", lambda: levels(site) == usual, 60)
 
 
 def a_real_device_outweighs_a_check_of_names(site: Site) -> None:

@@ -61,9 +61,9 @@ class Installed(Case):
         self.assertTrue(count, old)
         file.write_text(text)
 
-    def set_up(self, host):
+    def set_up(self, host, options=""):
         """Runs `setup`, and returns the share link of alice."""
-        said = self.must(f"{self.setup} 2>&1")
+        said = self.must(f"{self.setup} {options} 2>&1")
         self.assertRegex(said, r"jeton doctor: \d+ checks ok")
         self.assertIsNone(re.search("FAULT|warning|not tested: .*(handshake|download)", said), said)
         self.assertTrue(said.endswith("Ready. Send a link:\n  jeton mint --user alice --qr\n"), said)
@@ -111,7 +111,7 @@ class ThreeCommands(Installed):
     def test_with_a_name_and_a_browser_and_then_leaving(self):
         template = "/etc/openvpn/server/client-template.txt"
         self.install(installers.angristan, edit=lambda: self.replace(template, "127.0.0.1", NAME))
-        link = self.set_up(NAME)
+        link = self.set_up(NAME, "--several-devices")
         self.assertIn("<form", self.opened_in_chromium(link))
         alice = self.download(link)
         bob = self.download(self.must("jeton mint --user bob --format share").strip(), "bob")

@@ -2,10 +2,7 @@ use super::super::sandbox::UnitSandbox;
 use super::*;
 
 fn server_in(dir: &Path) -> VpnServer {
-    let mut server = VpnServer::default();
-    server.file = dir.join("server.conf");
-    server.directory = dir.into();
-    server
+    VpnServer { file: dir.join("server.conf"), directory: dir.into(), ..VpnServer::default() }
 }
 
 fn sandboxed(properties: &str) -> Confinement {
