@@ -11,7 +11,7 @@ use jeton_service::base::api::ways_in::{Verdict, WayIn, WayInKind};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{VerdictSubject, VerdictFacts, decide};
+use jeton_service::people::verdict::{VerdictFacts, VerdictSubject, decide};
 use serde::Serialize;
 use serde_json::{Value, json};
 

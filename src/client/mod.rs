@@ -347,13 +347,13 @@ fn own_node(config: &Config) -> Result<Endpoint, Failure> {
 mod tests {
     use std::slice;
 
-    use crate::samples::{mint, order};
     use jeton_core::token::{Batch, Nonce, Purpose, UnixSeconds, UntrustedToken};
     use jeton_ledger::TokenState;
     use serde_json::json;
 
     use super::fake_node::{FakeNode, client_of};
     use super::*;
+    use crate::samples::{mint, order};
 
     fn failure<T: std::fmt::Debug>(response: Result<T, ClientError>) -> String {
         Failure::from(response.unwrap_err()).to_string()

@@ -160,11 +160,11 @@ fn send_all<T: Sync>(
 
 #[cfg(test)]
 mod tests {
-    use crate::samples::{mint, order};
     use serde_json::json;
 
     use super::*;
     use crate::client::fake_node::FakeNode;
+    use crate::samples::{mint, order};
 
     fn batch() -> Vec<Token> {
         let orders = [(); RECORDS_MAX + 3].map(|()| order("alice"));

@@ -22,6 +22,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jeton_core::keyring::Keyring;
+use jeton_core::profile::{AuthorityId, Download, DownloadName, Profile, ProfileSource, UseNumber};
+use jeton_core::token::{
+    Claims, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken,
+};
+use jeton_ledger::{
+    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId, Spend,
+    TokenRecord,
+};
+
 use self::cache::CacheSizes;
 use self::checks::{check_standing, check_stops, check_time_and_network, profile_end};
 use self::key_dates::KeyDates;
@@ -32,15 +42,6 @@ pub use self::refusal::Refusal;
 use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::{
     IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers,
-};
-use jeton_core::keyring::Keyring;
-use jeton_core::profile::{AuthorityId, Download, DownloadName, Profile, ProfileSource, UseNumber};
-use jeton_core::token::{
-    Claims, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken,
-};
-use jeton_ledger::{
-    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId, Spend,
-    TokenRecord,
 };
 
 /// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.

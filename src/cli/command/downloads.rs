@@ -250,7 +250,6 @@ fn for_programs(downloads: &[DownloadInfo]) -> Table {
 mod tests {
     use std::fs;
 
-    use crate::samples::order;
     use jeton_core::token::UnixSeconds;
     use jeton_service::mint::Order;
     use jeton_service::mint::bulk::orders_csv;
@@ -259,6 +258,7 @@ mod tests {
 
     use super::*;
     use crate::client::fake_node::FakeNode;
+    use crate::samples::order;
 
     const FIRST: &str = r#"{"downloads":[{"download":"AQEBAQICAgICAgICAgICAg/2","user":"alice",
         "profile_type":"user-locked","made_at":"2026-11-23T12:00:00Z","not_after":"2027-11-23T12:00:00Z",

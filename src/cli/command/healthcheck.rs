@@ -66,7 +66,8 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
     let answer = ask(&url, header);
 
     // A restart mends none of these problems, so even a fault is only a warning here.
-    let warnings = config.as_ref().map(|config| problems(config, answer.is_ok())).unwrap_or_default();
+    let warnings =
+        config.as_ref().map(|config| problems(config, answer.is_ok())).unwrap_or_default();
     warnings.iter().for_each(output::warn);
 
     if args.format == CheckFormat::Json {

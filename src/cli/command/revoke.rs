@@ -20,10 +20,9 @@ use crate::cli::confirmation::WaitArgs;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
-use crate::cli::shutout::{RecordedChanges, RecordedChange, ShutoutResult};
+use crate::cli::shutout::{RecordedChange, RecordedChanges, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
-use crate::cli::terminal::output;
-use crate::cli::terminal::table;
+use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 use crate::client::blocks::ways_in;
 use crate::client::typos::{alike_warning, kind_and_id, unmatched_warning};
@@ -343,12 +342,12 @@ fn own_key(id: KeyId) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use crate::samples::{mint, order};
     use jeton_core::keyring::write_new;
     use jeton_core::os::clock::ManualClock;
     use jeton_core::token::{KeyPurpose, SigningKey};
 
     use super::*;
+    use crate::samples::{mint, order};
 
     fn trusted_key() -> (tempfile::TempDir, SigningKey) {
         let temp = tempfile::tempdir().unwrap();

@@ -58,7 +58,11 @@ pub(crate) fn other_problems(config: &Config) -> Vec<ProblemInfo> {
 
 /// Adds to the service's `problems` what `jeton config check` finds, and puts the faults first. Any
 /// user but root and the service's user would take files that are closed for faults.
-pub(crate) fn add_file_problems(config: &Config, problems: &mut Vec<ProblemInfo>, clock: &dyn Clock) {
+pub(crate) fn add_file_problems(
+    config: &Config,
+    problems: &mut Vec<ProblemInfo>,
+    clock: &dyn Clock,
+) {
     let user = geteuid();
     let can_judge = user.is_root() || config.service_user().is_ok_and(|own| own == user.as_raw());
     if config.profiles.is_none() || !can_judge {

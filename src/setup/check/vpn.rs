@@ -18,7 +18,11 @@ pub(crate) const NO_SERVER: &str = "no VPN server is named, so jeton cannot chec
 /// Examines the files, and adds what only the running node knows. The faults come first.
 pub(crate) fn findings(config: &Config, now: UnixSeconds) -> Vec<VpnFinding> {
     let from_node = service::ask(config).map(|node| node.findings).unwrap_or_default();
-    file_findings(config, from_node.into_iter().filter_map(FindingInfo::into_finding).collect(), now)
+    file_findings(
+        config,
+        from_node.into_iter().filter_map(FindingInfo::into_finding).collect(),
+        now,
+    )
 }
 
 /// Examines the files, and adds those findings `from_node` that no file shows. The faults come first.

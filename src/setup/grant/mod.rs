@@ -23,6 +23,13 @@ use std::mem;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use jeton_core::failure::Failure;
+use jeton_core::os::account::Account;
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::problem::Problem;
+use jeton_openvpn::findings::Publisher;
+use jeton_service::node::config::Config;
+
 use self::closing::ClosingSearch;
 use self::copying::CopyStore;
 pub(crate) use self::needs::readable_secrets;
@@ -30,12 +37,6 @@ use self::needs::{Need, NeededBy};
 use self::plan::GrantPlan;
 pub(crate) use self::removal::take_back;
 use self::secrets::ServerSecrets;
-use jeton_core::failure::Failure;
-use jeton_core::os::account::Account;
-use jeton_core::os::file_version::FileWatch;
-use jeton_core::problem::Problem;
-use jeton_openvpn::findings::Publisher;
-use jeton_service::node::config::Config;
 
 /// After what time all files are looked at again although no watched path has changed.
 const REFRESH: Duration = Duration::from_secs(60);

@@ -348,8 +348,9 @@ fn wait_for_certificate(acme: &AcmeSettings, report: &impl Fn(&str)) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use CheckResult::{NotTested, Ok, Warning};
+
+    use super::*;
 
     fn outcome(results: &[(&'static str, CheckResult)]) -> SetupOutcome {
         let checks =

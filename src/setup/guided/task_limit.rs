@@ -26,8 +26,10 @@ impl TaskLimitDropIn {
     /// administrator's choice.
     pub(super) fn missing(server: &VpnServer, confinement: &Confinement) -> Option<Self> {
         let file = Self::new(confinement.unit.as_ref()?);
-        let is_limited =
-            is_task_limit_low(confinement.sandbox.task_limit?, ServerInspection::account(server)?.user);
+        let is_limited = is_task_limit_low(
+            confinement.sandbox.task_limit?,
+            ServerInspection::account(server)?.user,
+        );
         (is_limited && geteuid().is_root() && !file.path.exists()).then_some(file)
     }
 

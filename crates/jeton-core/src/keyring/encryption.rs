@@ -96,8 +96,9 @@ fn check_cost(scheme: &EncryptionScheme) -> Result<(), KeyFileError> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use pkcs8::pkcs5::pbes2::{Pbkdf2Params, ScryptParams};
+
+    use super::*;
 
     fn scrypt_scheme(n: u64, r: u16, p: u16) -> EncryptionScheme {
         let cost = scrypt::Params::new(SCRYPT_LOG_N, SCRYPT_R, SCRYPT_P).unwrap();

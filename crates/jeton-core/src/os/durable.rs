@@ -130,11 +130,7 @@ mod replacing {
     ///
     /// Only root can give a file away. Another user becomes the owner of a file that everyone can
     /// read, and gets an error for any other file, because its readers could lose their access.
-    pub fn write_beside_like(
-        path: &Path,
-        old: &File,
-        bytes: &[u8],
-    ) -> io::Result<StagedFile> {
+    pub fn write_beside_like(path: &Path, old: &File, bytes: &[u8]) -> io::Result<StagedFile> {
         let data = old.metadata()?;
         let is_public = data.mode() & 0o444 == 0o444;
         stage(path, bytes, |new| {

@@ -25,10 +25,6 @@ mod tests;
 
 use thiserror::Error;
 use x509_cert::der::asn1::AnyRef;
-pub use x509_cert::der::asn1::ObjectIdentifier;
-pub use x509_cert::der::oid::db::rfc5280::{
-    ID_KP_CLIENT_AUTH as CLIENT_AUTH, ID_KP_SERVER_AUTH as SERVER_AUTH,
-};
 use x509_cert::der::{self, Decode as _, Tag};
 use x509_cert::time::Time;
 
@@ -42,6 +38,10 @@ pub use self::pki_serial::{PkiDevice, PkiSerial, PkiSerialError};
 #[cfg(feature = "program")]
 pub use self::signature::{SignatureCheck, check_signature};
 use crate::token::UnixSeconds;
+pub use x509_cert::der::asn1::ObjectIdentifier;
+pub use x509_cert::der::oid::db::rfc5280::{
+    ID_KP_CLIENT_AUTH as CLIENT_AUTH, ID_KP_SERVER_AUTH as SERVER_AUTH,
+};
 
 /// Why a certificate or a CRL cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jeton_core::os::input;
-use jeton_core::x509::Crl;
-use jeton_core::x509::is_jeton_crl;
+use jeton_core::x509::{Crl, is_jeton_crl};
 use serde::{Deserialize, Serialize};
 
 use crate::pki::{self, PkiCommands};

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::profile::Passwords;
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::PkiSerial;
-use jeton_core::x509::{Certificate, Crl};
+use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use rustix::process::geteuid;
 
 use super::access_files::AccessFiles;
@@ -106,7 +105,8 @@ pub fn read_admission(
     facts.blind_spots.extend(loaded.findings.iter().map(ToString::to_string));
 
     // The service may not see the processes of other users.
-    let published = publication.filter(|_| !geteuid().is_root()).and_then(published::unnamed_servers);
+    let published =
+        publication.filter(|_| !geteuid().is_root()).and_then(published::unnamed_servers);
     let named: Vec<_> = loaded.inspections.iter().collect();
     facts.unnamed = published.unwrap_or_else(|| UnnamedServer::find_all(&named, &mut Vec::new()));
 

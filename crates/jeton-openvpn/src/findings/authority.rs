@@ -5,8 +5,7 @@ use std::path::Path;
 
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::is_jeton_crl;
-use jeton_core::x509::{Certificate, Crl, SERVER_AUTH};
+use jeton_core::x509::{Certificate, Crl, SERVER_AUTH, is_jeton_crl};
 
 use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;

@@ -10,6 +10,7 @@ use jeton_core::os::file_version::FileStamp;
 use jeton_core::os::input;
 use jeton_core::profile::{RevokedEntry, revoked_certificates, revoked_users};
 use jeton_core::token::UnixSeconds;
+use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -17,8 +18,9 @@ use super::{addresses, task_limit, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
-use crate::server::{ConfigLine, CrlVerify, FixedAddress, PemSource, ServerError, VpnServer, key_digest};
-use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
+use crate::server::{
+    ConfigLine, CrlVerify, FixedAddress, PemSource, ServerError, VpnServer, key_digest,
+};
 
 /// The most entries of a directory that are looked at.
 const ENTRIES_MAX: usize = 200_000;

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use jeton_core::text::counted;
-use jeton_core::text::shell;
+use jeton_core::text::{counted, shell};
 use jeton_core::x509::{Certificate, Crl};
 
 use super::finding::{FindingName, VpnFinding};

@@ -16,6 +16,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use jeton_core::os::input;
+
 pub use self::commands::PkiCommands;
 pub(crate) use self::commands::{PkiOwner, as_owner};
 pub use self::copies::PkiCopies;
@@ -25,7 +27,6 @@ use self::trusted::TrustedCas;
 pub use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
 pub use self::unindexed::UnindexedCertificate;
 use crate::server::{Located, PemSource, VpnServer};
-use jeton_core::os::input;
 
 /// Where a PKI is, relative to a directory of easy-rsa, of the server, or of a user.
 const PLACES: [&str; 8] = [

@@ -14,8 +14,7 @@ use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::input;
 use jeton_core::profile::{IndexedCertificate, indexed_certificates};
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_core::x509::{CLIENT_AUTH, Certificate};
-use jeton_core::x509::{PkiDevice, PkiSerial};
+use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial};
 
 use super::copies::have_same_ca;
 use super::find_copies;

@@ -8,8 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::Certificate;
-use jeton_core::x509::PkiSerial;
+use jeton_core::x509::{Certificate, PkiSerial};
 use serde::{Deserialize, Serialize};
 
 use super::ca_certificate_file;

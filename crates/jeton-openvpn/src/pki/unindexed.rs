@@ -87,7 +87,8 @@ impl CertificateFiles {
 }
 
 fn certificate_files(pki: &Path) -> impl Iterator<Item = PathBuf> {
-    let entries = move |dir| fs::read_dir(pki.join(dir)).into_iter().flatten().flatten().take(FILES_MAX);
+    let entries =
+        move |dir| fs::read_dir(pki.join(dir)).into_iter().flatten().flatten().take(FILES_MAX);
     let paths = DIRECTORIES.into_iter().flat_map(entries).map(|entry| entry.path());
     paths.filter(|path| path.extension().is_some_and(|end| end == "crt" || end == "pem"))
 }

@@ -18,8 +18,7 @@ use super::routes::{
     self, ControlledAttempt, Locality, REFUSING_SILENCE, RevocationProof, SILENCE, VpnRoute,
 };
 use crate::probe::{ProbeOutcome, ProbeProfiles, ServerLocation};
-use crate::server::ServerFault;
-use crate::server::VpnServer;
+use crate::server::{ServerFault, VpnServer};
 
 /// How much longer another machine must stay silent, so that the client repeats a lost packet.
 const LOSS_MARGIN: Duration = Duration::from_millis(1_200);

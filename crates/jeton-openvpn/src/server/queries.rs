@@ -6,8 +6,7 @@ use jeton_core::profile::Passwords;
 
 use super::ConfigLine;
 use super::value::{
-    ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol,
-    VpnServer,
+    ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol, VpnServer,
 };
 
 impl VpnServer {

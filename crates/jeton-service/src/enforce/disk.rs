@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf, absolute};
 use std::thread;
 use std::time::Duration;
 
-pub(super) use crate::people::connections::AS_ROOT;
 use jeton_core::failure::Failure;
 use jeton_core::os::file_access::{LINKS_MAX, check_writers};
 use jeton_core::os::{durable, input};
 use rustix::fs::{FlockOperation, Mode, OFlags, fchmod, flock, open};
 use rustix::process::geteuid;
+
+pub(super) use crate::people::connections::AS_ROOT;
 
 /// How often to try a lock, and how long to pause in between.
 const LOCK_ATTEMPTS: usize = 50;

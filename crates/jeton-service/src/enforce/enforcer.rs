@@ -11,8 +11,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::RevocationPosition;
-use jeton_openvpn::findings::ROOT_RULES;
-use jeton_openvpn::findings::{self, GATE_RULES};
+use jeton_openvpn::findings::{self, GATE_RULES, ROOT_RULES};
 use jeton_openvpn::management::{Management, ManagementError};
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 

@@ -7,15 +7,15 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use jeton_openvpn::findings::GATE_RULES;
-
-use crate::enforce::open_untrusted;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::profile::KeyMetadata;
 use jeton_core::text::encoding;
 use jeton_ledger::DownloadRules;
+use jeton_openvpn::findings::GATE_RULES;
+
+use crate::enforce::open_untrusted;
 pub use jeton_openvpn::findings::ROOT_RULES;
 
 /// How the gate decides.

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::SERVERS_MAX;
-use jeton_openvpn::probe::{self, trial};
-use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
+use jeton_openvpn::probe::{self, ProbeObstacle, ProbeOutcome, trial};
 use jeton_openvpn::server::VpnServer;
 use tokio_util::sync::CancellationToken;
 

@@ -11,12 +11,11 @@ use std::time::{Duration, Instant};
 use jeton_core::token::UserName;
 use jeton_ledger::RevocationPosition;
 use jeton_openvpn::management::{ConnectionId, Management, ManagementError, VpnConnection};
-use jeton_openvpn::server::VpnServer;
-use jeton_openvpn::server::{TunnelName, TunnelNames};
+use jeton_openvpn::server::{TunnelName, TunnelNames, VpnServer};
 
 use crate::base::api::enforcement::{DesiredState, Disconnection};
-use crate::people::connections::{names_a_tunnel, tunnel_lifetime};
 use crate::base::names::NameIndex;
+use crate::people::connections::{names_a_tunnel, tunnel_lifetime};
 
 /// How many disconnections a report has.
 const DISCONNECTIONS_MAX: usize = 12;

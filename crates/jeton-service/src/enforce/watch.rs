@@ -10,8 +10,9 @@ use jeton_core::failure::Failure;
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_openvpn::findings::{self, RevocationMethod, ServerInspection};
 use jeton_openvpn::management::{Management, ManagementError};
-use jeton_openvpn::server::{ManagementSettings, ServerError, VpnServer};
-use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+use jeton_openvpn::server::{
+    ManagementSettings, ServerError, ServerFault, ServerFaultKind, VpnServer,
+};
 
 use super::disk::AS_ROOT;
 use super::identity;

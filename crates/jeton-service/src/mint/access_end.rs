@@ -38,10 +38,7 @@ pub enum AccessEndError {
 
 impl AccessEnd {
     /// Takes `text`, which was parsed as the `expiry` of a link.
-    pub fn new(
-        text: &str,
-        expiry: Result<Expiry, ExpiryError>,
-    ) -> Result<Self, AccessEndError> {
+    pub fn new(text: &str, expiry: Result<Expiry, ExpiryError>) -> Result<Self, AccessEndError> {
         let expiry = expiry?;
         let unclear_minutes = unclear_minutes(text).filter(|_| matches!(expiry, Expiry::After(_)));
         Ok(Self { expiry, unclear_minutes })

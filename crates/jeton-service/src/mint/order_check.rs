@@ -14,8 +14,8 @@ use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
 use crate::base::api::users::UserList;
-use crate::mint::Order;
 use crate::base::names::{NameIndex, NameRelation};
+use crate::mint::Order;
 
 /// What is known about the users.
 #[derive(Debug)]

@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_openvpn::probe::ProbeObstacle;
-use jeton_openvpn::server::ManagementSettings;
-use jeton_openvpn::server::ServerFault;
+use jeton_openvpn::server::{ManagementSettings, ServerFault};
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 use tokio::runtime::Handle;

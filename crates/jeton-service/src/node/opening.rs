@@ -12,6 +12,7 @@ use jeton_core::keyring::{Keyring, KeyringError, SigningKeys};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::disk_fault::DiskFault;
 use jeton_core::os::file_access::check_writers;
+use jeton_core::os::local_socket;
 use jeton_core::profile::ProfileSource;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::KeyPurpose;
@@ -29,7 +30,6 @@ use crate::certificates::ca::CertificateAuthority;
 use crate::certificates::issuing::Issuer;
 use crate::mint::signing::passphrase::PassphraseArgs;
 use crate::node::config::{Config, ProfilesConfig, Public, source};
-use jeton_core::os::local_socket;
 
 /// How many connections may wait until they are accepted, if the system allows it. Without room, a
 /// client tries again after a second, and a burst soon fills the standard library's 128.

@@ -19,8 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
 use crate::people::sources::PeopleSettings;
-use crate::service::AccessSettings;
-use crate::service::Service;
+use crate::service::{AccessSettings, Service};
 
 const LOG_TARGET: &str = "jeton::node::vpn_watch";
 
@@ -187,7 +186,8 @@ impl VpnWatch {
                     || !Arc::ptr_eq(&next.config, &last.config)
                 {
                     // If the ledger does not take this in time, the next report of a server has it.
-                    let _ = timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
+                    let _ =
+                        timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
                 }
                 last = next;
                 configure_people(service, &last.config, &last.result);

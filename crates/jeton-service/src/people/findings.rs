@@ -1,7 +1,6 @@
 //! The findings about users and their devices. Pure.
 
-use jeton_core::text::counted;
-use jeton_core::text::shell;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
 use jeton_openvpn::findings::{FindingName, VpnFinding, some_of};

@@ -8,7 +8,6 @@ use jeton_openvpn::pki::PkiIndex;
 
 use super::device::{DAY_S, Device};
 
-
 /// How long before the earlier certificate expires a profile counts as outdated, in seconds. The
 /// warning about a root that is not renewed begins at the same time.
 const OUTDATED_AHEAD_S: u64 = 180 * DAY_S;

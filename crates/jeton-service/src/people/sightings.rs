@@ -11,9 +11,9 @@ use jeton_ledger::{DeviceId, DownloadRecord, RegistryChange, State};
 
 use super::device::{DAY_S, Device, Sighting};
 use super::evidence::{ClientNames, Evidence};
-use crate::base::names::NameIndex;
 use super::person::Person;
 use super::view::People;
+use crate::base::names::NameIndex;
 
 /// For how long a connection in the ledger shows that another node is still watching.
 const STILL_WATCHED_S: u64 = 7 * DAY_S;

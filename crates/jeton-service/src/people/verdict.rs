@@ -2,8 +2,7 @@
 //!
 //! Commands, the API and the pages show the result of [`decide`], and have no rule of their own.
 
-use jeton_core::text::counted;
-use jeton_core::text::shell;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
 use jeton_openvpn::findings::ServerAdmission;
 
@@ -201,8 +200,8 @@ impl Reasons {
         for server in local.iter().filter(|server| !server.is_running) {
             self.doubts.push(format!("jeton finds no process that runs with {}", server.name));
         }
-        let has_own_evidence =
-            !local.is_empty() && matches!(subject, VerdictSubject::User(_) | VerdictSubject::PkiDevice(_));
+        let has_own_evidence = !local.is_empty()
+            && matches!(subject, VerdictSubject::User(_) | VerdictSubject::PkiDevice(_));
         if !has_own_evidence && self.doubts.iter().all(|doubt| doubt != NO_SERVER) {
             self.doubts.push(NO_SERVER.to_owned());
         }
@@ -273,9 +272,10 @@ fn open_summary(subject: &VerdictSubject, ways: &[WayIn]) -> String {
     let is_other_user = ways.iter().any(|way| way.kind == WayInKind::OtherUser);
     let who = match subject {
         VerdictSubject::User(user) if is_other_user => listed(&user.related, " and "),
-        VerdictSubject::User(_) | VerdictSubject::PkiDevice(_) | VerdictSubject::Device(_) | VerdictSubject::DevicesOf(_) => {
-            subject.words().0
-        }
+        VerdictSubject::User(_)
+        | VerdictSubject::PkiDevice(_)
+        | VerdictSubject::Device(_)
+        | VerdictSubject::DevicesOf(_) => subject.words().0,
     };
     format!("{who} can STILL connect")
 }
@@ -288,7 +288,9 @@ fn unchecked_summary(subject: &VerdictSubject) -> String {
         }
         VerdictSubject::User(JudgedUser { is_past_last_day: true, .. }) => "past the last day",
         VerdictSubject::User(_) => "blocked",
-        VerdictSubject::PkiDevice(_) | VerdictSubject::Device(_) | VerdictSubject::DevicesOf(_) => "revoked",
+        VerdictSubject::PkiDevice(_) | VerdictSubject::Device(_) | VerdictSubject::DevicesOf(_) => {
+            "revoked"
+        }
     };
     format!("{who} {is} {done}, but jeton could not check everything")
 }

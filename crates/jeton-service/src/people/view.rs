@@ -10,9 +10,9 @@ use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
-use crate::base::names::NameIndex;
 use super::person::Person;
 use crate::base::api::people::DeviceSource;
+use crate::base::names::NameIndex;
 
 /// The most names that an error suggests.
 const SUGGESTIONS_MAX: usize = 8;

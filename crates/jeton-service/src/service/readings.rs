@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Service;
-use super::membership::is_reachable;
-use crate::base::api::servers::{Proof, ServerConfirmation, ServerState};
-use crate::base::metrics::{ClusterReadings, MemberReading, Readings};
 use jeton_core::problem::{Level, Problem};
 use jeton_core::token::KeyPurpose;
 use jeton_ledger::{ClockFault, LedgerStatus, MemberRole, MemberStatus};
 use jeton_openvpn::findings::FindingName;
+
+use super::Service;
+use super::membership::is_reachable;
+use crate::base::api::servers::{Proof, ServerConfirmation, ServerState};
+use crate::base::metrics::{ClusterReadings, MemberReading, Readings};
 
 impl Service {
     pub(crate) fn readings(&self) -> Readings {
@@ -103,6 +104,7 @@ fn count_names(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)>
 
 /// Returns how many `problems` of `level` have each name of a finding.
 fn count_findings(problems: &[Problem], level: Level) -> Vec<(&'static str, usize)> {
-    let count = |name| problems.iter().filter(|one| (one.name, one.level) == (Some(name), level)).count();
+    let count =
+        |name| problems.iter().filter(|one| (one.name, one.level) == (Some(name), level)).count();
     FindingName::ALL.iter().map(|name| (name.as_str(), count(name.as_str()))).collect()
 }

@@ -9,8 +9,8 @@ use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
 use parking_lot::Mutex;
 
-use super::link_records::LinkRecords;
 use super::health::survey::Surveys;
+use super::link_records::LinkRecords;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;

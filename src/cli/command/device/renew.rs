@@ -13,9 +13,8 @@ use jeton_service::base::api::renewals::{
 };
 use jeton_service::base::share::Language;
 use jeton_service::mail::journal::Journal;
-use jeton_service::mail::recipients;
 use jeton_service::mail::reminders::{Reminder, ReminderLock};
-use jeton_service::mail::{Destination, RenewalNotice};
+use jeton_service::mail::{Destination, RenewalNotice, recipients};
 use jeton_service::mint::bulk::MintedPart;
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;

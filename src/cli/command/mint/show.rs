@@ -100,7 +100,6 @@ mod tests {
     use std::io::Write as _;
     use std::num::NonZeroU32;
 
-    use crate::samples::{mint, order};
     use clap::ValueEnum as _;
     use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
     use jeton_service::mint::Order;
@@ -109,6 +108,7 @@ mod tests {
     use jeton_service::mint::permission::Permissions;
 
     use super::*;
+    use crate::samples::{mint, order};
 
     const NOW: u64 = 1_795_435_200;
 

@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::local_socket;
-use jeton_core::os::random;
+use jeton_core::os::{local_socket, random};
 use jeton_core::problem::Problem;
 use jeton_service::base::api::inspection::Would;
 use jeton_service::mint::order_check::OrderCheck;

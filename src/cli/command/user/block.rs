@@ -16,7 +16,7 @@ use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{RecordedChanges, RecordedChange, Shutout, ShutoutResult};
+use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};

@@ -8,7 +8,7 @@ use jeton_service::node::config::Config;
 use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{RecordedChanges, RecordedChange, Shutout};
+use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};

@@ -45,8 +45,9 @@ fn drops_everything(rule: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use IpFamily::{V4, V6};
+
+    use super::*;
 
     const RULES: &str = "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority \
          filter; policy accept;\n\t\ttcp dport { 22, 80 } accept\n\t\tudp dport 443 accept\n\t\t\

@@ -67,8 +67,9 @@ pub(super) fn opening_command(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use IpFamily::{V4, V6};
+
+    use super::*;
 
     #[test]
     fn the_first_rule_for_the_port_decides() {

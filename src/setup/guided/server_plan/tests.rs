@@ -146,7 +146,8 @@ fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
             ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
         moved.unwrap().carry_out(&machine.config(""), false).unwrap();
         let network = "server 10.8.0.0 255.255.255.0";
-        let block = format!("{network}\n{BEGIN}\n{network} nopool\nifconfig-pool {expected}\n{END}\n");
+        let block =
+            format!("{network}\n{BEGIN}\n{network} nopool\nifconfig-pool {expected}\n{END}\n");
         assert!(machine.read(FILE).starts_with(&block), "{}", machine.read(FILE));
         assert_eq!(plan(&machine).pool_question, None);
     }

@@ -142,8 +142,7 @@ fn names_a_socket_only_by_a_plain_path_that_fits() {
     for (name, fits) in [(&*"a".repeat(room), true), (&"a".repeat(room + 1), false), ("a b", false)]
     {
         machine.create_dir(name);
-        let server =
-            moved(server(&machine, "crl-verify a"), machine.path(name));
+        let server = moved(server(&machine, "crl-verify a"), machine.path(name));
         let (options, _) = choose(&server, &Confinement::default(), &needs(true));
         assert_eq!(options == "management", fits, "{name}");
     }
@@ -158,8 +157,7 @@ fn puts_a_line_below_the_line_that_it_overrides() {
     ] {
         let machine = Machine::new();
         machine.write("more.conf", "script-security 1\n");
-        let server =
-            moved(server(&machine, &format!("{V2}{lines}")), "/etc");
+        let server = moved(server(&machine, &format!("{V2}{lines}")), "/etc");
         let new =
             additions::missing(&server, &Confinement::default(), &needs(false), &mut Vec::new());
         let level = new.iter().find(|new| new.line == "script-security 2").unwrap();

@@ -535,7 +535,9 @@ fn a_node_with_a_wrong_address_reports_it() {
         assert_eq!(alarms.len(), 1, "{alarms:?}");
         let words = ["reached this node at node-2 since", "cluster remove 0000000000000002`"];
         assert!(words.iter().all(|words| alarms[0].to_string().contains(words)), "{alarms:?}");
-        assert!(!world.node(1).peer_errors().iter().any(|error| error.cause.contains("no other node")));
+        assert!(
+            !world.node(1).peer_errors().iter().any(|error| error.cause.contains("no other node"))
+        );
 
         world.heal();
         world.converged().await;

@@ -178,8 +178,9 @@ fn option_source(process: &ServerProcess) -> Option<OptionSource> {
     let arguments = process.arguments();
     let current = fs::read_link(process.entry.join("cwd")).ok();
     let Some(command) = OpenVpnCommand::parse(&arguments) else {
-        let (changes, after): (Vec<_>, _) =
-            options(&arguments)?.into_iter().partition(|words| words.first().is_some_and(|it| it == "cd"));
+        let (changes, after): (Vec<_>, _) = options(&arguments)?
+            .into_iter()
+            .partition(|words| words.first().is_some_and(|it| it == "cd"));
         let named = changes.last().and_then(|words| words.get(1)).map(PathBuf::from);
         let directory = named.filter(|dir| dir.is_absolute()).or(current)?;
         return Some(OptionSource::CommandLine(StartOptions {

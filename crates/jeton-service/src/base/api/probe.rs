@@ -2,7 +2,9 @@
 //! it is no part of the admin API.
 
 use jeton_ledger::{RevocationPosition, ServerName};
-use jeton_openvpn::probe::{ControlFailure, ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
+use jeton_openvpn::probe::{
+    ControlFailure, ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation,
+};
 use serde::{Deserialize, Serialize};
 
 /// Tells one run of a VPN server from the next. A handshake holds only while this stays the same.

@@ -9,8 +9,7 @@ use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1_SIGNING, ECDSA_P384_SHA384_ASN1_SIGNING, ECDSA_P521_SHA512_ASN1_SIGNING,
     EcdsaKeyPair, Ed25519KeyPair, KeyPair as _,
 };
-use jeton_core::x509::KeyCurve;
-use jeton_core::x509::{SignatureCheck, check_signature};
+use jeton_core::x509::{KeyCurve, SignatureCheck, check_signature};
 use jeton_ledger::PublicKeyHash;
 use thiserror::Error;
 use x509_cert::der::pem::{self, LineEnding};

@@ -1,7 +1,8 @@
 //! What to do about each error of a CA.
 
-use crate::certificates::ca::CaError;
 use jeton_core::failure::Failure;
+
+use crate::certificates::ca::CaError;
 
 /// The ways to go on if the CA of a PKI cannot certify jeton's CA.
 const WITHOUT_THIS_CA: &str = "create a second root CA with `jeton ca new --dir DIR`, append \

@@ -1,8 +1,7 @@
 //! Remembers how one server has answered the valid test device. Pure.
 
 use jeton_core::token::UnixSeconds;
-use jeton_openvpn::probe::ControlFailure;
-use jeton_openvpn::probe::ProbeOutcome;
+use jeton_openvpn::probe::{ControlFailure, ProbeOutcome};
 
 use crate::base::api::probe::ServerIdentity;
 

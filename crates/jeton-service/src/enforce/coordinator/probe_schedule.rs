@@ -3,8 +3,7 @@
 use std::time::{Duration, Instant};
 
 use jeton_ledger::RevocationPosition;
-use jeton_openvpn::probe::FailureStage;
-use jeton_openvpn::probe::ProbeOutcome;
+use jeton_openvpn::probe::{FailureStage, ProbeOutcome};
 
 use crate::base::api::probe::{ProbeStatus, ServerIdentity};
 

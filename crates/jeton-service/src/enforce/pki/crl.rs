@@ -8,9 +8,8 @@ use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::profile::IndexRevocation;
 use jeton_core::token::UnixSeconds;
-use jeton_core::x509::is_jeton_crl;
 use jeton_core::x509::openssl::decimal_serial;
-use jeton_core::x509::{Certificate, Crl, SignatureCheck, pem};
+use jeton_core::x509::{Certificate, Crl, SignatureCheck, is_jeton_crl, pem};
 use jeton_ledger::PkiSerial;
 use jeton_openvpn::server::{CrlVerify, VpnServer};
 

@@ -11,7 +11,7 @@ use futures_util::FutureExt as _;
 use jeton_core::profile::Passwords;
 use jeton_core::text::percent;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{KeyPurpose, UnixSeconds};
+use jeton_core::token::{KeyPurpose, UnixSeconds, UserName};
 use jeton_ledger::{Ledger, LedgerError, OutcomeUnknown, Platform};
 use zeroize::Zeroizing;
 
@@ -20,6 +20,7 @@ use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
 use super::route::Route;
+use crate::base::api::ways_in::Verdict;
 use crate::base::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
 use crate::base::net::rate_limit::{Subnet, SubnetRates};
 use crate::base::share::Sender;
@@ -27,10 +28,8 @@ use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
-use crate::base::api::ways_in::Verdict;
 use crate::service::Service;
 use crate::sign_in::{SessionText, SignIn};
-use jeton_core::token::UserName;
 
 /// The state of the public listener.
 #[derive(Debug)]

@@ -157,7 +157,8 @@ impl ColumnSurvey {
                     && !any(&|value| !is_blank(value) && !is_answer(value));
                 let has_shape = self.topic == HeadingTopic::Status || is_yes_or_no;
                 // A second status agrees with the first if it has a value of its own for leavers.
-                let may_disagree = self.is_called_status && self.values.values().all(|stays| *stays);
+                let may_disagree =
+                    self.is_called_status && self.values.values().all(|stays| *stays);
                 names_a_leaver
                     || (may_disagree && separates)
                     || (any(&sounds_like_staff) && (has_other || (separates && !table.has_status)))

@@ -28,12 +28,13 @@ mod workbook;
 
 use std::iter;
 
-pub use self::columns::{OrderRow, Recipient};
-pub use self::heading::TableOptions;
-use crate::mint::{Minted, Minter};
 use jeton_core::failure::Failure;
 use jeton_core::os::random;
 use jeton_core::token::{Batch, UnixSeconds};
+
+pub use self::columns::{OrderRow, Recipient};
+pub use self::heading::TableOptions;
+use crate::mint::{Minted, Minter};
 
 /// How many links are minted together.
 const PART_LEN: usize = 1_000;

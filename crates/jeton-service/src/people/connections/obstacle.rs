@@ -2,8 +2,7 @@
 
 use jeton_core::text::counted;
 use jeton_openvpn::management::ManagementError;
-use jeton_openvpn::server::VpnServer;
-use jeton_openvpn::server::{ServerFault, ServerFaultKind};
+use jeton_openvpn::server::{ServerFault, ServerFaultKind, VpnServer};
 
 use crate::base::api::enforcement::RevokedBy;
 

@@ -119,7 +119,8 @@ fn renews_an_autologin_device_only_with_the_permission_or_by_signing_in() {
         }
 
         office.now = day(30);
-        let is_autologin = |_: &_, kind: ProfileKind| (kind == ProfileKind::Autologin).then_some(LASTING);
+        let is_autologin =
+            |_: &_, kind: ProfileKind| (kind == ProfileKind::Autologin).then_some(LASTING);
         let plan = plan(&office.view(), &RenewalQuery::default(), true, is_autologin);
         let renewal = if signs_in { &plan.reminders[0] } else { &plan.devices[0] };
         assert_eq!((renewal.skipped, renewal.profile_type), (expected, ProfileKind::Autologin));

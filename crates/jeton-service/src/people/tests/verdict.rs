@@ -8,7 +8,7 @@ use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerSta
 use crate::base::api::verdict::AccessVerdict;
 use crate::base::api::ways_in::Verdict::{Open, Out, Unchecked};
 use crate::base::api::ways_in::{Verdict, WayIn, WayInKind};
-use crate::people::verdict::{JudgedUser, VerdictSubject, TunnelCheck, VerdictFacts, decide};
+use crate::people::verdict::{JudgedUser, TunnelCheck, VerdictFacts, VerdictSubject, decide};
 
 /// A block of mira that has worked, at one server.
 struct Situation {
@@ -141,7 +141,8 @@ fn judges_a_device_by_what_can_refuse_it() {
         (|it| it.user.related = names(&["Mira"]), Out, Out),
     ];
     for (number, (change, from_jeton, from_pki)) in cases.into_iter().enumerate() {
-        let subjects = [VerdictSubject::Device(String::new()), VerdictSubject::PkiDevice(String::new())];
+        let subjects =
+            [VerdictSubject::Device(String::new()), VerdictSubject::PkiDevice(String::new())];
         let found = subjects.map(|subject| Situation::decide(change, Some(subject)).verdict);
         assert_eq!(found, [from_jeton, from_pki], "case {number}");
     }

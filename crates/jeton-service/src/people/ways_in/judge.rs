@@ -4,16 +4,14 @@
 //! for something that the user holds, the way is open. Where jeton cannot tell what the user holds,
 //! that is a doubt.
 
-use jeton_core::text::counted;
-use jeton_core::text::shell;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
 use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::findings::{UnnamedServer, blank_fingerprint};
+use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer, blank_fingerprint};
 use jeton_openvpn::pki::UnindexedCertificate;
 
 use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
-use jeton_openvpn::findings::{FormerCa, ServerAdmission};
 
 /// The remedy for a running server that no setting names.
 pub(crate) const NAME_IT: &str =

@@ -2,11 +2,11 @@
 
 use jeton_core::text::shell;
 use jeton_ledger::PkiDevice;
+use jeton_openvpn::findings::ServerAdmission;
 use jeton_openvpn::pki::UnindexedCertificate;
 
 use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking};
 use crate::base::api::ways_in::{WayIn, WayInKind};
-use jeton_openvpn::findings::ServerAdmission;
 
 /// Sets `openvpn.revoke_in_pki` for one command.
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";

@@ -5,14 +5,13 @@ use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::findings::UnnamedServer;
+use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::*;
 use crate::base::api::ways_in::{PkiObstacle, WayInKind};
-use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission};
 
 const CA_REPLACED_AT: UnixSeconds = UnixSeconds::new(1_000_000);
 

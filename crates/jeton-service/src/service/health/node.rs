@@ -4,8 +4,8 @@ use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{
-    CLOCK_OFFSET_MAX, ClockFault, Loss, LedgerStatus, MemberList, MemberRole, MemberStatus,
-    NodeId, Unready,
+    CLOCK_OFFSET_MAX, ClockFault, LedgerStatus, Loss, MemberList, MemberRole, MemberStatus, NodeId,
+    Unready,
 };
 
 use super::disks::DISK_FAULT;
@@ -38,7 +38,8 @@ pub(super) fn ledger_problems(status: &LedgerStatus, list: &MemberList) -> Vec<P
     }
     problems.extend(status.clock_fault.map(clock));
     problems.extend(voters(list));
-    problems.extend(list.members.iter().filter_map(|one| member_problem(one, list, status.node_id)));
+    problems
+        .extend(list.members.iter().filter_map(|one| member_problem(one, list, status.node_id)));
     problems
 }
 

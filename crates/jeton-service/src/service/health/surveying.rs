@@ -30,7 +30,8 @@ impl Service {
         people: &People,
         provider_error: Option<String>,
     ) -> Survey {
-        let people_findings = Some(check_people(people, &self.people_sources.settings.load().ignore));
+        let people_findings =
+            Some(check_people(people, &self.people_sources.settings.load().ignore));
         Survey { people_findings, provider_error, ..self.survey(people).await }
     }
 

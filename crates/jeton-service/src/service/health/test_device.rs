@@ -44,8 +44,9 @@ impl Service {
     pub(super) fn note_device_connections(&self, people: &People) {
         for list in self.people_sources.connections.tunnels(None) {
             let tunnels = list.tunnels.as_deref().unwrap_or_default().iter();
-            let of_devices = tunnels
-                .filter(|tunnel| tunnel.name.as_deref().is_some_and(|name| is_from_jeton(people, name)));
+            let of_devices = tunnels.filter(|tunnel| {
+                tunnel.name.as_deref().is_some_and(|name| is_from_jeton(people, name))
+            });
             // A status file of version 1 has no start, so a listed device counts as new.
             let starts = of_devices.map(|tunnel| tunnel.since.map_or(people.now, UnixSeconds::new));
             if let Some(started_at) = starts.max() {

@@ -7,7 +7,7 @@ use jeton_ledger::{DeviceId, DownloadRule, State};
 use super::view::{AccessView, OtherNames};
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::ways_in::{WayIn, WayInKind};
-use crate::people::verdict::{VerdictSubject, VerdictFacts};
+use crate::people::verdict::{VerdictFacts, VerdictSubject};
 use crate::service::Service;
 
 /// What to judge.
@@ -65,7 +65,11 @@ fn user_case(view: &AccessView<'_>, names: &OtherNames<'_>, user: &UserName) -> 
     let person = view.people.user(user);
     if !person.is_some_and(|person| person.must_be_out()) {
         let command = view.facts.command("user block", &shell::operand(user.as_str()));
-        let way = WayIn::new(WayInKind::Device, format!("{user} is not blocked"), format!("run `{command}`"));
+        let way = WayIn::new(
+            WayInKind::Device,
+            format!("{user} is not blocked"),
+            format!("run `{command}`"),
+        );
         facts.open_ways.insert(0, way);
     }
     let devices = person.into_iter().flat_map(|person| &person.devices);
@@ -88,7 +92,11 @@ fn device_case(view: &AccessView<'_>, user: &UserName, id: DeviceId) -> Case {
     };
     if matches!(id, DeviceId::Pki(_)) {
         facts.doubts.extend(view.facts.pki_doubts());
-        return Case { subject: VerdictSubject::PkiDevice(name), facts, tunnels_of: Some(user.clone()) };
+        return Case {
+            subject: VerdictSubject::PkiDevice(name),
+            facts,
+            tunnels_of: Some(user.clone()),
+        };
     }
 
     if device.is_none_or(|device| device.revoked_at.is_none()) {
@@ -107,7 +115,11 @@ fn revocation_case(view: &AccessView<'_>, state: &State, revocation: &NewRevocat
     let mut facts = VerdictFacts {
         open_ways: view.judge_downloads(&records),
         doubts: view.facts.unnamed_doubts().collect(),
-        devices_revoked: if matches!(subject, VerdictSubject::Device(_)) { 0 } else { records.len() },
+        devices_revoked: if matches!(subject, VerdictSubject::Device(_)) {
+            0
+        } else {
+            records.len()
+        },
         ..VerdictFacts::default()
     };
     let recorded = if let DownloadRule::User { user, .. } = rule {

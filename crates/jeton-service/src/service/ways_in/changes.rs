@@ -48,7 +48,10 @@ impl PreparedBlock {
 }
 
 /// Records the revocation of `device`.
-pub(crate) async fn revoke_device(ledger: &dyn Ledger, device: DeviceRef) -> Result<(), LedgerError> {
+pub(crate) async fn revoke_device(
+    ledger: &dyn Ledger,
+    device: DeviceRef,
+) -> Result<(), LedgerError> {
     match device {
         DeviceRef::Pki(certificate) => {
             let cause = RevocationCause::Device;
@@ -77,10 +80,14 @@ impl Service {
             let info = BlockInfo {
                 blocked: true,
                 ends_downloads: self.profiles.has_download_keys(),
-                certificates: own.filter(|one| one.ended_at.is_none() && at < one.not_after).count(),
+                certificates: own
+                    .filter(|one| one.ended_at.is_none() && at < one.not_after)
+                    .count(),
                 since: self.coordinator.next_position(),
                 known: Some(people.as_ref().is_none_or(|people| people.user(user).is_some())),
-                did_you_mean: judged.filter(|it| !it.is_known).and_then(|it| it.related.into_iter().next()),
+                did_you_mean: judged
+                    .filter(|it| !it.is_known)
+                    .and_then(|it| it.related.into_iter().next()),
                 unendable: self.unendable(&revocation).await,
                 ..BlockInfo::unblocked(user.clone(), state.access().blocked().contains(user))
             };
@@ -88,7 +95,8 @@ impl Service {
             let recordable = people.iter().filter(|_| state.version() >= StateVersion::REGISTRY);
             let certificates = recordable.flat_map(|people| pki_certificates(people, user));
             let cause = RevocationCause::Block;
-            let requests = certificates.map(|certificate| RegistryChange::RevokeInPki { certificate, cause });
+            let requests =
+                certificates.map(|certificate| RegistryChange::RevokeInPki { certificate, cause });
             blocks.push(PreparedBlock { info, requests: requests.collect() });
         }
         blocks
@@ -148,10 +156,20 @@ impl Service {
     }
 
     /// Returns the change that confirms the last day of `user`, if that waits for a confirmation.
-    pub(crate) fn prepare_last_day(&self, people: &People, user: &UserName) -> Option<RegistryChange> {
-        let LastDay { until, .. } = self.last_day(user).filter(|day| day.state == LastDayState::Held)?;
+    pub(crate) fn prepare_last_day(
+        &self,
+        people: &People,
+        user: &UserName,
+    ) -> Option<RegistryChange> {
+        let LastDay { until, .. } =
+            self.last_day(user).filter(|day| day.state == LastDayState::Held)?;
         let certificates = pki_certificates(people, user);
-        Some(RegistryChange::EnforceLastDay { user: user.clone(), until, is_confirmed: true, certificates })
+        Some(RegistryChange::EnforceLastDay {
+            user: user.clone(),
+            until,
+            is_confirmed: true,
+            certificates,
+        })
     }
 
     /// Returns the verdicts about those `users` whose last day has taken effect.
@@ -161,7 +179,9 @@ impl Service {
         since: Option<u64>,
         deadline: Instant,
     ) -> Result<LastDayConfirmation, ServiceError> {
-        users.retain(|user| self.last_day(user).is_some_and(|day| day.state == LastDayState::Enforced));
+        users.retain(|user| {
+            self.last_day(user).is_some_and(|day| day.state == LastDayState::Enforced)
+        });
         let position = self.recorded_position();
         let judged: Vec<_> = users.iter().cloned().map(Judged::User).collect();
         let verdicts = self.verdicts(&judged, since, deadline).await?.verdicts;

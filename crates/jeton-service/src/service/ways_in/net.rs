@@ -122,12 +122,14 @@ impl Service {
 
             let began = Instant::now();
             let is_waiting = |user: &UserName| !self.intrusions.lock().is_in_effect(user);
-            let waiting: Vec<_> = shut_out.into_iter().filter(is_waiting).map(Judged::User).collect();
+            let waiting: Vec<_> =
+                shut_out.into_iter().filter(is_waiting).map(Judged::User).collect();
             if !waiting.is_empty() {
                 // A verdict notes the blocks that are in effect. After an error, the next round does.
                 let _ = self.verdicts(&waiting, None, began).await;
             }
-            let version = Some((connections.version(), self.ledger.copy().state.access().position()));
+            let version =
+                Some((connections.version(), self.ledger.copy().state.access().position()));
             let mut is_closing = false;
             if seen != version
                 && let Ok(people) = self.people_within(ViewScope::Devices).await
@@ -153,7 +155,8 @@ impl Service {
         intrusions.retain(|user| users.contains(user));
         let revoked = state.access().users_since(RevocationPosition::default());
         let blocked_at = revoked.filter(|(user, _)| users.contains(*user)).map(|(_, at)| at);
-        let is_alert = blocked_at.chain(intrusions.last_seen_at()).any(|at| now < at.plus(ALERT_FOR_S));
+        let is_alert =
+            blocked_at.chain(intrusions.last_seen_at()).any(|at| now < at.plus(ALERT_FOR_S));
         (users, is_alert)
     }
 
@@ -199,10 +202,15 @@ impl Service {
             }
             let mut lists = connections.tunnels(Some(asked_at));
             // For another machine that has not answered, its own report counts.
-            lists.retain(|list| list.socket.is_some() || is_local(list) || list.server == GATE_STATUS);
+            lists.retain(|list| {
+                list.socket.is_some() || is_local(list) || list.server == GATE_STATUS
+            });
             for own in local {
                 if lists.iter().all(|list| list.server != own.name) {
-                    lists.push(ServerTunnels { server: own.name.clone(), ..ServerTunnels::default() });
+                    lists.push(ServerTunnels {
+                        server: own.name.clone(),
+                        ..ServerTunnels::default()
+                    });
                 }
             }
             let Some(until) = until else { return lists };
@@ -232,7 +240,9 @@ impl Service {
             let user = &person.name;
             if self.intrusions.lock().note(user, found.server, found.tunnel, self.now()) {
                 let server = found.server;
-                self.record_own_action(format!("found {user} connected to {server} after the block"));
+                self.record_own_action(format!(
+                    "found {user} connected to {server} after the block"
+                ));
             }
             to_close.push((found, true));
         }

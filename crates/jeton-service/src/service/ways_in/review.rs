@@ -15,7 +15,7 @@ use super::view::{AccessView, OtherNames};
 use crate::base::api::connections::SocketState;
 use crate::base::api::ways_in::WayIn;
 use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
-use crate::people::verdict::{JudgedUser, VerdictSubject, VerdictFacts, decide};
+use crate::people::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
 use crate::people::ways_in::NAME_IT;
 use crate::people::{Device, People, Person};
 use crate::service::Service;
@@ -100,7 +100,11 @@ impl Service {
         let mut users_by_doubt = BTreeMap::<String, Vec<&UserName>>::new();
         for user in shut_out.iter().map(|person| &person.name) {
             let doubts = if is_recent(revoked_at.get(user), view.people.now) {
-                recent_doubts(view, survey, JudgedUser { is_known: true, ..names.judged_user(user) })
+                recent_doubts(
+                    view,
+                    survey,
+                    JudgedUser { is_known: true, ..names.judged_user(user) },
+                )
             } else {
                 Vec::from_iter(view.shared_profile_doubt(user))
             };
@@ -126,7 +130,11 @@ impl Service {
 }
 
 /// Returns the doubts of a verdict about `user`. What the servers confirm has problems of its own.
-fn recent_doubts(view: &AccessView<'_>, survey: &TunnelSurvey<'_>, user: JudgedUser) -> Vec<String> {
+fn recent_doubts(
+    view: &AccessView<'_>,
+    survey: &TunnelSurvey<'_>,
+    user: JudgedUser,
+) -> Vec<String> {
     let own = survey.claimed(&user.name, TunnelClaim::Own);
     let mut tunnels = survey.checks(&user.name, |it| own.iter().all(|own| own.tunnel != it));
     for (check, list) in tunnels.iter_mut().zip(survey.servers) {
@@ -172,8 +180,11 @@ fn open_way_faults(view: &AccessView<'_>, person: &Person) -> Vec<Problem> {
     ways.dedup();
 
     let fault = |way: WayIn| {
-        let subject =
-            if person.must_be_out() { standing(person) } else { format!("a revoked device of {user}") };
+        let subject = if person.must_be_out() {
+            standing(person)
+        } else {
+            format!("a revoked device of {user}")
+        };
         let cause = format!("{subject} can still connect: {}", way.cause);
         named(WAY_IN_OPEN, Problem::fault(cause), way.remedy)
     };

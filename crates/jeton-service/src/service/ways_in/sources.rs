@@ -53,7 +53,7 @@ impl AccessSources {
         let mut facts = AccessFacts {
             servers: read.servers,
             unnamed: read.unnamed,
-blind_spots: read.blind_spots,
+            blind_spots: read.blind_spots,
             ca_since: read.ca_since,
             ..AccessFacts::default()
         };

@@ -14,7 +14,7 @@ use crate::base::api::servers::ServerConfirmation;
 use crate::base::api::verdict::{AccessVerdict, VerdictList};
 use crate::base::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 use crate::people::connections::TunnelSurvey;
-use crate::people::verdict::{VerdictSubject, VerdictFacts, decide};
+use crate::people::verdict::{VerdictFacts, VerdictSubject, decide};
 use crate::people::{People, ViewScope};
 use crate::service::{Service, ServiceError};
 
@@ -52,7 +52,9 @@ impl Service {
                 continue;
             }
 
-            for case in cases.iter_mut().filter(|case| matches!(case.subject, VerdictSubject::User(_))) {
+            for case in
+                cases.iter_mut().filter(|case| matches!(case.subject, VerdictSubject::User(_)))
+            {
                 case.facts.open_ways.extend(unreadable.clone());
             }
             let confirmation = self.confirmation_by(since, deadline).await;
@@ -73,7 +75,10 @@ impl Service {
     }
 
     /// Returns the view, and a way in if the users' profiles cannot be read.
-    async fn people_to_judge(&self, has_users: bool) -> Result<(People, Option<WayIn>), ServiceError> {
+    async fn people_to_judge(
+        &self,
+        has_users: bool,
+    ) -> Result<(People, Option<WayIn>), ServiceError> {
         let scope = if has_users { ViewScope::Everything } else { ViewScope::Devices };
         match self.people_within(scope).await {
             Err(ServiceError::Profiles(error)) => {
@@ -106,7 +111,9 @@ impl Service {
         let now = self.now();
         let mut sweep = cases.iter().find_map(|case| case.sweep(now));
         let needs_lists = cases.iter().any(|case| case.tunnels_of.is_some());
-        let lists = self.tunnels_after_closing(view, sweep.as_mut(), look_until.filter(|_| needs_lists)).await;
+        let lists = self
+            .tunnels_after_closing(view, sweep.as_mut(), look_until.filter(|_| needs_lists))
+            .await;
         let survey = TunnelSurvey::new(view.people, &lists);
 
         let revoked_at = revocation_times(&self.ledger.copy().state);
@@ -120,7 +127,8 @@ impl Service {
                 let came_back = intrusions.after_block(user, now);
                 facts.doubts.extend(came_back.map(|intrusion| intrusion.describe(user)));
                 facts.tunnels = survey.checks(user, |_| true);
-                closed = intrusions.closed_since(user, revoked_at.get(user).copied().unwrap_or(now));
+                closed =
+                    intrusions.closed_since(user, revoked_at.get(user).copied().unwrap_or(now));
             } else if let Some(sweep) = sweep.as_ref().filter(|_| tunnels_of.is_some()) {
                 facts.tunnels = survey.checks(&sweep.user, |tunnel| sweep.covers(tunnel));
                 closed = sweep.closed.len();
@@ -146,7 +154,10 @@ impl Service {
     }
 
     /// Returns those of the blocked `users` who have a way in, or whose recent block is unchecked.
-    pub(crate) async fn unfinished(&self, users: Vec<UserName>) -> Result<Vec<UserName>, ServiceError> {
+    pub(crate) async fn unfinished(
+        &self,
+        users: Vec<UserName>,
+    ) -> Result<Vec<UserName>, ServiceError> {
         if users.is_empty() {
             return Ok(users);
         }
@@ -183,7 +194,8 @@ impl Service {
 impl Case {
     /// Returns the tunnels to close for a certificate of the PKI that the servers refuse by `now`.
     fn sweep(&self, now: UnixSeconds) -> Option<Sweep> {
-        let is_due = matches!(self.subject, VerdictSubject::PkiDevice(_)) && self.facts.open_ways.is_empty();
+        let is_due =
+            matches!(self.subject, VerdictSubject::PkiDevice(_)) && self.facts.open_ways.is_empty();
         Some(Sweep::new(self.tunnels_of.clone().filter(|_| is_due)?, now))
     }
 }

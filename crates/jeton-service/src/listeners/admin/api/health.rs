@@ -45,7 +45,9 @@ pub(super) async fn ready(
         Ok(()) => text(StatusCode::OK, "ok\n"),
         Err(why) => {
             let mut reasons = vec![why.to_string()];
-            reasons.extend(listener.service.cluster.peer_errors().iter().map(Problem::to_unnamed_line));
+            reasons.extend(
+                listener.service.cluster.peer_errors().iter().map(Problem::to_unnamed_line),
+            );
             let reasons = reasons.join("; ");
             text(StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reasons}\n"))
         }

@@ -21,12 +21,12 @@ use crate::base::api::tokens::{MintedToken, NewToken, RecordedToken};
 use crate::base::qr::QrDrawing;
 use crate::base::share::Language;
 use crate::listeners::admin::error::AdminError;
-use crate::service::link_records::{RenewedDevice, store_mailing};
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::mint::{Minted, Minter, Order};
 use crate::people::Device;
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
+use crate::service::link_records::{RenewedDevice, store_mailing};
 
 const LOG_TARGET: &str = "jeton::admin::api::mint";
 

@@ -20,10 +20,10 @@ use crate::base::api::tokens::{
     RecordRequest, Recorded, RecordedToken,
 };
 use crate::listeners::admin::error::AdminError;
-use crate::service::link_records::{RenewedDevice, store_mailing};
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::people::PeopleError;
 use crate::redeem::Refusal;
+use crate::service::link_records::{RenewedDevice, store_mailing};
 
 /// Record links that were minted elsewhere
 ///

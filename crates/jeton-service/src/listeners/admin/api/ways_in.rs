@@ -15,8 +15,8 @@ use crate::base::api::revocations::NewRevocation;
 use crate::base::api::servers::WAIT_MAX_S;
 use crate::base::api::verdict::{VerdictList, VerdictQuery};
 use crate::base::api::ways_in::{
-    DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX,
-    UserAccessList, UserSelection,
+    DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccessList,
+    UserSelection,
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
@@ -134,7 +134,8 @@ pub(super) async fn revoke_device(
     }
 
     let since = listener.service.coordinator.next_position();
-    let revoke = |node: Changeable| async move { changes::revoke_device(&*node.ledger, revoked).await };
+    let revoke =
+        |node: Changeable| async move { changes::revoke_device(&*node.ledger, revoked).await };
     listener.change(operator, format!("revoked the device {}", device.name()), revoke).await?;
     Ok(Json(listener.service.judge_revoked_device(device, since, deadline).await?))
 }

@@ -15,8 +15,7 @@ use super::link::{ACTIVITY, link};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use crate::base::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
-use crate::base::humanize::Moment;
-use crate::base::humanize::Titled as _;
+use crate::base::humanize::{Moment, Titled as _};
 use crate::listeners::admin::AdminListener;
 
 /// The number of events shown at first.

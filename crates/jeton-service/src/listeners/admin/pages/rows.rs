@@ -8,8 +8,7 @@ use jeton_ledger::ProfileChange;
 use super::frame::Frame;
 use crate::base::api::people::{DeviceSource, DeviceState, ProblemInfo};
 use crate::base::api::users::ProfileReadiness;
-use crate::base::humanize::Moment;
-use crate::base::humanize::Titled as _;
+use crate::base::humanize::{Moment, Titled as _};
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People, Person, Sighting};
 
@@ -103,8 +102,7 @@ impl UserRow {
         let infos = users.iter().map(|person| person.to_api(people, false)).collect();
         let infos = listener.service.with_readiness(infos).await;
         let rows = users.iter().zip(infos).map(|(person, info)| {
-            let has_way_in =
-                faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
+            let has_way_in = faults.iter().any(|(user, _)| user.as_ref() == Some(&person.name));
             Self::new(person, info.ready.unwrap_or_default(), has_way_in, frame)
         });
         rows.collect()

@@ -10,8 +10,7 @@ use actix_web::web::{Data, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::os::random;
-use jeton_core::token::pasted;
-use jeton_core::token::{TimeError, UnixSeconds};
+use jeton_core::token::{TimeError, UnixSeconds, pasted};
 use serde::Deserialize;
 
 use super::error::PageError;

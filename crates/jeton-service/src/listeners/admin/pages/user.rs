@@ -17,8 +17,7 @@ use super::rows::{DeviceRow, LastConnection, ProblemRow, ROWS, UserRow};
 use crate::base::api::tokens::TokenInfo;
 use crate::base::humanize::Titled as _;
 use crate::base::share::Language;
-use crate::listeners::admin::AdminError;
-use crate::listeners::admin::AdminListener;
+use crate::listeners::admin::{AdminError, AdminListener};
 use crate::sign_in::AccountCode;
 
 #[derive(Template)]

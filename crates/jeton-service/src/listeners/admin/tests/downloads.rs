@@ -99,7 +99,12 @@ async fn the_list_says_when_a_download_last_connected_if_that_is_known() {
     let world = world_with_five_downloads().await;
     let token = TokenId { key_id: KeyId([1; 4]), nonce: Nonce::new(Batch([b'a'; 4]), [1; 12]) };
     let record = world.ledger.download(DownloadId { token, number: 2 }).unwrap();
-    world.listener.service.activity.last_seen.note(&[record.common_name()], UnixSeconds::new(NOW - 9));
+    world
+        .listener
+        .service
+        .activity
+        .last_seen
+        .note(&[record.common_name()], UnixSeconds::new(NOW - 9));
     let (_, list) = world.get("/api/v1/downloads?user=alice", &admin(AdminRole::Viewer)).await;
     let last_seen: Vec<_> = (0..3).map(|at| &list["downloads"][at]["last_seen"]).collect();
     assert_eq!(last_seen, [&Value::Null, &json!(UnixSeconds::new(NOW - 9)), &Value::Null]);

@@ -11,8 +11,7 @@ use actix_web::http::StatusCode;
 use jeton_core::problem::Problem;
 use jeton_core::token::AdminRole;
 use jeton_ledger::{
-    MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
-    OutcomeUnknown,
+    MemberList, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId, OutcomeUnknown,
 };
 use serde_json::{Value, json};
 use tokio::sync::Notify;
@@ -59,7 +58,8 @@ impl Membership for TwoNodes {
             true => jeton_ledger::MemberRole::Voter,
             false => jeton_ledger::MemberRole::Learner,
         };
-        let members = vec![member(1, jeton_ledger::MemberRole::Voter, true), member(2, second, false)];
+        let members =
+            vec![member(1, jeton_ledger::MemberRole::Voter, true), member(2, second, false)];
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 
