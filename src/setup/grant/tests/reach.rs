@@ -19,7 +19,7 @@ fn passes_no_directory_in_which_others_can_replace_an_entry() {
             match reach(&machine.path(name), SERVICE) {
                 Ok((_, end)) => assert!(is_reached && end.real_path().unwrap() == file),
                 Err(Unreachable::Writable(dir)) => {
-                    assert!(!is_reached && dir == machine.path("dir"))
+                    assert!(!is_reached && dir == machine.path("dir"));
                 }
                 Err(error) => panic!("{error}"),
             }
