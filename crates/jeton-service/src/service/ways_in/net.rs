@@ -32,6 +32,9 @@ const PAUSE_FACTOR: u32 = 20;
 const ALERT_FOR_S: u64 = 120;
 const ASK_EVERY: Duration = Duration::from_secs(4);
 
+/// How often to judge a block that has left a way open, outside of an alert.
+const JUDGE_EVERY: Duration = Duration::from_secs(30);
+
 /// How often to look whether the faults have to be saved.
 const SAVE_EVERY: Duration = Duration::from_millis(500);
 
@@ -105,6 +108,7 @@ impl Service {
     async fn close_intrusions(&self) {
         let connections = &self.people_sources.connections;
         let (mut pause, mut asked_at, mut seen) = (PAUSE_MIN, Instant::now(), None);
+        let mut judge_at = Instant::now();
         loop {
             sleep(pause).await;
             // A node that is cut off may not know that a user was unblocked.
@@ -124,7 +128,8 @@ impl Service {
             let is_waiting = |user: &UserName| !self.intrusions.lock().is_in_effect(user);
             let waiting: Vec<_> =
                 shut_out.into_iter().filter(is_waiting).map(Judged::User).collect();
-            if !waiting.is_empty() {
+            if !waiting.is_empty() && (is_alert || judge_at <= began) {
+                judge_at = began + JUDGE_EVERY;
                 // A verdict notes the blocks that are in effect. After an error, the next round does.
                 let _ = self.verdicts(&waiting, None, began).await;
             }
