@@ -80,7 +80,7 @@ fn a_device_needs_a_link_until_it_has_one_or_is_gone() {
         match event {
             "own record" => ledger.record(link(1), "", Some(device.clone())),
             "link of another device" => {
-                ledger.record(link(2), "", Some(DeviceRef::Pki(pki_device(2))))
+                ledger.record(link(2), "", Some(DeviceRef::Pki(pki_device(2))));
             }
             "other link" => ledger.record(link(2), "", Some(device.clone())),
             "replaced" => {
