@@ -29,7 +29,7 @@ class SignInGuide(Installed):
     def test_users_and_a_help_desk_sign_in_as_the_guide_says(self):
         template = "/etc/openvpn/server/client-template.txt"
         self.install(installers.angristan, edit=lambda: self.replace(template, "127.0.0.1", NAME))
-        self.set_up(NAME)
+        self.set_up(NAME, "--one-device")
         self.provider = self.enterContext(ScriptedProvider())
         self.set_up_signing_in()
 
