@@ -85,7 +85,7 @@ names! {
     RevokedUserHasDownloads "revoked-user-has-downloads",
     DevicesExpire "devices-expire",
     DevicesOutdated "devices-outdated",
-    DevicesHaveOldRoot "devices-have-old-root",
+    DevicesHaveOldCa "devices-have-old-ca",
 }
 
 impl FindingName {
@@ -100,7 +100,7 @@ impl FindingName {
             Self::RevokedUserHasDownloads
                 | Self::DevicesExpire
                 | Self::DevicesOutdated
-                | Self::DevicesHaveOldRoot
+                | Self::DevicesHaveOldCa
         )
     }
 

@@ -97,7 +97,7 @@ fn old_root(devices: &[&Device], now: UnixSeconds) -> Option<VpnFinding> {
         describe(devices)
     );
     let remedy = "`jeton device renew --outdated` makes new links";
-    Some(VpnFinding::warning(FindingName::DevicesHaveOldRoot, cause, remedy))
+    Some(VpnFinding::warning(FindingName::DevicesHaveOldCa, cause, remedy))
 }
 
 /// Returns a text such as `3 devices of alice, bob`. The devices are sorted by user.
@@ -145,7 +145,7 @@ mod tests {
     use jeton_openvpn::pki::RenewedRoot;
 
     use super::FindingName::{
-        DevicesExpire, DevicesHaveOldRoot, DevicesOutdated, RevokedUserHasDownloads,
+        DevicesExpire, DevicesHaveOldCa, DevicesOutdated, RevokedUserHasDownloads,
     };
     use super::*;
     use crate::people::tests::{Office, day, user};
@@ -193,7 +193,7 @@ mod tests {
             office.index.renewed_root =
                 Some(RenewedRoot { fingerprint: "0A".into(), older_clients });
             office.now = day(today);
-            assert_eq!(names(&office) == [DevicesHaveOldRoot], warns, "{root_expiry:?} {today}");
+            assert_eq!(names(&office) == [DevicesHaveOldCa], warns, "{root_expiry:?} {today}");
 
             let link = office.link("mira", Some(DeviceRef::Pki(old)));
             office.download(link, 2_000);
