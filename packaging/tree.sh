@@ -24,7 +24,7 @@ install -d "$share/bash-completion/completions" "$share/zsh/site-functions" \
 install -m 644 "$here"/../{README.md,CHANGELOG.md,CONTACTS,SECURITY.md,LICENSE-MIT,LICENSE-APACHE} \
     "$share/doc/jeton/"
 # The program contains this list, whose license asks for its notice.
-sed -n 's/^# \{0,1\}//p' "$here/../src/public/bots.txt" |
+sed -n 's/^# \{0,1\}//p' "$here/../crates/jeton-service/src/listeners/public/bots.txt" |
     install -m 644 /dev/stdin "$share/doc/jeton/LICENSE-crawler-user-agents"
 cp -r "$here/../docs" "$share/doc/jeton/"
 

@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-OUTPUT = Path(__file__).parent.parent / "src" / "public" / "bots.txt"
+OUTPUT = Path(__file__).parent.parent / "crates/jeton-service/src/listeners/public/bots.txt"
 
 # People and scripts download with these, and front proxies have such names.
 TOOL_TAGS = {"http-library", "browser-automation"}

@@ -19,7 +19,7 @@ SUMMARY = ROOT / "docs" / "SUMMARY.md"
 FENCE = re.compile(r"(?ms)^ *```.*?^ *```$")
 LINK = re.compile(r'(?:\]\(|<img src=")([^)"\s]+)')
 PATH = re.compile(
-    r"`((?:benches|docs|examples|fuzz|locales|packaging|src|templates|tests|xtask)/[\w./-]*)`"
+    r"`((?:benches|crates|docs|examples|fuzz|packaging|src|tests|xtask)/[\w./-]*)`"
 )
 TARGET = re.compile(r"(?m)(?:`|^\$ )make ([a-z][a-z0-9-]*)")
 PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")

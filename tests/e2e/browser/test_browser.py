@@ -94,7 +94,7 @@ class Browser(Case):
         self.run_scenario(
             "recipients",
             world,
-            languages=[path.name for path in (ROOT / "locales").iterdir()],
+            languages=[path.name for path in (ROOT / "crates/jeton-service/locales").iterdir()],
             shareUrl=live.share_url,
             downloadUrl=live.download_url,
             deadUrl=dead.download_url,

@@ -28,7 +28,7 @@ from processes import ENVIRONMENT, JETON, ROOT, TIMEOUT_S, free_port, wait_until
 from tiers import long_story
 
 PASSWORD = "correct horse 1"
-LANGUAGES = sorted(path.name for path in (ROOT / "locales").iterdir() if path.is_dir())
+LANGUAGES = sorted(path.name for path in (ROOT / "crates/jeton-service/locales").iterdir() if path.is_dir())
 
 
 def at(start, reply):

@@ -114,7 +114,7 @@ class WrongPlaces(Case):
         english = (ROOT / "crates/jeton-service/locales/en/pages.ftl").read_text()
         ids = set(re.findall(r"(?m)^(\w+-[\w-]+) =", english))
         seen = set()
-        for tag in sorted(path.name for path in (ROOT / "locales").iterdir()):
+        for tag in sorted(path.name for path in (ROOT / "crates/jeton-service/locales").iterdir()):
             for path in pages:
                 accepted = f"Accept-Language: sv, en;q=0.1, {tag}-XX;q=0.9"
                 page = self.world.get(path, headers=[BROWSER, accepted])
