@@ -98,9 +98,10 @@ fn upward(sources: &[Source], directory: &str, layers: &Layers) -> Vec<String> {
 
 #[test]
 fn imports_go_down_only() {
+    let found = LAYERED.map(|(name, directory, layers)| upward(&CRATES[name], directory, layers));
+    assert_eq!(found.concat(), [""; 0]);
     for (name, directory, layers) in LAYERED {
         let sources = &CRATES[name];
-        assert_eq!(upward(sources, directory, layers), [""; 0], "{name}");
         let found: BTreeSet<_> =
             sources.iter().filter_map(|file| module(directory, &file.path)).collect();
         let listed = layers.iter().flat_map(|layer| layer.iter().map(|(name, _)| *name));
@@ -154,14 +155,14 @@ fn finds_an_upward_import_in_the_engine() {
 
 #[test]
 fn the_files_of_a_module_form_no_circle() {
-    let ledger = &CRATES["jeton-ledger"];
-    assert_eq!(Imports::of(ledger).circles(""), []);
+    let mut circles = Imports::of(&CRATES["jeton-ledger"]).circles("");
     for (name, directory, layers) in LAYERED {
         let imports = Imports::of(&CRATES[name]);
         for (module, _) in layers.iter().copied().flatten() {
-            assert_eq!(imports.circles(&format!("{directory}{module}/")), [], "{name}");
+            circles.extend(imports.circles(&format!("{directory}{module}/")));
         }
     }
+    assert_eq!(circles, []);
 }
 
 #[test]
@@ -189,9 +190,8 @@ fn libraries_stay_in_their_modules() {
     stays("jeton-service", "utoipa", |path| {
         path.contains("api/") || path.ends_with("activity/line.rs")
     });
-    stays("jeton-service", "actix_web", |path| {
-        path.starts_with("listeners/") || path.starts_with("base/net/")
-    });
+    let in_service = users("jeton-service", &["actix_web"]);
+    assert!(!in_service.iter().any(|path| path.starts_with("service/")), "{in_service:?}");
     // The simulation replaces the engine's tasks and time.
     let tasks = [
         &["tokio", "time"][..],

@@ -159,7 +159,7 @@ mod tests {
     /// `openssl ca -gencrl` wrote it, without settings for extensions.
     #[test]
     fn reads_a_list_of_version_1() {
-        let path = Path::new("tests/data/crl-version-1.pem");
+        let path = Path::new("../../tests/data/crl-version-1.pem");
         let is_revoked = |serial| is_revoked(path, &Serial::from_bytes(&[serial])).unwrap();
         assert_eq!([5, 6].map(is_revoked), [true, false]);
     }

@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 use crate::text::hex;
-use crate::text_form;
+use super::text_form::text_form;
 
 /// The first four bytes of the SHA-256 of a 32-byte public key, written as 8 hex digits.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]

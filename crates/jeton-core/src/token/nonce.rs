@@ -10,7 +10,7 @@ use thiserror::Error;
 
 use super::key::hex4;
 use super::{KeyId, KeyIdError};
-use crate::text_form;
+use super::text_form::text_form;
 
 /// The first four bytes of a nonce. All tokens of a mint run share them, so that one revocation
 /// covers the whole run. Written as 8 hex digits.

@@ -34,6 +34,8 @@ macro_rules! text_form {
     )*};
 }
 
+pub(crate) use text_form;
+
 /// Deserializes a value from its text.
 #[doc(hidden)]
 pub fn parse<'de, T, D>(from: D) -> Result<T, D::Error>

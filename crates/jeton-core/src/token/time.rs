@@ -8,7 +8,7 @@ use jiff::fmt::temporal::Pieces;
 use jiff::tz::Offset;
 use thiserror::Error;
 
-use crate::text_form;
+use super::text_form::text_form;
 
 /// How far a minter's clock may be ahead of a node's, in seconds.
 ///

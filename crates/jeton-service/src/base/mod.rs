@@ -3,6 +3,7 @@
 pub mod activity;
 pub mod api;
 pub mod cell;
+pub(crate) mod digest_cache;
 pub mod humanize;
 pub mod metrics;
 pub mod names;

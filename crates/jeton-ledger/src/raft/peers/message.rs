@@ -292,7 +292,7 @@ mod tests {
             ("learner", Request::Change(MemberChange::AddLearner(NodeId(3), "host:9".to_owned()))),
             ("forward", Request::Forward(UnixSeconds::new(9), upgrade)),
         ] {
-            let seed = Path::new("fuzz/seeds/node_message").join(name);
+            let seed = Path::new("../../fuzz/seeds/node_message").join(name);
             let bytes = encode(MESSAGE_FORMAT, &head, &request).unwrap();
             if env::var("SNAPSHOTS").is_ok_and(|mode| mode == "overwrite") {
                 fs::write(&seed, &bytes).unwrap();

@@ -362,6 +362,6 @@ mod with_root {
     #[test]
     #[ignore = "needs root, and the newer clients of the system tests"]
     fn reads_as_openvpn_2_7_does() {
-        super::compare_with(&["tests/e2e/harness/clients.sh", "run", "sh"], true);
+        super::compare_with(&["../../tests/e2e/harness/clients.sh", "run", "sh"], true);
     }
 }

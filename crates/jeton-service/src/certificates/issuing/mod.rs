@@ -40,7 +40,7 @@ use tokio::time::sleep;
 
 use self::crl::CrlCache;
 use crate::certificates::ca::{CaError, ClientKey, ClientPublicKey};
-use crate::redeem::cache::digest::{DigestCache, KeyDigest};
+use crate::base::digest_cache::{DigestCache, KeyDigest};
 
 pub use adoption::adopt_rules;
 pub use adoption::{adoption_of_list, adoption_of_rules};

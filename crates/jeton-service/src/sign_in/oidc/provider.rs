@@ -26,7 +26,7 @@ use super::messages::{
 use super::secret_refusals::SecretRefusals;
 use crate::base::net::https_client::on_own_thread;
 use crate::base::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
-use crate::redeem::cache::digest::{DigestCache, KeyDigest};
+use crate::base::digest_cache::{DigestCache, KeyDigest};
 use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 

@@ -5,8 +5,6 @@
 //! rendered profiles; and the QR codes of share pages. After every hit, the clock and the ledger's
 //! state decide whether a token is expired, revoked or used up.
 
-pub(crate) mod digest;
-
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -20,7 +18,7 @@ use jeton_core::token::{
 };
 use zeroize::Zeroizing;
 
-use self::digest::{DigestCache, KeyDigest};
+use crate::base::digest_cache::{DigestCache, KeyDigest};
 use super::profile_facts::{ProfileFacts, profile_facts};
 use crate::base::qr::QrDrawing;
 
