@@ -80,7 +80,8 @@ def faults(path: Path, targets: set[str], listed: set[Path]) -> Iterator[str]:
 
 
 def main() -> None:
-    rules = re.findall(r"(?m)^([a-z][a-z0-9 -]*):", (ROOT / "Makefile").read_text())
+    makefiles = "".join((ROOT / name).read_text() for name in ("Makefile", "xtask/more.mk"))
+    rules = re.findall(r"(?m)^([a-z][a-z0-9 -]*):", makefiles)
     targets = {target for rule in rules for target in rule.split()}
     listed = {SUMMARY, *(SUMMARY.parent / link for link in LINK.findall(prose(SUMMARY)))}
     found = [
