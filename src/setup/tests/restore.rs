@@ -107,15 +107,15 @@ fn restores_only_a_copy_that_is_at_most_a_minute_ahead_of_the_clock() {
     let restore =
         |clock, is_trusted| restore_at(&config, &machine.path("copy"), false, is_trusted, clock);
     assert_has(restore(end.minus(61), false).err().unwrap().hint(), "--trust-clock");
+    // No clock can set the time back to before the ledger was created.
+    assert_has(restore(end.minus(61), true).err().unwrap().hint(), "jeton key new");
     assert!(!config.ledger.dir.exists());
 
-    for (clock, is_trusted, born_at, is_set_back) in [
-        (end.minus(60), true, end.plus(60), false),
-        (end.plus(5), false, end.plus(65), false),
-        (end.minus(61), true, end.minus(1), true),
-    ] {
+    for (clock, is_trusted, born_at) in
+        [(end.minus(60), true, end.plus(60)), (end.plus(5), false, end.plus(65))]
+    {
         let restored = restore(clock, is_trusted).unwrap();
-        assert_eq!((restored.born_at, restored.is_set_back), (born_at, is_set_back), "{clock}");
+        assert_eq!((restored.born_at, restored.is_set_back), (born_at, false), "{clock}");
         assert!(!restored.holds_bindings);
         assert_has(restore(clock, is_trusted).err().unwrap().hint(), "keep it");
         machine.remove("node/ledger");

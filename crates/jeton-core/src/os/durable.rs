@@ -33,7 +33,7 @@ pub fn write_new(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     fill(create(path, mode)?, path, bytes)
 }
 
-pub(super) fn create(path: &Path, mode: u32) -> io::Result<File> {
+fn create(path: &Path, mode: u32) -> io::Result<File> {
     platform::open_options(mode)?.write(true).create_new(true).open(path)
 }
 

@@ -12,7 +12,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use super::{durable, input};
+use super::{input, platform};
 
 /// The most bytes of a name that its temporary name repeats. A name has at most 255.
 const STEM_LEN_MAX: usize = 240;
@@ -35,7 +35,8 @@ impl StagedFile {
         for number in 1..=WRITERS_MAX {
             let temporary = temporary_path(path, number)?;
             remove_leftover(&temporary);
-            let file = match durable::create(&temporary, 0o600) {
+            let mut options = platform::open_options(0o600)?;
+            let file = match options.write(true).create_new(true).open(&temporary) {
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
                 created => created?,
             };
