@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use jeton_core::problem::Problem;
 use jeton_core::token::{IpNetwork, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
 use jiff::civil::Date;
@@ -19,7 +18,7 @@ use super::leaving_day::LeavingDay;
 use super::people_table::PeopleTable;
 use super::records::TableLine;
 use super::status_words::HeadingTopic;
-use super::table_error::{FirstFew, LineError, TableError, excerpt, listed};
+use super::table_error::{FirstFew, LineError, TableError, excerpt, listed, warning};
 use crate::base::cell::without_apostrophe;
 use crate::mint::Order;
 use crate::mint::access_end::AccessEnd;
@@ -213,10 +212,11 @@ impl Columns {
         };
         let names: Vec<_> =
             self.others.iter().filter(is_last_day).map(|(_, name)| name.clone()).collect();
-        let cause = format!("{} may have last days of access, but sets none", listed(&names));
-        let warning = Problem::warning(cause)
-            .with_remedy("to end the users' access on these days, name the column access_until");
-        (!names.is_empty()).then(|| warning.to_remark())
+        let cause = format!(
+            "{} may have last days of access, but only a column access_until sets them",
+            listed(&names)
+        );
+        (!names.is_empty()).then(|| warning(cause))
     }
 
     /// Parses the options of a line, or returns the error of each bad cell.

@@ -24,7 +24,7 @@ use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt, listed};
 use crate::base::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX, StaffTable};
 use crate::base::humanize::local_time;
-use crate::base::names::without_domain;
+use crate::base::names::{plain_letters, without_domain};
 
 /// The bytes of a request that are not names: its keys, and the patterns of users to keep.
 const RESERVED_LEN: usize = 32 << 10;
@@ -158,11 +158,12 @@ impl ColumnRoles {
     }
 }
 
-/// Returns `true` if `cell` is one of `values` in any letter case, or one of a list with commas.
+/// Returns `true` if `cell` is one of `values` in any spelling, or one of a list with commas.
 fn is_among(values: &[String], cell: &str) -> bool {
-    let cell = cell.to_lowercase();
+    let fold = |text: &str| plain_letters(&text.trim().to_lowercase());
+    let cell = fold(cell);
     let mut values = values.iter().flat_map(|value| value.split(',').chain([value.as_str()]));
-    values.any(|value| value.trim().to_lowercase() == cell)
+    values.any(|value| fold(value) == cell)
 }
 
 /// Sorts the people of a table, and surveys its columns.

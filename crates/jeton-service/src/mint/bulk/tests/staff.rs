@@ -111,7 +111,7 @@ fn takes_only_the_values_that_the_options_name() {
     assert!(read(&text, &columns("Actif")).unwrap_err().contains("`Cong\u{e9} parental`"));
     assert!(read(&text, &columns("Actif|sorti")).unwrap_err().contains("both"));
 
-    let staff = read(&text, &columns("actif|Cong\u{e9} parental")).unwrap();
+    let staff = read(&text, &columns("actif|Conge\u{301} parental")).unwrap();
     assert_eq!([names(&staff.staff), names(&staff.disabled)], ["anna ben", "lars"]);
     assert_eq!(
         staff.remarks,
