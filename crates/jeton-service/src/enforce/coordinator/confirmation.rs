@@ -116,7 +116,9 @@ impl Coordinator {
         } else if matches!(info.state, ServerState::Pending | ServerState::Silent)
             && let Err(Unready::Disk(fault)) = self.ledger.status().ready
         {
-            info.cause = Some(format!("jeton cannot store the server's report, because {fault}"));
+            let cause = format!("jeton cannot store the server's report, because {fault}");
+            info.no_proof = info.no_proof.take().map(|_| cause.clone());
+            info.cause = Some(cause);
             info.remedy = Some(fault.remedy().to_owned());
         }
         info
