@@ -11,8 +11,7 @@ use std::time::SystemTime;
 use jeton_core::os::input;
 use jeton_core::profile::indexed_certificates;
 
-use super::ca_certificate_file;
-use super::trusted::{read_certificates, share_a_key};
+use super::trusted::{ca_certificate_file, read_certificates, share_a_key};
 
 /// The PKIs with the key of one CA.
 #[derive(Debug, Default)]

@@ -24,7 +24,9 @@ pub use self::copies::PkiCopies;
 pub use self::index::{PkiClient, PkiIndex};
 pub use self::renewed_root::RenewedRoot;
 use self::trusted::TrustedCas;
-pub use self::trusted::{certificates_at, issued_files, read_certificates, share_a_key};
+pub use self::trusted::{
+    ca_certificate_file, certificates_at, issued_files, read_certificates, share_a_key,
+};
 pub use self::unindexed::UnindexedCertificate;
 use crate::server::{Located, PemSource, VpnServer};
 
@@ -39,9 +41,6 @@ const PLACES: [&str; 8] = [
     "easy-rsa/keys",
     "keys",
 ];
-
-/// What easy-rsa, configuration tools and OpenSSL call the CA's certificate.
-const CA_FILES: [&str; 4] = ["ca.crt", "ca.pem", "ca-cert.pem", "cacert.pem"];
 
 /// The most subdirectories of one directory that are searched.
 const SUBDIRECTORIES_MAX: usize = 200;
@@ -168,15 +167,6 @@ pub fn server_directories(server: &VpnServer) -> Vec<PathBuf> {
 
 pub fn is_world_writable(dir: &Path) -> bool {
     fs::metadata(dir).is_ok_and(|dir| dir.mode() & 0o002 != 0)
-}
-
-/// Returns the file with the CA's certificate in `pki`. `pki` may also be that file itself.
-pub fn ca_certificate_file(pki: &Path) -> PathBuf {
-    if pki.is_file() {
-        return pki.to_owned();
-    }
-    let found = CA_FILES.iter().map(|name| pki.join(name)).find(|file| file.is_file());
-    found.unwrap_or_else(|| pki.join("ca.crt"))
 }
 
 /// Returns the file with the CA's key, which is in `private` or beside the certificate.

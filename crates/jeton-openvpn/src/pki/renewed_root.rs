@@ -11,8 +11,7 @@ use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, PkiSerial};
 use serde::{Deserialize, Serialize};
 
-use super::ca_certificate_file;
-use super::trusted::read_certificates;
+use super::trusted::{ca_certificate_file, read_certificates};
 
 /// The most entries of the PKI's directory that are searched for earlier certificates of the root.
 const ENTRIES_MAX: usize = 1_000;

@@ -8,11 +8,23 @@ use jeton_core::x509::Certificate;
 
 use crate::server::{Located, PemSource, VpnServer};
 
+/// What easy-rsa, configuration tools and OpenSSL call the CA's certificate.
+const CA_FILES: [&str; 4] = ["ca.crt", "ca.pem", "ca-cert.pem", "cacert.pem"];
+
 /// The most files of `capath` that are read.
 const CA_FILES_MAX: usize = 1_000;
 
 /// The most files of `issued` that are listed.
 const ISSUED_MAX: usize = 200_000;
+
+/// Returns the file with the CA's certificate in `pki`. `pki` may also be that file itself.
+pub fn ca_certificate_file(pki: &Path) -> PathBuf {
+    if pki.is_file() {
+        return pki.to_owned();
+    }
+    let found = CA_FILES.iter().map(|name| pki.join(name)).find(|file| file.is_file());
+    found.unwrap_or_else(|| pki.join("ca.crt"))
+}
 
 /// The certificates in `ca` and `capath` of a server.
 pub(super) struct TrustedCas(Vec<Certificate>);

@@ -12,8 +12,7 @@ use jeton_core::token::UserName;
 use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial};
 use serde::{Deserialize, Serialize};
 
-use super::ca_certificate_file;
-use super::trusted::read_certificates;
+use super::trusted::{ca_certificate_file, read_certificates};
 
 /// Where easy-rsa 3, `openssl ca` and easy-rsa 2 keep the certificates that they have issued.
 pub(super) const DIRECTORIES: [&str; 8] = [

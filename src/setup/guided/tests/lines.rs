@@ -130,7 +130,7 @@ fn says_why_it_leaves_a_line_out() {
 #[test]
 fn adds_no_gate_that_the_servers_user_cannot_run() {
     let machine = Machine::new();
-    let server = server(&machine, &format!("{V2}{SOCKET}user nobody"));
+    let server = server(&machine, &format!("{V2}{SOCKET}user daemon"));
     machine.chmod("", 0o700);
     assert_has(&choose(&server, &Confinement::default(), &needs(false)).1, "has no access to");
 }
