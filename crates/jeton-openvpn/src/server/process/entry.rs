@@ -134,8 +134,10 @@ impl ServerProcess {
     pub(super) fn is_on_this_machine(&self) -> bool {
         let mut ancestors =
             std::iter::successors(Self::open(self.id.pid), |one| Self::open(one.parent));
-        std::os::unix::process::parent_id() == 1
-            || ancestors.any(|process| !process.has_own_namespace("net"))
+        // systemd gives this variable to each service. Source: systemd.exec(5).
+        let is_service =
+            std::os::unix::process::parent_id() == 1 && std::env::var_os("INVOCATION_ID").is_some();
+        is_service || ancestors.any(|process| !process.has_own_namespace("net"))
     }
 
     /// Returns a path that leads to what the process sees at the absolute `path`. A symbolic link
