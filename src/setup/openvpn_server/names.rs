@@ -38,11 +38,13 @@ pub(super) fn choose(
     let rule = servers.iter().find_map(|server| name_rule(server));
     let has_no_rule = rule.is_none() && servers.iter().all(|server| server.duplicate_cn.is_none());
     if wanted.map_or(has_no_rule, |wanted| wanted == DevicesAtOnce::Several) {
-        remarks.push(
-            "A user can connect several devices at once. Each device has its own name in OpenVPN's \
-             log, such as alice.4f3c2a10."
-                .to_owned(),
-        );
+        if wanted.is_none() {
+            remarks.push(
+                "A user can connect several devices at once. Each device has its own name in \
+                 OpenVPN's log, such as alice.4f3c2a10."
+                    .to_owned(),
+            );
+        }
         return Ok("common_name = \"per-download\"".to_owned());
     }
 
