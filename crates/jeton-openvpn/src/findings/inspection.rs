@@ -14,7 +14,7 @@ use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::{addresses, task_limit, tmp_dir};
+use super::{fixed_addresses, task_limit, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
@@ -152,7 +152,7 @@ impl ServerInspection {
         inspection.read_ignored_crls(&server);
         inspection.read_ca_directory(&server);
         inspection.read_client_files(&server);
-        inspection.fixed_addresses = addresses::read(&server);
+        inspection.fixed_addresses = fixed_addresses::read(&server);
         inspection.check_programs(&server);
         inspection.read_pki(&server);
         if server.gate.command.is_some() {

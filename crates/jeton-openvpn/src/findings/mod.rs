@@ -39,6 +39,7 @@ mod comparison;
 mod crls;
 mod examination;
 mod finding;
+mod fixed_addresses;
 mod gate;
 mod inspection;
 mod instance;

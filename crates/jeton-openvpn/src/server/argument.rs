@@ -2,8 +2,14 @@
 
 use jeton_core::profile::server::option_list::OptionList;
 use jeton_core::profile::server::syntax::{ConfigLine, ConfigOption, RefusedLine};
+use serde::{Deserialize, Serialize};
 
-use super::value::Located;
+/// A value, and the line that decides it.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Located<T> {
+    pub value: T,
+    pub place: ConfigLine,
+}
 
 pub(super) fn located<T>(option: &ConfigOption, value: T) -> Located<T> {
     Located { value, place: option.place.clone() }

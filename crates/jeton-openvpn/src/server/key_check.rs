@@ -10,8 +10,7 @@ use jeton_core::profile::server::syntax::{ConfigOption, split_words};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::argument::{located, number};
-use super::value::{Located, VpnServer};
+use super::argument::{Located, located, number};
 
 /// The name of the script through which `jeton setup` has a server ask the gate.
 pub const GATE_SCRIPT: &str = "jeton-gate.sh";
@@ -20,7 +19,7 @@ pub const GATE_SCRIPT: &str = "jeton-gate.sh";
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct GateLines {
     /// `tls-crypt-v2-verify`, split into words. If the second word is not `gate`, only the program
-    /// is kept: the arguments of other programs may be secrets. See [`VpnServer::asks_gate`].
+    /// is kept: the arguments of other programs may be secrets. See `VpnServer::asks_gate`.
     pub command: Option<Located<Vec<String>>>,
     /// The last such line that does not run [`GATE_SCRIPT`], in the same form.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -44,22 +43,8 @@ pub enum KeyHandover {
     Outdated,
 }
 
-impl VpnServer {
-    /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
-    /// `gate` in its path, and `script-security` allows that.
-    pub fn asks_gate(&self) -> bool {
-        self.gate.command.as_ref().is_some_and(|command| is_gate(&command.value))
-            && self.gate.script_security.as_ref().is_some_and(|level| level.value >= 2)
-    }
-
-    /// Returns the program of the administrator's `tls-crypt-v2-verify`, unless that is a gate.
-    pub fn own_key_check(&self) -> Option<Located<&str>> {
-        let own = self.gate.own_command.as_ref().filter(|own| !is_gate(&own.value))?;
-        Some(Located { value: own.value.first()?.as_str(), place: own.place.clone() })
-    }
-}
-
-fn is_gate(words: &[String]) -> bool {
+/// Returns `true` if the `words` of a command call `jeton gate`, or a script that is named like it.
+pub(super) fn is_gate(words: &[String]) -> bool {
     match words {
         [_, second, ..] => second == "gate",
         [script] => script.contains("jeton") && script.contains("gate"),

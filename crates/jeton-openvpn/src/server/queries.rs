@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use jeton_core::profile::Passwords;
 
 use super::ConfigLine;
+use super::argument::Located;
+use super::key_check::is_gate;
 use super::value::{
     ControlChannelKey, ControlChannelKind, CrlVerify, DirectoryName, VpnProtocol, VpnServer,
 };
@@ -68,6 +70,19 @@ impl VpnServer {
     /// Returns the control channel key of this kind.
     pub fn control_key(&self, kind: ControlChannelKind) -> Option<&ControlChannelKey> {
         self.control_keys.iter().find(|key| key.kind == kind)
+    }
+
+    /// Returns `true` if `tls-crypt-v2-verify` calls `jeton gate`, or a script with `jeton` and
+    /// `gate` in its path, and `script-security` allows that.
+    pub fn asks_gate(&self) -> bool {
+        self.gate.command.as_ref().is_some_and(|command| is_gate(&command.value))
+            && self.gate.script_security.as_ref().is_some_and(|level| level.value >= 2)
+    }
+
+    /// Returns the program of the administrator's `tls-crypt-v2-verify`, unless that is a gate.
+    pub fn own_key_check(&self) -> Option<Located<&str>> {
+        let own = self.gate.own_command.as_ref().filter(|own| !is_gate(&own.value))?;
+        Some(Located { value: own.value.first()?.as_str(), place: own.place.clone() })
     }
 
     /// Returns what `profiles.passwords` should be. An unknown plugin counts as checking passwords.

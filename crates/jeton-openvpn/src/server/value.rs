@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::profile::server::syntax::ConfigLine;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use super::argument::Located;
 use super::key_check::GateLines;
 use super::pool::AddressPool;
 use super::process::ProcessId;
@@ -133,13 +134,6 @@ pub enum DirectoryName {
     Absolute(PathBuf),
     /// The server's container does not have the directory, or is not running.
     Unknown,
-}
-
-/// A value, and the line that decides it.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Located<T> {
-    pub value: T,
-    pub place: ConfigLine,
 }
 
 /// A socket on which the server takes clients.
