@@ -3,6 +3,7 @@
 mod exposure;
 mod listeners;
 mod mail;
+mod running;
 pub(crate) mod service;
 mod tls;
 pub(crate) mod vpn;

@@ -1,46 +1,21 @@
 //! Joins the service's list of problems with what a command sees on the service's machine.
 
-use std::sync::mpsc;
-use std::thread;
-use std::time::Duration;
-
-use jeton_core::keyring::SigningKeys;
 use jeton_core::os::clock::Clock;
 use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::findings::FindingName;
-use jeton_service::base::api::node::NodeFindings;
 use jeton_service::base::api::people::ProblemInfo;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use jeton_service::service::CertificateState;
 use rustix::process::geteuid;
 
+use super::running::ask;
 use super::{Use, node_problems, vpn};
-use crate::client::AdminClient;
-
-/// How long to wait for the node. A node that hangs must not hold up the check of its files.
-const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// The settings whose faults the service reports, too, each with the service's name for them.
 const ALSO_REPORTED: [(&str, &str); 2] = [
     ("public.tls_cert", CertificateState::REFUSED),
     ("profiles", FindingName::ProfilesUnreadable.as_str()),
 ];
-
-/// Returns what the node that runs here has found, if it can be asked without a passphrase.
-pub(super) fn ask(config: &Config) -> Option<NodeFindings> {
-    if !config.admin.socket.exists() {
-        return None;
-    }
-    SigningKeys::load(config.keys.signing.as_deref()?, None).ok()?;
-    let node = AdminClient::open(config, None, &PassphraseArgs::default()).ok()?;
-
-    let (sender, receiver) = mpsc::channel();
-    thread::Builder::new()
-        .spawn(move || sender.send(node.get::<NodeFindings>("status").ok()).is_ok())
-        .ok()?;
-    receiver.recv_timeout(ANSWER_WITHIN).ok()?
-}
 
 /// Returns the problems of the node that runs here; `None` if it cannot be asked.
 pub(crate) fn problems(config: &Config) -> Option<Vec<ProblemInfo>> {

@@ -7,7 +7,7 @@ use jeton_service::node::config::Config;
 use jeton_service::node::vpn_watch::examine;
 use rustix::process::geteuid;
 
-use super::service;
+use super::running;
 use crate::setup::grant::{Lack, lacks};
 
 /// What `config check` says of a configuration that names no VPN server.
@@ -17,7 +17,7 @@ pub(crate) const NO_SERVER: &str = "no VPN server is named, so jeton cannot chec
 
 /// Examines the files, and adds what only the running node knows. The faults come first.
 pub(crate) fn findings(config: &Config, now: UnixSeconds) -> Vec<VpnFinding> {
-    let from_node = service::ask(config).map(|node| node.findings).unwrap_or_default();
+    let from_node = running::ask(config).map(|node| node.findings).unwrap_or_default();
     file_findings(
         config,
         from_node.into_iter().filter_map(FindingInfo::into_finding).collect(),

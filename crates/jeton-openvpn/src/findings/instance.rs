@@ -21,7 +21,7 @@ pub(super) fn findings(
     [unknown_option(inspection), not_restarted(inspection), full_tmp_dir(inspection), socket]
         .into_iter()
         .flatten()
-        .chain(task_limit::check(inspection))
+        .chain(inspection.low_task_limit.map(task_limit::too_low))
         .chain(fixed_addresses_in_pool(inspection))
         .collect()
 }

@@ -4,7 +4,6 @@
 //! `nobody`. At the limit, OpenVPN cannot start the gate for the next client, and exits.
 
 use super::finding::{FindingName, VpnFinding};
-use super::inspection::ServerInspection;
 use crate::server::process::ServerProcess;
 
 /// The lowest limit that is high enough.
@@ -25,8 +24,7 @@ pub(super) fn find_low(process: &ServerProcess) -> Option<usize> {
     process.task_limit().filter(|limit| is_task_limit_low(*limit, user))
 }
 
-pub(super) fn check(inspection: &ServerInspection) -> Option<VpnFinding> {
-    let limit = inspection.low_task_limit?;
+pub(super) fn too_low(limit: usize) -> VpnFinding {
     let cause = format!(
         "the server's user may run only {limit} threads in all (`LimitNPROC`); at that limit, \
          OpenVPN cannot start the gate, and exits"
@@ -34,5 +32,5 @@ pub(super) fn check(inspection: &ServerInspection) -> Option<VpnFinding> {
     let remedy = format!(
         "run `jeton setup`, or set `{TASK_LIMIT_SETTING}` in the server's unit and restart the server"
     );
-    Some(VpnFinding::warning(FindingName::GateTaskLimitLow, cause, remedy))
+    VpnFinding::warning(FindingName::GateTaskLimitLow, cause, remedy)
 }
