@@ -21,7 +21,10 @@ def levels(site: Site) -> dict[str, str]:
     problems = json.loads(done.stdout)["problems"]
     assert all(problem["name"] and problem["remedy"] for problem in problems), problems
     assert done.returncode == any(problem["level"] == "fault" for problem in problems), done
-    return {problem["name"]: problem["level"] for problem in problems}
+    found = {problem["name"]: problem["level"] for problem in problems}
+    # The servers of the other stories have the same CA.
+    found.pop("server-not-named", None)
+    return found
 
 
 def begin(site: Site) -> None:
@@ -40,7 +43,7 @@ def a_server_refuses_every_new_device(site: Site) -> None:
     # A tunnel from before the change shows nothing about new connections.
     assert site.dial(site.download("mira")).is_up
     usual = SELF_SIGNED | {"own-key-check": "warning"}
-    assert levels(site) == usual
+    assert (found := levels(site)) == usual, found
 
     check.write_text("#!/bin/sh\nexit 1\n")
     wait_until("the fault", lambda: levels(site).get(REFUSED) == "fault", 60)
@@ -69,7 +72,7 @@ def status_shows_an_open_key_and_a_stopped_server(site: Site) -> None:
     wait_for_proof(site)
     ledger = site.config.parent / "ledger"
     ledger.chmod(0o755)
-    assert levels(site) == {"configuration": "fault", **SELF_SIGNED}
+    assert (found := levels(site)) == {"configuration": "fault", **SELF_SIGNED}, found
     ledger.chmod(0o700)
 
     site.servers["server"].kill()
@@ -78,9 +81,22 @@ def status_shows_an_open_key_and_a_stopped_server(site: Site) -> None:
     wait_until("the end of the warning", lambda: levels(site) == SELF_SIGNED, 60)
 
 
+def the_gate_has_a_low_limit_on_tasks(site: Site) -> None:
+    site.use_tls_crypt_v2()
+    start = ["openvpn", "--cd", str(site.vpn), "--config", "server.conf"]
+    site.servers["server"] = site.start("server", "prlimit", "--nproc=200", *start)
+    assert site.servers["server"].logs(sites.UP)
+    site.init()
+    site.serve()
+    wait_until("the warning", lambda: levels(site).get("gate-task-limit-low") == "warning")
+    site.start_vpn()
+    wait_until("the end of the warning", lambda: levels(site) == SELF_SIGNED)
+
+
 STORIES: dict[str, Callable[[Site], object]] = {
     "all refused": a_server_refuses_every_new_device,
     "check of names": a_real_device_outweighs_a_check_of_names,
+    "limit on tasks": the_gate_has_a_low_limit_on_tasks,
     "files and process": status_shows_an_open_key_and_a_stopped_server,
 }
 

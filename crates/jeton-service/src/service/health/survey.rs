@@ -27,8 +27,16 @@ pub(crate) struct Surveys {
     pub(super) latest: ArcSwap<Survey>,
     /// The directories whose file systems must have room.
     pub(super) written_dirs: ArcSwap<Vec<PathBuf>>,
-    /// For each server, the start of the latest connection of a device from jeton.
-    pub(super) device_connections: Mutex<BTreeMap<String, UnixSeconds>>,
+    /// By the name of the server.
+    pub(super) device_connections: Mutex<BTreeMap<String, DeviceConnections>>,
+}
+
+/// When a device from jeton last began a connection at one server.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct DeviceConnections {
+    pub(super) certain: Option<UnixSeconds>,
+    /// The same for a name that a profile of the installer has, too.
+    pub(super) possible: Option<UnixSeconds>,
 }
 
 impl Surveys {

@@ -8,8 +8,9 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use jeton_openvpn::server::TunnelNames;
 
+use super::survey::DeviceConnections;
 use crate::enforce::coordinator::FailingServer;
-use crate::people::{Device, People};
+use crate::people::{Device, People, Person};
 use crate::service::Service;
 
 /// How many of `max-clients` may be held by handshakes, which no list of connections counts.
@@ -20,8 +21,7 @@ const SEE_DOCTOR: &str = "`jeton doctor` and the log of the VPN server say why";
 /// What the real clients of a server show.
 #[derive(Clone, Copy, Debug, Default)]
 struct RealClients {
-    /// The start of the latest connection of a device from jeton.
-    device_connected_at: Option<UnixSeconds>,
+    latest: DeviceConnections,
     /// The number of connections, if it is known.
     count: Option<usize>,
 }
@@ -31,10 +31,9 @@ impl Service {
         let counts = self.people_sources.connections.counts();
         let mut problems = Vec::new();
         for FailingServer { label, failure } in self.coordinator.failing_servers() {
-            let clients = RealClients {
-                device_connected_at: self.surveys.device_connections.lock().get(&label).copied(),
-                count: counts.get(&label).copied().flatten(),
-            };
+            let latest = self.surveys.device_connections.lock().get(&label).copied();
+            let count = counts.get(&label).copied().flatten();
+            let clients = RealClients { latest: latest.unwrap_or_default(), count };
             problems.extend(judge(&label, &failure, clients));
         }
         problems
@@ -43,30 +42,36 @@ impl Service {
     /// Remembers when a device from jeton last began a connection at each server.
     pub(super) fn note_device_connections(&self, people: &People) {
         for list in self.people_sources.connections.tunnels(None) {
-            let tunnels = list.tunnels.as_deref().unwrap_or_default().iter();
-            let of_devices = tunnels.filter(|tunnel| {
-                tunnel.name.as_deref().is_some_and(|name| is_from_jeton(people, name))
-            });
-            // A status file of version 1 has no start, so a listed device counts as new.
-            let starts = of_devices.map(|tunnel| tunnel.since.map_or(people.now, UnixSeconds::new));
-            if let Some(started_at) = starts.max() {
-                let mut known = self.surveys.device_connections.lock();
-                let latest = known.entry(list.server).or_default();
-                *latest = started_at.max(*latest);
+            let mut found = DeviceConnections::default();
+            for tunnel in list.tunnels.as_deref().unwrap_or_default() {
+                let devices = devices_named(people, tunnel.name.as_deref().unwrap_or_default());
+                // A status file of version 1 has no start, so a listed device counts as new.
+                let started_at = Some(tunnel.since.map_or(people.now, UnixSeconds::new));
+                if devices.iter().any(|device| device.is_from_jeton()) {
+                    found.possible = found.possible.max(started_at);
+                    if devices.iter().all(|device| device.is_from_jeton()) {
+                        found.certain = found.certain.max(started_at);
+                    }
+                }
             }
+
+            let mut known = self.surveys.device_connections.lock();
+            let latest = known.entry(list.server).or_default();
+            latest.possible = latest.possible.max(found.possible);
+            latest.certain = latest.certain.max(found.certain);
         }
     }
 }
 
-/// Returns `true` if only a profile from jeton can have connected under this `name`.
-fn is_from_jeton(people: &People, name: &str) -> bool {
+/// Returns the working devices that a server may list under this `name`.
+fn devices_named<'a>(people: &'a People, name: &str) -> Vec<&'a Device> {
     let user = |name: &str| people.user(&UserName::new(name).ok()?);
     if let Some(person) = user(name) {
-        let mut devices = person.working_devices().peekable();
-        return devices.peek().is_some() && devices.all(Device::is_from_jeton);
+        return person.working_devices().collect();
     }
     let owner = TunnelNames::user_and_suffix(name).and_then(|(owner, _)| user(owner));
-    owner.is_some_and(|person| person.devices.iter().any(|device| device.name() == name))
+    let devices = owner.into_iter().flat_map(Person::working_devices);
+    devices.filter(|device| device.name() == name).collect()
 }
 
 fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option<Problem> {
@@ -95,7 +100,10 @@ fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option
         FailureStage::Refused => (Level::Fault, "it refuses the device's certificate"),
     };
 
-    if clients.device_connected_at.is_some() && failure.since <= clients.device_connected_at {
+    // A user who has the installer's profile, too, may have connected with that.
+    let DeviceConnections { certain, possible } = clients.latest;
+    let connected_at = if level == Level::Fault { certain } else { possible };
+    if connected_at.is_some() && failure.since <= connected_at {
         return None;
     }
     let cause = format!(
@@ -130,10 +138,22 @@ mod tests {
         ] {
             let since = Some(UnixSeconds::new(100));
             let failure = ControlFailure { address: String::new(), stage, max_clients, since };
-            let clients =
-                RealClients { device_connected_at: connected_at.map(UnixSeconds::new), count };
+            let at = connected_at.map(UnixSeconds::new);
+            let latest = DeviceConnections { certain: at, possible: at };
+            let clients = RealClients { latest, count };
             let level = judge("server.conf", &failure, clients).map(|problem| problem.level);
             assert_eq!(level, expected, "{failure:?} {clients:?}");
+        }
+    }
+
+    #[test]
+    fn a_user_with_both_kinds_of_profile_ends_only_a_warning() {
+        let since = Some(UnixSeconds::new(100));
+        let latest = DeviceConnections { certain: None, possible: since };
+        for (stage, expected) in [(Refused, Some(Fault)), (MaybeRefusedName, None)] {
+            let failure = ControlFailure { address: String::new(), stage, max_clients: None, since };
+            let problem = judge("server.conf", &failure, RealClients { latest, count: Some(1) });
+            assert_eq!(problem.map(|problem| problem.level), expected, "{stage:?}");
         }
     }
 }
