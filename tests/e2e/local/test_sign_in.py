@@ -101,7 +101,7 @@ class Names(SignInCase):
         jane = self.visitor()
         back = jane.begin(account("smith", sub="jane"))
         [code] = {CODE.findall(text_of(jane.send(back)))[0] for _ in range(2)}
-        for name, cause in ("cli", "audit log"), ("j" * 56, "room for 55"), ("smith", "blocked"):
+        for name, cause in ("cli", "audit log"), ("j" * 65, "room for 64"), ("smith", "blocked"):
             self.assertIn(cause, said(self.world.jeton("user", "set", name, "--adopt", code), 1))
         self.world.must("user", "set", "jane", "--adopt", code)
         self.assertEqual(jane.sign_in(account("smith", sub="jane")).user(), "jane")

@@ -7,6 +7,7 @@ use actix_web::http::header::{self, HeaderMap};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jeton_core::os::random::{self, NoRandomness};
+use jeton_ledger::AccountHash;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -127,15 +128,18 @@ impl SignInAttempt {
 
     /// Returns the cookie that keeps `code` until the next attempt. An attempt ends only once, so a
     /// reload of its last page could not show the code otherwise.
-    pub(crate) fn code_cookie(code: AccountCode) -> Cookie<'static> {
-        let mut cookie = host_cookie(CODE_COOKIE.to_owned(), code.to_string());
+    pub(crate) fn code_cookie(AccountCode(account): AccountCode) -> Cookie<'static> {
+        let value = BASE64_URL_SAFE_NO_PAD.encode(account.0);
+        let mut cookie = host_cookie(CODE_COOKIE.to_owned(), value);
         cookie.set_max_age(LIFETIME);
         cookie
     }
 
     /// Returns the code that the last attempt of this browser has ended in.
     pub(crate) fn last_code(headers: &HeaderMap) -> Option<AccountCode> {
-        request_cookies(headers).find(|(name, _)| *name == CODE_COOKIE)?.1.parse().ok()
+        let (_, value) = request_cookies(headers).find(|(name, _)| *name == CODE_COOKIE)?;
+        let bytes = BASE64_URL_SAFE_NO_PAD.decode(value).ok()?;
+        Some(AccountCode(AccountHash(bytes.try_into().ok()?)))
     }
 
     pub(super) fn proofs(&self, target: SignInTarget) -> AttemptProofs {
