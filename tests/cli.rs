@@ -222,7 +222,8 @@ For more information, try '--help'.
 fn the_printed_example_is_a_valid_configuration() {
     let terminal = Terminal::open();
     let example = terminal.jeton(&["config", "example"]).assert().success();
-    let example = example.stdout_eq(snapshot("../../crates/jeton-service/src/node/config/example.toml"));
+    let example =
+        example.stdout_eq(snapshot("../../crates/jeton-service/src/node/config/example.toml"));
     let example = example.get_output().stdout.clone();
     fs::write(terminal.path("jeton.toml"), example).unwrap();
     // Only the missing settings are reported.

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
-use crate::text::hex;
 use super::text_form::text_form;
+use crate::text::hex;
 
 /// The first four bytes of the SHA-256 of a 32-byte public key, written as 8 hex digits.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]

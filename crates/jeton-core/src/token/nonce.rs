@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::key::hex4;
-use super::{KeyId, KeyIdError};
 use super::text_form::text_form;
+use super::{KeyId, KeyIdError};
 
 /// The first four bytes of a nonce. All tokens of a mint run share them, so that one revocation
 /// covers the whole run. Written as 8 hex digits.

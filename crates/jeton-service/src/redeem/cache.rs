@@ -18,8 +18,8 @@ use jeton_core::token::{
 };
 use zeroize::Zeroizing;
 
-use crate::base::digest_cache::{DigestCache, KeyDigest};
 use super::profile_facts::{ProfileFacts, profile_facts};
+use crate::base::digest_cache::{DigestCache, KeyDigest};
 use crate::base::qr::QrDrawing;
 
 /// How many entries each cache may hold.

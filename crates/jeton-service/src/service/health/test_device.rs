@@ -151,7 +151,8 @@ mod tests {
         let since = Some(UnixSeconds::new(100));
         let latest = DeviceConnections { certain: None, possible: since };
         for (stage, expected) in [(Refused, Some(Fault)), (MaybeRefusedName, None)] {
-            let failure = ControlFailure { address: String::new(), stage, max_clients: None, since };
+            let failure =
+                ControlFailure { address: String::new(), stage, max_clients: None, since };
             let problem = judge("server.conf", &failure, RealClients { latest, count: Some(1) });
             assert_eq!(problem.map(|problem| problem.level), expected, "{stage:?}");
         }
