@@ -9,7 +9,7 @@ use jeton_service::mint::{Links, Order};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::SacliArgs;
+use super::arguments::SacliArgs;
 
 /// The body of `POST api/token-url`.
 #[derive(Deserialize)]
@@ -70,7 +70,7 @@ fn as_object(links: &Links) -> String {
 mod tests {
     use jeton_core::token::ProfileKind;
 
-    use super::super::tests::parsed;
+    use super::super::arguments::parsed;
     use super::*;
     use crate::samples::mint;
 

@@ -3,115 +3,25 @@
 
 mod add;
 mod api_call;
+mod arguments;
 mod delete;
 mod list;
 mod other_verbs;
 mod property;
 
 use std::ffi::OsString;
-use std::path::Path;
 
-use clap::{Arg, ArgAction, Parser};
+use clap::Parser;
 use jeton_core::failure::Failure;
-use jeton_core::token::{Lifetime, NewUserName, ProfileKind, UseLimit, UserName};
+use jeton_core::token::{NewUserName, UserName};
 use jeton_service::mint::{Links, Order};
 
 use crate::cli::error::CliError;
 use crate::cli::global::{Global, VERSION};
-use crate::cli::minting::{MinterArgs, PermissionArgs};
-use crate::cli::terminal::format::ListFormat;
 use crate::client::AdminClient;
+use arguments::{ADD, API, DELETE, LIST, NAME, PUT, UNSET};
+pub(crate) use arguments::{SacliArgs, is_called};
 pub(crate) use other_verbs::explain_usage;
-
-const EXAMPLES: &str = "\
-Examples:
-  sacli --user alice AddProfileToken
-  sacli --user alice --profile_type autologin AddProfileToken
-  sacli --user alice --token_expire=\"1200\" --token_usage_count=\"3\" AddProfileToken
-  sacli -u alice -k prop_autologin -v true UserPropPut
-  sacli ListProfileTokens
-  sacli --id QmF0Y2hFeGFtcGxlSWQwMQ DeleteProfileToken
-  sacli --method POST --url api/token-url \\
-    --value '{\"profile_type\":\"userlogin\",\"username\":\"alice\",\"lifetime\":86400,\"usages\":2}' apicall
-
-Run `jeton sacli`, or give this program the name `sacli` as well:
-  ln -s \"$(command -v jeton)\" /usr/local/sbin/sacli
-
-AddProfileToken asks the service on this machine for its users and their permissions, and
-records the link there. If the service is not reachable, it mints the link anyway; then
---users or --allow-autologin permits autologin.";
-
-/// Under this name, the program is sacli only.
-const NAME: &str = "sacli";
-
-/// The supported verbs of Access Server.
-const ADD: &str = "AddProfileToken";
-const LIST: &str = "ListProfileTokens";
-const DELETE: &str = "DeleteProfileToken";
-const PUT: &str = "UserPropPut";
-const UNSET: &str = "UserPropDel";
-const API: &str = "apicall";
-
-/// Use the command line of OpenVPN Access Server
-#[derive(clap::Args)]
-#[command(after_help = EXAMPLES, args = login_options(), mut_arg("key", |key| key.short('k')))]
-pub(crate) struct SacliArgs {
-    /// User of the new link, or of the listed links
-    #[arg(short, long)]
-    user: Option<UserName>,
-
-    /// Kind of profile: user-locked (or userlogin), autologin, or server-locked (or generic)
-    #[arg(
-        long = "profile_type",
-        visible_alias = "token_profile",
-        value_name = "KIND",
-        default_value_t
-    )]
-    profile_type: ProfileKind,
-
-    /// Lifetime of the link in minutes
-    #[arg(long = "token_expire", value_name = "MIN", default_value = "60", value_parser = minutes)]
-    #[arg(allow_negative_numbers = true)]
-    token_expire: Lifetime,
-
-    /// Number of uses
-    #[arg(long = "token_usage_count", value_name = "N", default_value_t = UseLimit::ONCE)]
-    #[arg(allow_negative_numbers = true, value_parser = uses)]
-    token_usage_count: UseLimit,
-
-    /// Link to delete: its id, its token, one of its URLs, or `-` for stdin
-    #[arg(long, value_name = "ID|TOKEN|URL")]
-    id: Option<String>,
-
-    /// Output format of ListProfileTokens: text, json or csv
-    #[arg(long, value_enum, default_value_t = ListFormat::Text, hide_possible_values = true)]
-    format: ListFormat,
-
-    /// Method of an apicall
-    #[arg(long, hide = true)]
-    method: Option<String>,
-
-    /// Path of an apicall
-    #[arg(long, hide = true)]
-    url: Option<String>,
-
-    /// Body of an apicall, or the value of a property
-    #[arg(short, long, hide = true)]
-    value: Option<String>,
-
-    /// Options of verbs that are not supported, so that the hint is about the verb
-    #[arg(long, hide = true, aliases = ["new_pass", "cur_pass", "value_file", "lock", "cn"])]
-    pfilt: Vec<String>,
-
-    #[command(flatten)]
-    minter: MinterArgs,
-
-    #[command(flatten)]
-    permission: PermissionArgs,
-
-    /// Verb: AddProfileToken, ListProfileTokens, DeleteProfileToken, UserPropPut, UserPropDel or apicall
-    verb: String,
-}
 
 /// Use the command line of OpenVPN Access Server
 #[derive(Parser)]
@@ -122,22 +32,6 @@ struct SacliCommand {
     // Comes last, because its heading applies to all options after it.
     #[command(flatten)]
     global: Global,
-}
-
-/// Returns the options with which a script logs in at Access Server. They have no effect: jeton's
-/// commands sign in with the admin key, which the caller must be able to read.
-fn login_options() -> [Arg; 3] {
-    [
-        Arg::new("admin").short('a').help("Ignored"),
-        Arg::new("password").short('p').help("Ignored").allow_hyphen_values(true),
-        Arg::new("prompt").short('i').help("Ignored").action(ArgAction::SetTrue),
-    ]
-    .map(|option| option.hide(true))
-}
-
-/// Returns `true` if the program was called by the name `sacli`.
-pub(crate) fn is_called(args: &[OsString]) -> bool {
-    args.first().map(Path::new).and_then(Path::file_name).is_some_and(|name| name == NAME)
 }
 
 pub(crate) fn run_called(arguments: &[OsString]) -> Result<(), CliError> {
@@ -216,32 +110,13 @@ fn unsupported_option(args: &SacliArgs) -> Option<Failure> {
     Some(Failure::say(format!("{verb} does not support {option}"), hint))
 }
 
-fn uses(text: &str) -> Result<UseLimit, String> {
-    text.parse().map_err(|error| format!("{error}; for instance 3"))
-}
-
-fn minutes(text: &str) -> Result<Lifetime, String> {
-    let lifetime = text.parse::<u32>().ok().and_then(|minutes| minutes.checked_mul(60));
-    lifetime.and_then(|seconds| Lifetime::from_seconds(seconds).ok()).ok_or_else(|| {
-        format!(
-            "expected a number of minutes from 1 to {}; for instance 1440 for a day",
-            Lifetime::MAX.seconds() / 60
-        )
-    })
-}
-
 #[cfg(test)]
 mod tests {
-    use clap::{Args as _, CommandFactory as _, FromArgMatches as _};
+    use clap::CommandFactory as _;
+    use jeton_core::token::{ProfileKind, UseLimit};
 
+    use super::arguments::parsed;
     use super::*;
-
-    pub(super) fn parsed(line: &str) -> Result<SacliArgs, clap::Error> {
-        let command = SacliArgs::augment_args(clap::Command::new("sacli"));
-        let matches =
-            command.try_get_matches_from(["sacli"].into_iter().chain(line.split_whitespace()))?;
-        SacliArgs::from_arg_matches(&matches)
-    }
 
     #[test]
     fn parses_options_and_the_verb_in_any_order() {

@@ -6,7 +6,8 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use jeton_core::failure::Failure;
 use jeton_core::text::shell;
 
-use super::{NAME, PUT, SacliArgs, UNSET, property};
+use super::arguments::{NAME, PUT, SacliArgs, UNSET, is_called};
+use super::property;
 
 /// Stands for the user in a hint.
 const USER: &str = "{user}";
@@ -98,7 +99,7 @@ pub(super) fn failure(args: &SacliArgs) -> Failure {
 
 /// Adds the command to use, if an unknown option belongs to a verb that is not supported.
 pub(crate) fn explain_usage(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
-    let is_sacli = super::is_called(arguments) || arguments.iter().any(|word| word == NAME);
+    let is_sacli = is_called(arguments) || arguments.iter().any(|word| word == NAME);
     let mut words = arguments.iter().rev().filter_map(|word| word.to_str());
     if is_sacli
         && error.kind() == ErrorKind::UnknownArgument
@@ -112,8 +113,7 @@ pub(crate) fn explain_usage(mut error: clap::Error, arguments: &[OsString]) -> c
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::parsed;
-    use super::super::{Global, run};
+    use super::super::arguments::parsed;
     use super::*;
 
     #[test]
@@ -135,7 +135,7 @@ mod tests {
             ("VPNStatus", "jeton status"),
             ("Whatever", "ListProfileTokens"),
         ] {
-            let failure = run(parsed(line).unwrap(), &Global::default()).unwrap_err().to_string();
+            let failure = failure(&parsed(line).unwrap()).to_string();
             assert!(failure.contains("is not supported\nhint: "), "{failure}");
             assert!(failure.contains(command), "{failure}");
         }
