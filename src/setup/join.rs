@@ -12,7 +12,7 @@ use jeton_ledger::raft::{self, Identity};
 use jeton_service::listeners::cluster::{
     self, Authority, JoinError, JoinLine, NodeAddress, Welcome,
 };
-use jeton_service::node::process::runtime;
+use jeton_service::node::startup::runtime;
 
 use crate::setup::layout::Layout;
 use crate::setup::ledger::draw_node_id;

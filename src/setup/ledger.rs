@@ -16,7 +16,7 @@ use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::{self, Identity, LedgerCopy, OpenError};
 use jeton_service::node::config::Config;
-use jeton_service::node::process::runtime;
+use jeton_service::node::startup::runtime;
 use rustix::fs::{CWD, Dir, Mode, OFlags, openat};
 use rustix::io::Errno;
 use rustix::process::geteuid;

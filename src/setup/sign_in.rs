@@ -11,7 +11,7 @@ use jeton_core::token::url::PublicUrl;
 use jeton_service::base::api::people::Overview;
 use jeton_service::base::api::sign_in::{SignInOverview, SignInTest};
 use jeton_service::node::config::Config;
-use jeton_service::node::process::runtime;
+use jeton_service::node::startup::runtime;
 use jeton_service::sign_in::{OidcProvider, SignInSettings, operator_callback};
 
 use crate::client::{AdminClient, ClientError};

@@ -10,7 +10,7 @@ use jeton_core::os::clock::SystemClock;
 use jeton_core::text::shell;
 use jeton_service::mint::Minted;
 use jeton_service::node::signals::{Hangup, Signals};
-use jeton_service::node::{Node, logging, process};
+use jeton_service::node::{Node, logging, startup};
 
 use crate::cli::global::Global;
 use crate::cli::terminal::output;
@@ -65,7 +65,7 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
     let keys = new_node::create(&Layout::in_one(dir.path()), &plan, &SystemClock)?;
     let config = load_config(dir.path())?;
     logging::start(global.log_format, global.log_level, &config.log)?;
-    process::runtime()?.block_on(async {
+    startup::runtime()?.block_on(async {
         let signals = Signals::listen()?;
         let node = Node::open(config).await?;
         let minted = link_for_alice(&node, &keys.profile_key, plan.public_url).await?;

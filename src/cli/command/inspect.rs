@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 
 use crate::cli::global::Global;
 use crate::cli::pasted;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
 use crate::client::AdminClient;

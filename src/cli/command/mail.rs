@@ -10,8 +10,8 @@ use jeton_service::mail::settings::{Carrier, Security};
 use serde_json::json;
 
 use crate::cli::global::Global;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 
 const EXAMPLES: &str = "\

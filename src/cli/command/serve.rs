@@ -6,8 +6,8 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_ledger::raft::{Identity, IdentityError};
 use jeton_service::node::config::Config;
-use jeton_service::node::process::{check_user, runtime};
 use jeton_service::node::signals::{Hangup, Signals};
+use jeton_service::node::startup::{check_user, runtime};
 use jeton_service::node::{Node, logging, opening};
 
 use crate::cli::global::Global;

@@ -13,8 +13,8 @@ use serde::Serialize;
 use url::Url;
 
 use crate::cli::global::Global;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 use crate::setup::sign_in;

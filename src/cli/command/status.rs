@@ -9,8 +9,8 @@ use jeton_service::base::api::servers::ServerState;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::CheckFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 use crate::setup::check::service;
 

@@ -1,11 +1,11 @@
 //! The output of commands.
 //!
-//! Commands write to stdout and stderr through [`output`]. [`table`], [`facts`] and [`qr`] render
+//! Commands write to stdout and stderr through [`output`]. [`table`], [`labeled_lines`] and [`qr`] render
 //! results, [`mod@format`] has the output formats, [`progress`] shows progress bars, and
 //! [`question`] asks.
 
-pub(crate) mod facts;
 pub(crate) mod format;
+pub(crate) mod labeled_lines;
 pub(crate) mod output;
 pub(crate) mod progress;
 pub(crate) mod qr;

@@ -14,8 +14,8 @@ use jeton_core::os::{durable, input};
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHandover, VpnServer};
 
-use super::block::LinePosition;
 use super::ca_directory;
+use super::config_block::LinePosition;
 use super::confinement::{self, Confinement};
 use super::gate_script;
 use super::left_out::{LeftOut, RUN, SHARED_MEMORY, unchangeable};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 
-use super::block::LinePosition;
+use super::config_block::LinePosition;
 use super::program::output;
 use super::server_file::{ServerFile, WRITABLE};
 

@@ -11,7 +11,7 @@
 //! pool_move     moves the pool away from fixed addresses
 //! ca_directory  the server's copy of jeton's CA; `certificate_choice` says if there is such a CA
 //! confinement   what would make such a line fail; see also `apparmor`, `sandbox` and `task_limit`
-//! server_file   edits jeton's `block` in a file, unless the file is `managed`
+//! server_file   edits jeton's `config_block` in a file, unless the file is `managed`
 //! systemd       starts the services and restarts the servers; `restart_wait` says if that can wait
 //! proxy         notices a web server on the port of the links, and `firewall` a closed port
 //! undo          takes it all back, and says what stays
@@ -19,9 +19,9 @@
 
 mod additions;
 mod apparmor;
-mod block;
 mod ca_directory;
 mod certificate_choice;
+mod config_block;
 mod confinement;
 mod conflicts;
 mod firewall;

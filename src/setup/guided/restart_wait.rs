@@ -1,6 +1,6 @@
 //! Says whether the restart of a VPN server can wait, and what waiting costs. Pure.
 
-use super::block;
+use super::config_block;
 
 /// What a server lacks until it restarts. The worst is first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -17,11 +17,11 @@ enum WaitingCost {
 impl WaitingCost {
     /// Returns the cost of running without `line`, on a server that `has_own_key_check`.
     fn of(line: &str, has_own_key_check: bool) -> Option<Self> {
-        match block::option(line) {
+        match config_block::option(line) {
             "tls-crypt-v2-verify" if has_own_key_check => Some(Self::DevicesRefused),
             "port-share" => Some(Self::LinksDown),
             "crl-verify" | "tls-crypt-v2-verify" => Some(Self::RevokedConnect),
-            _ if block::sets_pool(line) => Some(Self::AddressesTaken),
+            _ if config_block::sets_pool(line) => Some(Self::AddressesTaken),
             "management" => Some(Self::TunnelsStay),
             "tmp-dir" => Some(Self::GateFails),
             "capath" => Some(Self::SomeAppsRefused),

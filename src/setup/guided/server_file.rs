@@ -7,7 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_service::enforce::OpenWriter;
 
-use super::block::{self, LinePosition, OpenBlock, SecretText};
+use super::config_block::{self, LinePosition, OpenBlock, SecretText};
 use super::managed;
 
 pub(super) const WRITABLE: &str = "run this as root, and check that the disk is not full";
@@ -30,18 +30,18 @@ impl ServerFile {
 
     /// Returns the lines of jeton's blocks; `None` if there is no block.
     pub(super) fn block(&self) -> Result<Option<Vec<String>>, Failure> {
-        block::lines(&self.text).map_err(|error| self.damaged(&error))
+        config_block::lines(&self.text).map_err(|error| self.damaged(&error))
     }
 
     /// Returns `true` if the file has a block, or a line that outlasts a block.
     pub(super) fn has_lines_of_jeton(&self) -> bool {
         let has = |marker: &&str| memchr::memmem::find(&self.text, marker.as_bytes()).is_some();
-        [block::BEGIN, block::KEPT, block::KEPT_POOL].iter().any(has)
+        [config_block::BEGIN, config_block::KEPT, config_block::KEPT_POOL].iter().any(has)
     }
 
     /// Returns jeton's lines that have to give way to lines of the administrator.
     pub(super) fn superseded_lines(&self) -> Result<Vec<String>, Failure> {
-        block::superseded(&self.text).map_err(|error| self.damaged(&error))
+        config_block::superseded(&self.text).map_err(|error| self.damaged(&error))
     }
 
     /// Returns the number of the line that says that a tool such as Ansible writes the file.
@@ -78,13 +78,13 @@ impl ServerFile {
         added: &[(LinePosition, String)],
         removed: &[String],
     ) -> Result<Self, Failure> {
-        let text = block::edited(&self.text, added, removed);
+        let text = config_block::edited(&self.text, added, removed);
         self.replace(text.map_err(|error| self.damaged(&error))?)
     }
 
     /// Takes the blocks out, except for `crl-verify`, and returns the file as it is then.
     pub(super) fn take_block_out(&self) -> Result<Self, Failure> {
-        self.replace(block::without(&self.text).map_err(|error| self.damaged(&error))?)
+        self.replace(config_block::without(&self.text).map_err(|error| self.damaged(&error))?)
     }
 
     /// Makes the file what it was `earlier`.

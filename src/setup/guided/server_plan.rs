@@ -19,7 +19,7 @@ use super::restart_wait::RestartWait;
 use super::server_file::ServerFile;
 use super::systemd::{self, ServerStart};
 use super::task_limit::TaskLimitDropIn;
-use super::{block, ca_directory, gate_script, wording};
+use super::{ca_directory, config_block, gate_script, wording};
 
 pub(super) struct ServerPlan {
     pub(super) server: VpnServer,
@@ -111,7 +111,7 @@ impl ServerPlan {
     ) {
         let (option, place) = (needed.pool.option(), &needed.pool.place);
         // That pool is going away, and the next run looks at the administrator's new one.
-        if self.superseded.iter().any(|line| block::option(line) == option) {
+        if self.superseded.iter().any(|line| config_block::option(line) == option) {
             return;
         }
         if place.is_command_line() {
@@ -127,7 +127,7 @@ impl ServerPlan {
             let addition = |line| Addition::overriding(place, line, "moves the pool");
             self.additions.extend(target.lines.into_iter().map(addition));
             self.superseded
-                .extend(block.iter().filter(|old| block::option(old) == option).cloned());
+                .extend(block.iter().filter(|old| config_block::option(old) == option).cloned());
         } else {
             self.pool_question = needed.question(&name);
             notes.push(needed.warning(&name));
@@ -243,9 +243,9 @@ impl ServerPlan {
             "{name} says in line {notice} that it is managed by a tool, so jeton does not edit it."
         )];
         for group in self.template_groups() {
-            let mut lines = vec![block::BEGIN.to_owned()];
+            let mut lines = vec![config_block::BEGIN.to_owned()];
             lines.extend(group.iter().map(|addition| addition.for_template()));
-            lines.push(block::END.to_owned());
+            lines.push(config_block::END.to_owned());
             let place = match group.first().and_then(|addition| addition.overridden()) {
                 None => "at the top of its template".to_owned(),
                 Some(old) => format!("into its template, below the line for {old}"),

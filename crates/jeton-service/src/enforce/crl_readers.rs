@@ -11,7 +11,7 @@ use jeton_core::x509::Certificate;
 use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{PemSource, VpnServer};
 
-use super::disk;
+use super::root_files;
 
 /// The servers whose `crl-verify` leads to one file.
 pub(super) struct CrlReaders {
@@ -23,8 +23,9 @@ pub(super) struct CrlReaders {
 impl CrlReaders {
     /// Finds the servers that read `crl_file` among the servers with these `configurations`.
     pub(super) fn find(configurations: &[PathBuf], crl_file: &Path) -> Self {
-        let crl_file = disk::canonical_name(crl_file);
-        let is_same = |file: &PathBuf| disk::canonical_name(&disk::resolved(file)) == crl_file;
+        let crl_file = root_files::canonical_name(crl_file);
+        let is_same =
+            |file: &PathBuf| root_files::canonical_name(&root_files::resolved(file)) == crl_file;
 
         let mut readers = Self { servers: Vec::new(), is_incomplete: false };
         for configuration in configurations {
@@ -101,7 +102,7 @@ fn trusted_by(server: &VpnServer) -> Option<Vec<Certificate>> {
 }
 
 fn read_certificates(path: &Path) -> Option<Vec<Certificate>> {
-    let file = disk::open_untrusted(path).ok()?;
+    let file = root_files::open_untrusted(path).ok()?;
     parse_certificates(&input::opened(&file, input::LIST_MAX).ok()?)
 }
 

@@ -17,8 +17,8 @@ use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 
 use super::control_loop::{EnforcementSettings, EnforcementTarget};
 use super::crl_readers::CrlReaders;
-use super::disk;
 use super::paths::{self, damaged_path, kept_path};
+use super::root_files;
 use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, SETTLED_AFTER, SharedFile};
 use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 use crate::certificates::ca::crl_choice::Shortfall;
@@ -235,7 +235,7 @@ impl CrlWriter {
         pause: &mut dyn FnMut(),
     ) -> Result<(), Failure> {
         let path = self.path().to_owned();
-        let _lock = disk::lock(&path);
+        let _lock = root_files::lock(&path);
         self.settled = None;
         self.must_retry = false;
         self.crls_to_adopt.clear();
@@ -298,14 +298,14 @@ impl CrlWriter {
         }
 
         let copy = kept_path(self.path());
-        let kept = disk::read(&copy)?;
+        let kept = root_files::read(&copy)?;
         NewerFormat::check(KEPT_HEADER, &kept)
             .map_err(|error| Failure::say(format!("{}: {error}", copy.display()), NEWER))?;
         if !kept.is_empty() {
             self.kept = kept;
         }
 
-        self.file.read().map_err(|error| disk::failure("read", self.path(), &error))
+        self.file.read().map_err(|error| root_files::failure("read", self.path(), &error))
     }
 
     /// Writes the copy, and then the file.
@@ -319,7 +319,7 @@ impl CrlWriter {
     ) -> Result<WriteOutcome, Failure> {
         let path = self.path().to_owned();
         check_state(plan.state, reading, &path, now)?;
-        self.write_copy(&plan.kept).map_err(|error| disk::failure("write", &path, &error))?;
+        self.write_copy(&plan.kept).map_err(|error| root_files::failure("write", &path, &error))?;
 
         let Some(content) = &plan.file else { return Ok(WriteOutcome::Done) };
         readers.check_can_reload(&path)?;
@@ -332,7 +332,7 @@ impl CrlWriter {
                 format!("process {pid} has {} open for writing", path.display()),
                 "let that process finish, or stop it; jeton then adds its CRL",
             )),
-            Err(ReplaceError::Io(error)) => Err(disk::failure("write", &path, &error)),
+            Err(ReplaceError::Io(error)) => Err(root_files::failure("write", &path, &error)),
         }
     }
 
@@ -345,7 +345,7 @@ impl CrlWriter {
         }
 
         if paths::is_in_cache(&copy) {
-            disk::create_directories(&copy)?;
+            root_files::create_directories(&copy)?;
         }
         durable::replace(&copy, 0o644, content)?;
         self.kept = content.to_vec();

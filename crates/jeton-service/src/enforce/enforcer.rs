@@ -17,9 +17,9 @@ use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 
 use super::control_loop::{EnforcementSettings, EnforcementTarget, RETRY_AFTER};
 use super::crl_writer::CrlWriter;
-use super::disk;
 use super::paths;
 use super::progress::{ProgressFile, ServerProgress};
+use super::root_files;
 use super::rules_writer::RulesWriter;
 use super::tunnels::Tunnels;
 use super::watch::ServerWatch;
@@ -264,7 +264,7 @@ impl Enforcer {
         }
         let Some(server) = &self.watch.server else { return };
 
-        let crl_file = server.crl_file().map(|file| disk::resolved(file));
+        let crl_file = server.crl_file().map(|file| root_files::resolved(file));
         if crl_file.as_deref() != self.crl.as_ref().map(CrlWriter::path) {
             self.crl = crl_file.map(CrlWriter::new);
         }

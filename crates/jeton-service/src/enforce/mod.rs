@@ -12,22 +12,22 @@
 //! | `jeton gate follow` | the admin API | [`RulesWriter`] |
 //!
 //! ```text
-//! control_loop   the loop, and the traits of its source and its target
-//! enforcer       one server: writes its files, then disconnects revoked devices
-//! crl_writer     the file of `crl-verify`
-//! crl_readers    the servers that read that file, and the CAs that they trust
-//! shared_file    replacing a file that other programs write, too
-//! open_writer    finding a process that has a file open for writing
-//! rules_writer   the file of the gate's rules
-//! gate           decides by those rules, when OpenVPN asks about a key
-//! tunnels        which clients to disconnect
-//! watch          the server's configuration, and whether the running server has read it
-//! identity       what tells one run of a server from the next
-//! prober         a second loop, which confirms revocations by a handshake
-//! progress       what is remembered of a server across restarts
-//! paths          where jeton's own files are
-//! pki            revoking in the installer's PKI, beside the loop
-//! disk           reading and locking files as root
+//! control_loop     the loop, and the traits of its source and its target
+//! enforcer         one server: writes its files, then disconnects revoked devices
+//! crl_writer       the file of `crl-verify`
+//! crl_readers      the servers that read that file, and the CAs that they trust
+//! shared_file      replacing a file that other programs write, too
+//! open_writer      finding a process that has a file open for writing
+//! rules_writer     the file of the gate's rules
+//! gate             decides by those rules, when OpenVPN asks about a key
+//! tunnels          which clients to disconnect
+//! watch            the server's configuration, and whether the running server has read it
+//! server_identity  what tells one run of a server from the next
+//! prober           a second loop, which confirms revocations by a handshake
+//! progress         what is remembered of a server across restarts
+//! paths            where jeton's own files are
+//! pki              revoking in the installer's PKI, beside the loop
+//! root_files       reading and locking files as root
 //! ```
 //!
 //! All of these block. [`coordinator`] is the other side, in the node, and is asynchronous.
@@ -36,16 +36,16 @@ mod control_loop;
 pub(crate) mod coordinator;
 mod crl_readers;
 mod crl_writer;
-mod disk;
 mod enforcer;
 pub mod gate;
-mod identity;
 mod open_writer;
 mod paths;
 pub mod pki;
 mod prober;
 mod progress;
+mod root_files;
 mod rules_writer;
+mod server_identity;
 mod shared_file;
 #[cfg(test)]
 mod tests;
@@ -57,9 +57,9 @@ pub use control_loop::{
     StateSource,
 };
 pub use crl_writer::CrlWriter;
-pub use disk::open_untrusted;
 pub use enforcer::{Enforcer, instance_names};
 pub use open_writer::OpenWriter;
 pub use paths::kept_path;
 pub use prober::{ProbeSource, Prober};
+pub use root_files::open_untrusted;
 pub use rules_writer::RulesWriter;

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::control_loop::CHECK_EVERY;
 use super::enforcer::instance_names;
-use super::identity;
+use super::server_identity;
 use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
@@ -72,7 +72,7 @@ impl<S: ProbeSource> Prober<'_, S> {
         let server = job.location.file.as_deref().and_then(|name| self.read_server(name));
         let mut outcome = trial::run(&job.profiles, &job.location, server.as_ref());
         if let ProbeOutcome::ControlFailed(_, failure) = &mut outcome {
-            failure.since = server.as_ref().and_then(identity::changed_at);
+            failure.since = server.as_ref().and_then(server_identity::changed_at);
         }
         if matches!(outcome, ProbeOutcome::Accepted(_)) {
             thread::sleep(ACCEPTANCE_DELAY);

@@ -16,8 +16,8 @@ use jeton_openvpn::server::ServerFault;
 use rustix::fs::{Timespec, Timestamps, UTIME_NOW, futimens};
 
 use super::control_loop::EnforcementTarget;
-use super::disk;
 use super::paths::kept_path;
+use super::root_files;
 use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 
 /// How often to renew the time of the file.
@@ -97,7 +97,7 @@ impl RulesWriter {
                 "install the same version of jeton here as on the machine that serves the links",
             )
         })?;
-        let _lock = disk::lock(&self.path);
+        let _lock = root_files::lock(&self.path);
         self.merge(parsed.as_ref(), now)?;
 
         self.watch = FileWatch::new([&self.path]);
@@ -117,7 +117,7 @@ impl RulesWriter {
 
         let is_file_complete = in_file.as_ref() == Some(&rules);
         let write = || {
-            disk::create_directories(&self.path)?;
+            root_files::create_directories(&self.path)?;
             if in_copy.as_ref() != Some(&rules) {
                 durable::replace(&kept_path(&self.path), MODE, text.as_bytes())?;
             }
@@ -131,7 +131,7 @@ impl RulesWriter {
 
         match write() {
             Err(_) if is_file_complete && self.is_renewed_by_others(now) => Ok(()),
-            result => result.map_err(|error| disk::failure("write", &self.path, &error)),
+            result => result.map_err(|error| root_files::failure("write", &self.path, &error)),
         }
     }
 
@@ -174,7 +174,7 @@ fn read(path: &Path) -> Result<Option<DownloadRules>, Failure> {
     if path.is_symlink() {
         return Ok(None);
     }
-    let bytes = disk::read(path)?;
+    let bytes = root_files::read(path)?;
     let text = String::from_utf8_lossy(&bytes);
     let is_jetons = text.starts_with("jeton ") || text.trim_matches(['\0', '\n']).is_empty();
 

@@ -17,8 +17,8 @@ use jeton_core::os::{durable, input};
 use rustix::fs::{CWD, Mode, OFlags, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
-use super::disk;
 use super::open_writer::OpenWriter;
+use super::root_files;
 
 /// How long the file must stay unchanged before it is replaced. Installers of OpenVPN run `rm`,
 /// `cp` and `chown` on it.
@@ -164,7 +164,7 @@ impl SharedFile {
         // In the directory of another user, a hard link could lead to any file.
         let keeps_inode = match old.nlink() {
             0 | 1 => self.is_mounted_elsewhere,
-            _ => disk::is_in_trusted_directory(&self.path),
+            _ => root_files::is_in_trusted_directory(&self.path),
         };
         if keeps_inode {
             return self.overwrite(staged, old, content);

@@ -14,8 +14,8 @@ use jeton_openvpn::server::{
     ManagementSettings, ServerError, ServerFault, ServerFaultKind, VpnServer,
 };
 
-use super::disk::AS_ROOT;
-use super::identity;
+use super::root_files::AS_ROOT;
+use super::server_identity;
 use crate::base::api::enforcement::RevokedBy;
 use crate::base::api::probe::ServerIdentity;
 
@@ -87,7 +87,7 @@ impl ServerWatch {
         }
         self.process_seen_at = Some(Instant::now());
 
-        let process = identity::process(server);
+        let process = server_identity::process(server);
         let has_changed = process != self.identity.process;
         self.identity.process = process;
         has_changed
@@ -115,7 +115,7 @@ impl ServerWatch {
 
         let inspection = ServerInspection::read(server.clone());
         self.is_running = inspection.started_at.is_some();
-        self.identity = identity::read(server, self.identity.process.take());
+        self.identity = server_identity::read(server, self.identity.process.take());
         let process = self.identity.process.as_deref().unwrap_or_default();
         let restart = check_restart(server, &inspection, process, known_lines);
 
@@ -161,7 +161,7 @@ fn check_restart(
 ) -> Result<(), ServerFault> {
     let gate = if server.asks_gate() { server.gate.command.as_ref() } else { None };
     let lines = format!("{:?} {:?}{process}", server.crl_file(), gate.map(|gate| &gate.value));
-    let digest = identity::short_digest(&lines);
+    let digest = server_identity::short_digest(&lines);
     if *known_lines == digest {
         return Ok(());
     }

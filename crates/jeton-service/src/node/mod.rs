@@ -21,9 +21,9 @@ mod minter;
 mod open_files;
 pub mod opening;
 mod people_watch;
-pub mod process;
 mod reload;
 pub mod signals;
+pub mod startup;
 pub mod vpn_watch;
 
 use std::future::Future;

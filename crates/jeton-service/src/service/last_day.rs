@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::Service;
 use super::ServiceError;
-use super::ways_in::view::pki_certificates;
+use super::ways_in::access_view::pki_certificates;
 use crate::base::activity::{Event, EventKind};
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::code::AccountCode;
-use super::identity::ProviderAccount;
 use super::names::SIGNS;
+use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
 use super::settings::AccountRule;
 use crate::people::binding::NAME_LEN_MAX;

@@ -13,11 +13,11 @@ use serde_json::{Value, json};
 
 use super::attempt::{SignInAttempt, request_cookies};
 use super::code::AccountCode;
-use super::identity::ProviderAccount;
 use super::names::plain_name;
 use super::oidc::Callback;
 use super::oidc::id_token::{ProviderKeys, TokenContext};
 use super::oidc::messages::{Discovery, ProviderResponse, ProviderTokens, add_user_info};
+use super::provider_identity::ProviderAccount;
 use super::session::SessionText;
 use super::settings::{AccountRule, SignInSettings};
 

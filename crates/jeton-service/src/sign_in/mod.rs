@@ -4,14 +4,14 @@
 //! to it. What lasts from one request to the next is in the browser's cookies or in the ledger.
 //!
 //! ```text
-//! service     what the listeners call; answers here, or relays
+//! dispatch    what the listeners call; answers here, or relays
 //! request     what a browser asks, and the answers; refusal has the reasons to refuse
 //! accounts    the sign-in at a node that mints, top to bottom
 //! devices     what a signed-in user can see and change
 //! trial       the sign-in of `jeton sign-in test`, which stores nothing
 //!
 //! oidc/       the protocol: discovery, the exchange of the code, the checks of the ID token
-//! identity    from claims to an account, and which rules it matches (pure)
+//! provider_identity from claims to an account, and which rules it matches (pure)
 //! names       which user name a new account gets (pure); code is how an administrator decides
 //! explanation why an account is refused, for administrators (pure)
 //! attempt     the cookie of one attempt to sign in
@@ -23,14 +23,14 @@ mod addresses;
 mod attempt;
 mod code;
 mod devices;
+mod dispatch;
 mod explanation;
 pub mod fuzzing;
-mod identity;
 mod names;
 mod oidc;
+mod provider_identity;
 mod refusal;
 mod request;
-mod service;
 mod session;
 mod settings;
 #[cfg(test)]
@@ -42,12 +42,12 @@ pub use addresses::{ACCOUNT_PATH, operator_callback, user_callback};
 pub(crate) use addresses::{OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, is_alias};
 pub(crate) use attempt::{SignInAttempt, SignInTarget};
 pub use code::AccountCode;
+pub use dispatch::SignIn;
+pub(crate) use dispatch::{AccountPeers, RelayedAnswer};
 pub(crate) use oidc::Callback;
 pub use oidc::OidcProvider;
 pub(crate) use refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 pub(crate) use request::{AccountAnswer, AccountChange, AccountRequest, AccountView, OwnDevice};
-pub use service::SignIn;
-pub(crate) use service::{AccountPeers, RelayedAnswer};
 pub(crate) use session::SessionText;
 pub use settings::SignInSettings;
 pub(crate) use settings::{AccountRule, is_confidential};

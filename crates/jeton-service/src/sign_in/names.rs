@@ -9,7 +9,7 @@ use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 use jeton_ledger::{AccountHash, BindingRefusal, State};
 use jeton_openvpn::findings::{ServerNames, is_user_file};
 
-use super::identity::ProviderAccount;
+use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
 use crate::base::names::{NameIndex, NameRelation, plain_letters};
 use crate::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};

@@ -9,9 +9,9 @@ use parking_lot::Mutex;
 use super::accounts::Accounts;
 use super::attempt::{SignInAttempt, SignInTarget};
 use super::explanation::explain;
-use super::identity::ProviderAccount;
 use super::names::namesakes;
 use super::oidc::Callback;
+use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
 use crate::base::api::sign_in::{SignInTest, SignInTestResult};
 

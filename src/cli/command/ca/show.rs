@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 
 use super::options::DirArgs;
 use crate::cli::global::Global;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::{output, table};
 
 const EXAMPLES: &str = "\

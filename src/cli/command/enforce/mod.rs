@@ -1,8 +1,8 @@
 //! `jeton enforce`: keeps VPN servers current, and says which of them have to confirm.
 
+mod daemon;
 mod pki;
 mod probing;
-mod service;
 
 use std::path::PathBuf;
 
@@ -132,7 +132,7 @@ pub(crate) fn run(args: EnforceArgs, global: &Global) -> Result<(), Failure> {
         management_password_file,
     } = args;
     match (command, token_file) {
-        (None, None) => service::beside_node(&openvpn, ca_cert.as_deref(), global),
+        (None, None) => daemon::beside_node(&openvpn, ca_cert.as_deref(), global),
         (None, Some(file)) => {
             let management =
                 ManagementSettings::new(&openvpn, management, management_password_file).map_err(
@@ -140,7 +140,7 @@ pub(crate) fn run(args: EnforceArgs, global: &Global) -> Result<(), Failure> {
                         Failure::say(format!("--management {why}"), "repeat it for each --openvpn")
                     },
                 )?;
-            service::elsewhere(&openvpn, ca_cert.as_deref(), &nodes, &file, management)
+            daemon::elsewhere(&openvpn, ca_cert.as_deref(), &nodes, &file, management)
         }
         (Some(EnforceCommand::Add { name, format, node }), _) => {
             let node = node.open(&global.load()?)?;

@@ -7,8 +7,8 @@ use serde_json::json;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::output;
 
 const EXAMPLES: &str = "\

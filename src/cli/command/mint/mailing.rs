@@ -24,7 +24,7 @@ use jeton_service::mint::bulk::{MintedPart, MintedParts, Recipient, sheet};
 use jeton_service::node::config::Config;
 
 use crate::cli::global::Global;
-use crate::cli::terminal::facts::Facts;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, progress};
 

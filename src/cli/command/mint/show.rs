@@ -7,8 +7,8 @@ use jeton_service::base::humanize::local_time;
 use jeton_service::mint::Minted;
 use jeton_service::mint::bulk::MintedPart;
 
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::MintFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
 use crate::cli::terminal::{output, qr};
 

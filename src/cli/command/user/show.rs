@@ -9,8 +9,8 @@ use jeton_service::base::humanize::local_time;
 use serde_json::json;
 
 use crate::cli::command::device;
-use crate::cli::terminal::facts::Facts;
 use crate::cli::terminal::format::InspectFormat;
+use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::{self, Table};
 use crate::client::AdminClient;

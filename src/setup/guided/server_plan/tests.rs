@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use super::*;
-use crate::setup::guided::block::{BEGIN, END};
+use crate::setup::guided::config_block::{BEGIN, END};
 use crate::setup::guided::systemd::ServerStart::{Down, Serving};
 use crate::setup::guided::tests::{SERVER, needs};
 use crate::setup::tests::{Machine, assert_has};

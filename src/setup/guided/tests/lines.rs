@@ -6,7 +6,7 @@ use jeton_openvpn::server::VpnServer;
 
 use super::{SERVER, needs};
 use crate::setup::guided::additions;
-use crate::setup::guided::block::{self, LinePosition};
+use crate::setup::guided::config_block::{self, LinePosition};
 use crate::setup::guided::confinement::Confinement;
 use crate::setup::guided::named_file::NamedFile;
 use crate::setup::guided::node_needs::NodeNeeds;
@@ -176,7 +176,7 @@ fn takes_out_only_the_lines_that_need_jeton() {
         ("management own.sock unix", true),
         ("tmp-dir /dev/shm", false),
     ] {
-        assert_eq!(block::outlasts(line), outlasts, "{line}");
+        assert_eq!(config_block::outlasts(line), outlasts, "{line}");
     }
 }
 

@@ -5,7 +5,7 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 
 use super::SERVER;
 use crate::setup::guided::UndoPlan;
-use crate::setup::guided::block::{BEGIN, END, KEPT};
+use crate::setup::guided::config_block::{BEGIN, END, KEPT};
 use crate::setup::layout::Layout;
 use crate::setup::tests::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
 

@@ -21,7 +21,7 @@ use self::issued::{CaCertificate, entries};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
 use super::task_limit::TaskLimitDropIn;
-use super::{apparmor, block, ca_directory, gate_script, wording};
+use super::{apparmor, ca_directory, config_block, gate_script, wording};
 use crate::setup::grant;
 use crate::setup::layout::Layout;
 
@@ -149,8 +149,8 @@ impl UndoPlan {
                 server.name()
             ));
         }
-        let has_pool = lines.iter().any(|line| block::sets_pool(line));
-        lines.retain(|line| !block::outlasts(line));
+        let has_pool = lines.iter().any(|line| config_block::sets_pool(line));
+        lines.retain(|line| !config_block::outlasts(line));
         self.blocks.push(BlockRemoval { server, file, lines, has_pool });
         Ok(())
     }

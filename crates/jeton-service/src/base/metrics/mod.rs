@@ -1,11 +1,11 @@
 //! Metrics in the OpenMetrics text format.
 //!
 //! [`Metrics`] counts most of them as events happen. The caller supplies the rest as [`Readings`]
-//! at each scrape, and `process` what the system knows. No metric names a user, a token or an
+//! at each scrape, and `resource_usage` what the system knows. No metric names a user, a token or an
 //! address; those of members carry node ids. `docs/reference/metrics.md` describes each.
 
 mod cluster;
-mod process;
+mod resource_usage;
 mod timed_ledger;
 
 use std::fmt;
@@ -203,7 +203,7 @@ impl Metrics {
         let mut text = String::new();
         encode_registry(&mut text, &self.registry)?;
         encode_registry(&mut text, &readings.registry())?;
-        encode_registry(&mut text, &process::registry(self.started_at))?;
+        encode_registry(&mut text, &resource_usage::registry(self.started_at))?;
         encode_eof(&mut text)?;
         Ok(text)
     }

@@ -15,7 +15,7 @@ use jeton_openvpn::server::{CrlVerify, VpnServer};
 
 use crate::certificates::ca::CertificateAuthority;
 use crate::enforce::crl_readers::CrlReaders;
-use crate::enforce::disk;
+use crate::enforce::root_files;
 use crate::enforce::shared_file::{ATTEMPTS, ReplaceError, SETTLED_AFTER, SharedFile};
 
 /// The places that must know each revocation of one PKI.
@@ -44,11 +44,11 @@ impl<'a> CrlPlaces<'a> {
             }
         }
 
-        let mut paths = BTreeSet::from([disk::resolved(&pki.join("crl.pem"))]);
+        let mut paths = BTreeSet::from([root_files::resolved(&pki.join("crl.pem"))]);
         let mut directories = Vec::new();
         for line in servers.iter().filter_map(|server| server.crl.as_ref()) {
             match &line.value {
-                CrlVerify::File(file) => paths.extend([disk::resolved(file)]),
+                CrlVerify::File(file) => paths.extend([root_files::resolved(file)]),
                 CrlVerify::Directory(dir) => directories.push(dir.as_path()),
                 CrlVerify::Inline(_) => {}
             }
@@ -102,7 +102,7 @@ impl<'a> CrlPlaces<'a> {
         let next = format!("{:X}", number.saturating_add(1));
         let line = format!("{next:0>width$}\n", width = next.len().next_multiple_of(2));
         durable::rewrite(&path, line.as_bytes())
-            .map_err(|error| disk::failure("write", &path, &error))?;
+            .map_err(|error| root_files::failure("write", &path, &error))?;
         Ok(Some(number))
     }
 
@@ -110,7 +110,7 @@ impl<'a> CrlPlaces<'a> {
     pub(super) fn install(&self, crl: &str, serials: &[PkiSerial]) -> Result<(), Failure> {
         let write = |path: &Path, content: &[u8]| {
             durable::update(path, 0o644, content)
-                .map_err(|error| disk::failure("write", path, &error))
+                .map_err(|error| root_files::failure("write", path, &error))
         };
         let mut results: Vec<_> = self
             .files
@@ -141,17 +141,17 @@ impl<'a> CrlPlaces<'a> {
         let readers = CrlReaders::find(&self.server_files, path);
         readers.check_can_reload(path)?;
 
-        let _lock = disk::lock(path);
+        let _lock = root_files::lock(path);
         let mut file = SharedFile::new(path.to_owned());
         file.is_mounted_elsewhere = readers.have_file_mounted();
         for _ in 0..ATTEMPTS {
-            let reading = file.read().map_err(|error| disk::failure("read", path, &error))?;
+            let reading = file.read().map_err(|error| root_files::failure("read", path, &error))?;
             if let Some(content) = with_crl(&reading.bytes, self.ca, crl) {
                 match file.replace(&reading, &content, before_rename) {
                     Ok(()) => return Ok(()),
                     Err(ReplaceError::Changed | ReplaceError::OpenForWriting(_)) => {}
                     Err(ReplaceError::Io(error)) => {
-                        return Err(disk::failure("write", path, &error));
+                        return Err(root_files::failure("write", path, &error));
                     }
                 }
             }
@@ -172,7 +172,7 @@ fn is_signed_by(crl: &Crl, ca: &Certificate) -> bool {
 
 /// Returns the serial numbers in the latest CRL of `ca` in the file at `path`.
 fn read_serials(path: &Path, ca: &Certificate) -> Result<BTreeSet<PkiSerial>, Failure> {
-    let text = disk::read(path)?;
+    let text = root_files::read(path)?;
     let crls: Vec<_> =
         Crl::parse_pem(&text).flatten().filter(|crl| is_signed_by(crl, ca)).collect();
     if crls.iter().any(is_jeton_crl) {

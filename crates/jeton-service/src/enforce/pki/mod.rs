@@ -8,23 +8,23 @@
 //! of a file, not by serial number, and would run the shell code in `vars` as root.
 //!
 //! ```text
-//! service       the thread in `jeton enforce` that follows the requests of the node
-//! revoker       all PKIs of this machine: the checks, the daily limit, and the order of the steps
-//! certificate   finding a certificate's files, checking it, and moving the files as easy-rsa does
-//! crl           signing the CRL, and giving it to the servers
-//! records       root's directory in the PKI: the lock, the journal, and the copies of the index
-//! tunnels       disconnecting the users of revoked certificates
+//! runner          the thread in `jeton enforce` that follows the requests of the node
+//! revoker         all PKIs of this machine: the checks, the daily limit, and the order of the steps
+//! certificate     finding a certificate's files, checking it, and moving the files as easy-rsa does
+//! crl             signing the CRL, and giving it to the servers
+//! saved_requests  root's directory in the PKI: the lock, the journal, and the copies of the index
+//! tunnels         disconnecting the users of revoked certificates
 //! ```
 
 mod certificate;
 mod crl;
-mod records;
 mod revoker;
-mod service;
+mod runner;
+mod saved_requests;
 #[cfg(test)]
 mod tests;
 mod tunnels;
 
 pub use revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget, check_can_revoke};
-pub use service::PkiService;
+pub use runner::PkiService;
 pub use tunnels::disconnect_users;

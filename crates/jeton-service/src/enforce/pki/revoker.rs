@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 
 use super::certificate::CertificateFile;
 use super::crl::CrlPlaces;
-use super::records::PkiRecords;
+use super::saved_requests::PkiRecords;
 use crate::base::api::ways_in::PkiObstacle;
 use crate::certificates::ca::{CaError, CertificateAuthority};
 

@@ -10,7 +10,7 @@ use jeton_openvpn::server::VpnServer;
 use super::site::{Site, chmod, read, write};
 use crate::enforce::crl_readers::CrlReaders;
 use crate::enforce::shared_file::{ReplaceError, SharedFile};
-use crate::enforce::{OpenWriter, disk, open_untrusted, paths};
+use crate::enforce::{OpenWriter, open_untrusted, paths, root_files};
 
 #[test]
 fn replaces_no_file_that_has_changed_or_appeared_since_it_was_read() {
@@ -62,7 +62,7 @@ fn writes_in_place_only_for_a_mount_or_a_trusted_hard_link() {
 fn creates_files_and_directories_that_the_servers_user_can_read() {
     let site = Site::new();
     let path = site.path("a/b/crl.pem");
-    disk::create_directories(&path).unwrap();
+    root_files::create_directories(&path).unwrap();
     let mut file = SharedFile::new(path);
     let reading = file.read().unwrap();
     file.replace(&reading, b"new", &mut || {}).unwrap();
@@ -109,14 +109,14 @@ fn reads_a_missing_file_as_empty_and_nothing_else_but_a_regular_file() {
     let site = Site::new();
     write(&site.path("dir/file"), "text");
     symlink("dir/file", site.path("link")).unwrap();
-    let length = |name| disk::read(&site.path(name)).ok().map(|bytes| bytes.len());
+    let length = |name| root_files::read(&site.path(name)).ok().map(|bytes| bytes.len());
     assert_eq!(["dir/file", "missing", "link", "dir"].map(length), [Some(4), Some(0), None, None]);
 }
 
 #[test]
 fn locks_the_directory_of_a_file() {
     let site = Site::new();
-    let _lock = disk::lock(&site.path("crl.pem")).unwrap();
+    let _lock = root_files::lock(&site.path("crl.pem")).unwrap();
     File::open(site.path("")).unwrap().try_lock().unwrap_err();
 }
 

@@ -14,7 +14,7 @@ use jeton_ledger::RequestId;
 
 use super::listener::WorkerListener;
 use super::route::Route;
-use super::{account, connect, crl, health, profile, request_log, response, share};
+use super::{account_page, connect, crl, health, profile, request_log, response, share};
 
 /// Adds all routes, below the path of the public URL and without it. The first one that matches gets
 /// a request.
@@ -60,7 +60,7 @@ fn add_sign_in(app: &mut Routes<'_>) {
     });
     for route in [Route::Account, Route::SignIn, Route::Callback] {
         app.add(route, async move |request, body, listener, _| {
-            account::answer(route, request, body, listener).await
+            account_page::answer(route, request, body, listener).await
         });
     }
     for route in [Route::UserLogin, Route::AutoLogin] {

@@ -3,7 +3,7 @@
 //! ```text
 //! profile          GET and HEAD of a profile; attachment is the response
 //! share            the page for people, and its download button
-//! account          the pages of users who sign in
+//! account_page     the pages of users who sign in
 //! connect          the page for people who type only the host into OpenVPN Connect
 //! crl              the certificates of ended downloads
 //! health           whether the node is alive and ready
@@ -19,7 +19,7 @@
 //! redemption_log   one log line, metric and event for each decision
 //! ```
 
-mod account;
+mod account_page;
 mod agent;
 mod attachment;
 mod attempt;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use jiff::civil::Date;
 
-use super::account::{AccountState, DisabledMark, answer};
+use super::account_state::{AccountState, DisabledMark, answer};
 use super::column_names::key;
 use super::leaving_day::LeavingDay;
 use super::people::is_blank;

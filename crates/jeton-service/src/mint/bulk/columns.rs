@@ -9,6 +9,7 @@ use jiff::civil::Date;
 use strsim::damerau_levenshtein;
 
 use super::appearance::{CellAddress, CellOrigin};
+use super::cell_rows::TableLine;
 use super::column_names::{
     self as names, ADDRESS_AS_LOGIN, EMAIL, FIRST_NAME, FULL_NAME, LANGUAGE, LAST_NAME, OPTIONS,
     WRITTEN, key,
@@ -16,7 +17,6 @@ use super::column_names::{
 use super::heading::{Heading, TableOptions};
 use super::leaving_day::LeavingDay;
 use super::people_table::PeopleTable;
-use super::records::TableLine;
 use super::status_words::HeadingTopic;
 use super::table_error::{FirstFew, LineError, TableError, excerpt, listed, warning};
 use crate::base::cell::without_apostrophe;

@@ -3,9 +3,9 @@
 
 use std::iter;
 
+use super::cell_rows::{LineStart, Separator, TableLines, first_line};
 use super::column_names::{EMAIL, LOGIN, is_in, is_known, key, may_be_user};
 use super::people::{is_comment, is_rule};
-use super::records::{LineStart, Separator, TableLines, first_line};
 use super::spreadsheet::Spreadsheet;
 use super::table_error::TableError;
 use super::user_column;

@@ -1,10 +1,11 @@
 //! Many links at once: from the lines of a table ([`orders_csv`]), in parts, and onto a [`sheet`].
 //!
-//! A file becomes text (`spreadsheet`, `workbook`), then cells (`records`), then people
+//! A file becomes text (`spreadsheet`, `workbook`), then cells (`cell_rows`), then people
 //! (`people_table`), then orders (`columns`) or a list of staff ([`staff_table`]).
 
-mod account;
+mod account_state;
 mod appearance;
+mod cell_rows;
 mod column_names;
 mod column_survey;
 mod columns;
@@ -15,7 +16,6 @@ mod name_remarks;
 pub mod orders_csv;
 mod people;
 mod people_table;
-mod records;
 pub mod sheet;
 mod spreadsheet;
 pub mod staff_table;

@@ -15,12 +15,12 @@ use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::{NewUserName, UnixSeconds, UserName};
 
-use super::account::AccountState;
+use super::account_state::AccountState;
+use super::cell_rows::TableLine;
 use super::columns::{Columns, OrderRow};
 use super::heading::TableOptions;
 use super::name_remarks::NameRemarks;
 use super::people_table::{self, PeopleTable, Person};
-use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt};
 use crate::base::humanize::local_time;
 use crate::mint::Order;

@@ -3,10 +3,10 @@
 //! A line that is certainly no person is passed over. A doubtful line is refused, so that the
 //! administrator decides.
 
-use super::account::{AccountColumns, DirectoryEntry};
+use super::account_state::{AccountColumns, DirectoryEntry};
 use super::appearance::{Appearance, CellAddress, CellOrigin};
+use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{is_in, is_known, key};
-use super::records::{TableLine, TableLines};
 use super::table_error::{TableError, excerpt};
 use crate::base::cell::without_apostrophe;
 

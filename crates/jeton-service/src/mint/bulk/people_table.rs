@@ -9,12 +9,12 @@ use jeton_core::os::input;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::NewUserName;
 
-use super::account::{AccountColumns, AccountState};
+use super::account_state::{AccountColumns, AccountState};
 use super::appearance::{CellAddress, CellOrigin};
+use super::cell_rows::TableLine;
 use super::column_names::{key, may_be_user};
 use super::heading::{Heading, TableOptions};
 use super::people::{LineKind, People, user_name};
-use super::records::TableLine;
 use super::spreadsheet::Spreadsheet;
 use super::table_error::{
     CellProblem, FirstFew, LEN_MAX, LineError, TableError, excerpt, listed, warning,

@@ -12,15 +12,15 @@ use jeton_core::text::plain_text::{error_chain, one_line};
 use jeton_core::token::{UnixSeconds, UserName};
 use jiff::civil::Date;
 
-use super::account::AccountState;
+use super::account_state::AccountState;
 use super::appearance::CellAddress;
+use super::cell_rows::TableLine;
 use super::column_names::{EMAIL, is_about_person, is_in, is_own_expiry, key};
 use super::column_survey::{ColumnSurvey, TableEvidence};
 use super::heading::TableOptions;
 use super::leaving_day::LeavingDay;
 use super::people::user_name;
 use super::people_table::{self, PeopleTable, Person};
-use super::records::TableLine;
 use super::table_error::{FirstFew, LineError, TableError, excerpt, listed};
 use crate::base::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX, StaffTable};
 use crate::base::humanize::local_time;

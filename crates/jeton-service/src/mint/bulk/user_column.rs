@@ -1,11 +1,11 @@
 //! Chooses the column of the users by the names of the columns. The values in a column can raise a
 //! question, but never choose another column.
 
-use super::account::AccountColumns;
+use super::account_state::AccountColumns;
 use super::appearance::Appearance;
+use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{EMAIL, IDENTIFIER, LOGIN, is_in, is_okta_report, key, may_be_user};
 use super::people::{LineKind, People};
-use super::records::{TableLine, TableLines};
 use super::table_error::TableError;
 
 /// The number of lines by which a column is judged to have display names.

@@ -4,7 +4,7 @@ use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{DeviceId, DownloadRule, State};
 
-use super::view::{AccessView, OtherNames};
+use super::access_view::{AccessView, OtherNames};
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::ways_in::{WayIn, WayInKind};
 use crate::people::verdict::{VerdictFacts, VerdictSubject};

@@ -10,8 +10,8 @@ use jeton_ledger::{
 };
 use tokio::time::Instant;
 
+use super::access_view::{OtherNames, pki_certificates};
 use super::cases::Judged;
-use super::view::{OtherNames, pki_certificates};
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::users::BlockInfo;
 use crate::base::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess, WayInKind};

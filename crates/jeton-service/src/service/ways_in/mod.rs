@@ -1,19 +1,19 @@
 //! Shuts users out, and says whether they are.
 //!
 //! ```text
-//! sources    where the facts come from, and what `jeton enforce` has said about the PKI
-//! view       the users together with what the servers admit
-//! changes    blocks, the revocation of one device, and the confirmation of a last day
-//! cases      what the files say about each subject of a verdict
-//! verdicts   waits for the servers, looks at their tunnels, and has `people::verdict` decide
-//! net        closes each connection of a user who must be out
-//! review     the same facts as problems, for `jeton status` and the pages
+//! sources      where the facts come from, and what `jeton enforce` has said about the PKI
+//! access_view  the users together with what the servers admit
+//! changes      blocks, the revocation of one device, and the confirmation of a last day
+//! cases        what the files say about each subject of a verdict
+//! verdicts     waits for the servers, looks at their tunnels, and has `people::verdict` decide
+//! net          closes each connection of a user who must be out
+//! review       the same facts as problems, for `jeton status` and the pages
 //! ```
 
+pub(crate) mod access_view;
 pub(crate) mod cases;
 pub(crate) mod changes;
 mod net;
 mod review;
 pub(crate) mod sources;
 pub(crate) mod verdicts;
-pub(crate) mod view;

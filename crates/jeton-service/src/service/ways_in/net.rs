@@ -12,8 +12,8 @@ use jeton_openvpn::server::TunnelNames;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
+use super::access_view::AccessView;
 use super::cases::Judged;
-use super::view::AccessView;
 use crate::base::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
 use crate::base::api::verdict::AccessVerdict;
 use crate::people::connections::{

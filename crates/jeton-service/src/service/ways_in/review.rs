@@ -10,8 +10,8 @@ use jeton_core::token::UserName;
 use jeton_ledger::{LastDay, LastDayState};
 use tokio::time::Instant;
 
+use super::access_view::{AccessView, OtherNames};
 use super::net::{is_recent, revocation_times};
-use super::view::{AccessView, OtherNames};
 use crate::base::api::connections::SocketState;
 use crate::base::api::ways_in::WayIn;
 use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};

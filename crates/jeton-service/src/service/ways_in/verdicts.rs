@@ -7,9 +7,9 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::RevocationPosition;
 use tokio::time::{Instant, sleep};
 
+use super::access_view::AccessView;
 use super::cases::{Case, Judged};
 use super::net::{Sweep, is_recent, revocation_times};
-use super::view::AccessView;
 use crate::base::api::servers::ServerConfirmation;
 use crate::base::api::verdict::{AccessVerdict, VerdictList};
 use crate::base::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};

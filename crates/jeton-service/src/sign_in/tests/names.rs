@@ -4,8 +4,8 @@ use jeton_ledger::IndexGap;
 use jeton_openvpn::findings::ServerNames;
 
 use super::*;
-use crate::sign_in::identity::ProviderAccount;
 use crate::sign_in::names::choose_name;
+use crate::sign_in::provider_identity::ProviderAccount;
 
 fn server() -> ServerNames {
     let users = ["Mira", "paul", "Twin", "twin"].map(user).into();

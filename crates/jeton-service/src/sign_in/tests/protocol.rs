@@ -3,10 +3,10 @@
 use jeton_core::token::AdminRole;
 
 use super::*;
-use crate::sign_in::identity::ProviderAccount;
 use crate::sign_in::oidc::IdTokenFault as Fault;
 use crate::sign_in::oidc::id_token::{ProviderKeys, TokenContext};
 use crate::sign_in::oidc::messages::{ANSWER_LEN_MAX, Discovery, ProviderTokens, add_user_info};
+use crate::sign_in::provider_identity::ProviderAccount;
 
 const GOOGLE: &str = "https://accounts.google.com";
 

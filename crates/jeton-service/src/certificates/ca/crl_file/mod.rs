@@ -2,17 +2,17 @@
 //!
 //! The file may contain anything: the CRLs of several CAs, certificates, keys, comments. jeton
 //! removes only its own CRLs, among which `crl_choice` decides, and what `repair` finds damaged.
-//! `other_cas` decides which CRLs of other CAs have to come back, and `block` finds CRLs in a text.
+//! `other_cas` decides which CRLs of other CAs have to come back, and `pem_block` finds CRLs in a text.
 
-mod block;
 mod other_cas;
+mod pem_block;
 mod repair;
 
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, pem};
 
-use self::block::CrlBlock;
 use self::other_cas::{KnownCas, OtherCrls};
+use self::pem_block::CrlBlock;
 use self::repair::RepairedText;
 use super::crl_choice::{CrlSource, Shortfall, choose, includes};
 use super::revocation_list::RevocationList;
@@ -91,10 +91,10 @@ pub(crate) fn plan_crl_file(inputs: &CrlInputs<'_>) -> CrlPlan {
     let CrlInputs { ca, now, .. } = *inputs;
     let original = inputs.file.unwrap_or_default();
     let repaired = repair::repair(original);
-    let in_file = block::find_all(&repaired.text, ca);
-    let in_copy = block::find_all(inputs.kept, ca);
+    let in_file = pem_block::find_all(&repaired.text, ca);
+    let in_copy = pem_block::find_all(inputs.kept, ca);
     let late: Vec<_> =
-        inputs.late_writes.iter().flat_map(|text| block::find_all(text, ca)).collect();
+        inputs.late_writes.iter().flat_map(|text| pem_block::find_all(text, ca)).collect();
 
     let (offered, rejected) = match inputs.offered.map(|text| find_offered(text, ca, now)) {
         Some(Ok(block)) => (Some(block), None),
@@ -153,7 +153,7 @@ fn find_offered<'a>(
     ca: &CertificateChain,
     now: UnixSeconds,
 ) -> Result<CrlBlock<'a>, CaError> {
-    let blocks = block::find_all(text.as_bytes(), ca);
+    let blocks = pem_block::find_all(text.as_bytes(), ca);
     if blocks.is_empty() {
         return Err(CaError::NoCrl);
     }
@@ -247,7 +247,7 @@ fn without_own(text: &[u8], blocks: &[CrlBlock<'_>]) -> Vec<u8> {
 /// Appends PEM blocks to `text`, each on lines of its own.
 fn append<'a>(text: &mut Vec<u8>, pems: impl IntoIterator<Item = &'a [u8]>) {
     for pem in pems {
-        block::finish_line(text);
+        pem_block::finish_line(text);
         text.extend_from_slice(pem);
         text.push(b'\n');
     }

@@ -7,7 +7,7 @@
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, Crl, SignatureCheck, name};
 
-use super::block::CrlBlock;
+use super::pem_block::CrlBlock;
 use crate::certificates::ca::CertificateChain;
 
 /// The certificates by which the signer of a CRL is recognized.

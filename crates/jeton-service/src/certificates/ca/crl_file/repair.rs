@@ -9,7 +9,7 @@ use memchr::memmem;
 use x509_cert::der::Decode as _;
 use x509_cert::der::asn1::AnyRef;
 
-use super::block::finish_line;
+use super::pem_block::finish_line;
 
 const BEGIN: &[u8] = b"-----BEGIN X509 CRL-----";
 const END: &[u8] = b"-----END X509 CRL-----";

@@ -6,7 +6,7 @@ use rcgen::ExtendedKeyUsagePurpose::ServerAuth;
 
 use super::{ADMINISTRATOR, Machine, assert_refused, assert_revoked, numbers, target};
 use crate::enforce::pki::Authorization::Service;
-use crate::enforce::pki::records::PkiRecords;
+use crate::enforce::pki::saved_requests::PkiRecords;
 use crate::enforce::pki::{PkiOutcome, PkiTarget};
 use crate::enforce::tests::site::{DAY_S, NOW, TestPki, params, serial, write};
 

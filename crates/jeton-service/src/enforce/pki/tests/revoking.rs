@@ -8,7 +8,7 @@ use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, CodeSigning, ServerAuth};
 
 use super::{ADMINISTRATOR, Machine, assert_refused, assert_revoked, numbers, target};
 use crate::certificates::ca::CaError;
-use crate::enforce::pki::records::PkiRecords;
+use crate::enforce::pki::saved_requests::PkiRecords;
 use crate::enforce::pki::{Authorization, check_can_revoke};
 use crate::enforce::tests::site::{NOW, chmod, params, read, revoked_in, serial, write};
 

@@ -12,8 +12,8 @@ use utoipa::OpenApi;
 use super::totals::Totals;
 use super::{
     access_limits, access_server, activity, blocks, clock, devices, downloads, health, inspect,
-    invites, loss, members, metrics, mint, openapi, overview, records, renewals, revocations,
-    servers, session_info, staff, state, status, tokens, user_settings, users, ways_in,
+    invites, ledger_state, loss, members, metrics, mint, openapi, overview, records, renewals,
+    revocations, servers, session_info, staff, status, tokens, user_settings, users, ways_in,
 };
 use crate::listeners::admin::error::AdminError;
 
@@ -74,8 +74,8 @@ routes! {
     POST "/api/v1/last-days/confirmations" => ways_in::confirm_last_days;
     GET "/api/v1/status" => status::show;
     GET "/api/v1/overview" => overview::show;
-    GET "/api/v1/state" => state::show;
-    GET "/api/v1/backup" => state::backup;
+    GET "/api/v1/state" => ledger_state::show;
+    GET "/api/v1/backup" => ledger_state::backup;
     GET "/api/v1/activity" => activity::list;
     GET "/api/v1/cluster" => members::list;
     POST "/api/v1/cluster/changes" => members::change;

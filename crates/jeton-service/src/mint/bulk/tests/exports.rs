@@ -2,7 +2,7 @@
 //! invented people Mira, Jon and Kim. Jon's account is disabled, where the export can say so.
 
 use super::{assert_refused, assert_remark, options, orders, users};
-use crate::mint::bulk::account::AccountState::{self, Disabled, Enabled, Unclear};
+use crate::mint::bulk::account_state::AccountState::{self, Disabled, Enabled, Unclear};
 use crate::mint::bulk::people_table::PeopleTable;
 
 const AD_USERS: &str = include_str!("exports/ad-users.csv");

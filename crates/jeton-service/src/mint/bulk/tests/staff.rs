@@ -6,7 +6,7 @@ use super::exports::EXPORTS;
 use super::{NOW, options};
 use crate::base::api::staff::{QuestionKind, STAFF_MAX, StaffTable};
 use crate::mint::bulk::TableOptions;
-use crate::mint::bulk::account::AccountState;
+use crate::mint::bulk::account_state::AccountState;
 use crate::mint::bulk::staff_table::{StaffColumns, parse, read_text};
 
 fn read(text: &str, columns: &StaffColumns) -> Result<StaffTable, String> {

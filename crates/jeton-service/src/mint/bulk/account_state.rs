@@ -1,8 +1,8 @@
 //! What the export of a directory says about an entry: whether it is a person, and whether the
 //! account is disabled. All names and values here are in the form that [`key`] returns.
 
+use super::cell_rows::TableLine;
 use super::column_names::{self, is_in, key};
-use super::records::TableLine;
 use super::status_words::sounds_like_leaver;
 
 /// The columns that can mark an account as disabled.
