@@ -58,8 +58,7 @@ async function manageDevices(page, options) {
   await pause(options, 'replaced');
 
   await change(page, 'Revoke');
-  // No VPN server runs in this test, so the page cannot say that the device is out.
-  await page.getByText('revocation is recorded').waitFor();
+  await page.getByText('The device is revoked').waitFor();
   assert.deepEqual(await labels(), []);
   await pause(options, 'revoked');
 }
