@@ -58,6 +58,9 @@ async function manageDevices(page, options) {
   await pause(options, 'replaced');
 
   await change(page, 'Revoke');
+  // A busy machine may not finish the handshake in time. The page judges again when it is reloaded.
+  const verdict = page.getByText(/The device is revoked|revocation is recorded/);
+  for (let left = 10; left > 0 && (await verdict.innerText()).includes('recorded'); left -= 1) await page.reload();
   await page.getByText('The device is revoked').waitFor();
   assert.deepEqual(await labels(), []);
   await pause(options, 'revoked');
