@@ -6,7 +6,6 @@ pub mod file_name;
 pub mod format_version;
 pub mod hex;
 pub mod mail_address;
-#[cfg(feature = "program")]
 pub mod percent;
 pub mod plain_fields;
 pub mod plain_text;
