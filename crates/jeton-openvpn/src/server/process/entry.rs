@@ -137,7 +137,10 @@ impl ServerProcess {
         // systemd gives this variable to each service. Source: systemd.exec(5).
         let is_service =
             std::os::unix::process::parent_id() == 1 && std::env::var_os("INVOCATION_ID").is_some();
-        is_service || ancestors.any(|process| !process.has_own_namespace("net"))
+        // Each network has its own inode for this file. Unlike `ns/net`, any user may look at it.
+        let network = |entry: &Path| entry.join("net/dev").metadata().ok().map(|file| file.ino());
+        let own = network(Path::new(OWN_ENTRY));
+        is_service || own.is_none() || ancestors.any(|process| network(&process.entry) == own)
     }
 
     /// Returns a path that leads to what the process sees at the absolute `path`. A symbolic link
