@@ -26,7 +26,6 @@ pub mod failure;
 pub mod openapi;
 #[doc(hidden)]
 pub mod os;
-#[cfg(feature = "system")]
 #[doc(hidden)]
 pub mod problem;
 #[doc(hidden)]

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use serde::{Serialize, Serializer};
 
+#[cfg(feature = "system")]
 use crate::failure::Failure;
 use crate::text::plain_text::one_line;
 
@@ -81,6 +82,7 @@ impl Problem {
     }
 
     /// Takes the error of `failure` as the cause, and its hint as the remedy.
+    #[cfg(feature = "system")]
     pub fn from_failure(level: Level, failure: &Failure) -> Self {
         Self::new(level, failure.reason()).with_remedy(failure.hint())
     }

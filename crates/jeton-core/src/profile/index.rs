@@ -89,16 +89,8 @@ pub struct IndexFault {
 pub(super) struct IndexEntry<'a> {
     pub(super) status: CertificateStatus,
     /// An ASN.1 UTCTime or GeneralizedTime.
-    #[cfg_attr(
-        not(feature = "program"),
-        expect(dead_code, reason = "sources read the certificate")
-    )]
     pub(super) expiry: &'a str,
     /// In the same form; empty unless the certificate is revoked.
-    #[cfg_attr(
-        not(feature = "program"),
-        expect(dead_code, reason = "sources need only the status")
-    )]
     pub(super) revoked_at: &'a str,
     pub(super) serial: Serial,
     /// As X509_NAME_oneline writes it; empty if the subject has none.

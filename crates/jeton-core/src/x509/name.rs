@@ -4,10 +4,13 @@ use x509_cert::attr::AttributeTypeAndValue;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
 use x509_cert::ext::pkix::name::DirectoryString;
 
+#[cfg(feature = "program")]
 use super::ObjectIdentifier;
+
 pub use x509_cert::name::Name;
 
 /// Returns the type of each attribute of `name`, and its value if that is a text.
+#[cfg(feature = "program")]
 pub(crate) fn attributes(name: &Name) -> impl Iterator<Item = (ObjectIdentifier, Option<String>)> {
     name.iter().map(|attribute| (attribute.oid, text(attribute)))
 }

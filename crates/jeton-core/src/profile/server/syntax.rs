@@ -65,7 +65,6 @@ pub struct ConfigOption {
     #[doc(hidden)]
     pub is_inline: bool,
     /// Whether it follows `setenv opt`: OpenVPN then skips it if it does not know it.
-    #[cfg_attr(not(feature = "program"), expect(dead_code, reason = "only `vpn` checks options"))]
     #[doc(hidden)]
     pub is_optional: bool,
     #[doc(hidden)]
