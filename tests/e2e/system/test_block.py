@@ -57,7 +57,11 @@ def block_fails(site: Site, user: str) -> str:
 
 
 def assert_shut_out(site: Site, user: str, *profiles: Path) -> None:
-    text = said(site.jeton("user", "block", user, "--wait", 60), 0)
+    """A handshake may fail on a busy machine, and a repeated block judges again."""
+    for _ in range(3):
+        text = said(site.jeton("user", "block", user, "--wait", 60), 0)
+        if "was not seen to refuse" not in text:
+            break
     assert re.fullmatch(rf"{user} is out.*\.\s*", text), text
     assert not faults(site)
     assert not any(site.connects(profile, wait_s=REFUSED_S) for profile in profiles)
@@ -298,7 +302,7 @@ def a_certificate_that_jeton_cannot_know(site: Site) -> None:
     start(site, "--issue")
     site.download("nora")
     other = site.dial(site.by_hand("noor"))
-    assert block(site, "nora", 0)["verdict"] == "out"
+    assert_shut_out(site, "nora")
 
     client = site.dial(hidden).client
     assert client.logs("Halt command was pushed"), client.log

@@ -53,12 +53,13 @@ impl Intrusions {
         self.0.retain(|user, _| must_be_out(user));
     }
 
-    /// Notes that the block of `user` is in effect `since` then, unless that is known.
+    /// Notes that the block of `user` is in effect `since` then, unless an earlier time is known.
     pub(crate) fn note_in_effect(&mut self, user: &UserName, since: UnixSeconds) {
         let watched = self.0.entry(user.clone()).or_default();
         // A tunnel of the same second that is known already has begun before.
         let is_taken = watched.latest.as_ref().is_some_and(|latest| latest.began_at == since);
-        watched.in_effect_since.get_or_insert_with(|| since.plus(is_taken.into()));
+        let since = since.plus(is_taken.into());
+        watched.in_effect_since = Some(watched.in_effect_since.map_or(since, |at| at.min(since)));
     }
 
     pub(crate) fn is_in_effect(&self, user: &UserName) -> bool {

@@ -196,8 +196,9 @@ impl ConnectionReporter {
 
         // A socket that has never worked may be waiting for the restart of a server that this user
         // cannot see.
-        let is_running = ServerProcess::find(server).is_some();
-        if matches!(error, ManagementError::NotRunning) && self.has_socket_worked && !is_running {
+        let is_silent = matches!(error, ManagementError::NotRunning);
+        let is_running = !is_silent || ServerProcess::find(server).is_some();
+        if self.has_socket_worked && !is_running {
             return Ok(Vec::new());
         }
         let checks_certificates = !server.login.ignores_certificates && !server.asks_gate();
