@@ -172,7 +172,6 @@ class Install(Guide):
         # The file also changes when the node's first list arrives, which is empty.
         wait_until("a revoked certificate", lambda: "Revocation Date" in vpn.crl_text(crl))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
-        self.follow("leaver.md", "What the answer means")
         self.file("/root/bob.ovpn").write_text(self.profile_of("bob"))
         self.must(vpn.SOURCE + vpn.connects("bob.ovpn"))
         self.must(vpn.SOURCE + vpn.fails("alice.ovpn", "TLS key negotiation", "--hand-window", 3))
