@@ -304,8 +304,8 @@ def a_certificate_that_jeton_cannot_know(site: Site) -> None:
     other = site.dial(site.by_hand("noor"))
     assert_shut_out(site, "nora")
 
-    client = site.dial(hidden).client
-    assert client.logs("Halt command was pushed"), client.log
+    site.dial(hidden)
+    assert site.servers["server"].logs(DISCONNECTED.replace("mira", "nora"))
     assert "nora connected to server.conf" in faults(site, CONNECTED)[0]["cause"]
     assert block(site, "nora", 0)["verdict"] == "unchecked"
     assert other.passes_ping()

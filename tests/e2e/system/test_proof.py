@@ -134,7 +134,8 @@ def a_copy_of_the_configuration_confirms_nothing(site: Site) -> None:
         link(site, far)
         site.init("--issue")
         site.serve()
-        assert re.search("not seen to refuse: .*no server at 192.0.2.12", revoke(site, 0))
+        answer = revoke(site, 0)
+        assert re.search("not seen to refuse: .*no server at 192.0.2.12", answer), answer
         far.start_vpn()
         assert re.search(f"not in effect at server.conf: .*{ACCEPTED}.* a copy", revoke(site, 1))
         assert site.doctor().results("revocation") == ["fault"]
