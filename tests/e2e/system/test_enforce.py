@@ -339,7 +339,7 @@ def a_missing_line_is_named_and_needs_a_restart(site: Site, variant: str) -> Non
     site.init(*["--issue"] * (variant == "crl-verify"))
     site.serve()
     profile = site.download("mira")
-    assert re.search(f"not in effect at server.conf: .*{variant}", revoke(site, 1))
+    assert re.search(f"(?s)not in effect at server.conf: .*{variant}", revoke(site, 1))
     site.add(*lines)
     assert "restart the OpenVPN server" in revoke(site, 1)
     assert not is_refused(site, profile)
