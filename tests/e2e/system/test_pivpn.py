@@ -100,7 +100,8 @@ def old_and_new_users_side_by_side(site: Site) -> None:
 
     for user, tunnel in ("ines", new), ("olga", old):
         said(site.jeton("user", "block", user), 0)
-        assert tunnel.client.logs("SIGUSR1|SIGTERM"), tunnel.client.log
+        # An idle client may not learn that it was disconnected.
+        assert site.servers["server"].logs(rf"{user}\S* SIGTERM\[soft,")
         tunnel.client.kill()
     pivpn.assert_refused(profile, "is revoked|certificate revoked")
     pivpn.assert_refused(olga, "certificate revoked")
