@@ -297,7 +297,7 @@ class Sessions(SignInCase):
             session = self.operator(f"the-{role}", "viewer", role)
             expiry = datetime.fromisoformat(session.must("GET", "session")["expires_at"])
             self.assertAlmostEqual(expiry.timestamp(), time.time() + 3600, delta=120)
-            for status, *request in (
+            for status, *call in (
                 (200, "GET", "users"),
                 (201 if rank >= ROLES["operator"] else 403, "POST", "tokens", {"user": "bob"}),
                 (200 if role == "admin" else 403, "PUT", "users/bob/autologin", {"allowed": True}),

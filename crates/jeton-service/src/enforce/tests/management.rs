@@ -34,7 +34,7 @@ impl FakeManagement {
         let listener = UnixListener::bind(socket).unwrap();
         let serving = fake.clone();
         thread::spawn(move || {
-            listener.incoming().flatten().for_each(|peer| drop(serving.serve(&peer)))
+            listener.incoming().flatten().for_each(|peer| drop(serving.serve(&peer)));
         });
         fake
     }
