@@ -97,6 +97,6 @@ lint: ## run clippy on the program and on the library without features, then lin
 
 check: fmt-check test lint lint-scripts deny check-core package doc test-ledger e2e \
        planted-sample fuzz-smoke instructions check-portable bench-smoke
-check: ## all that CI runs; needs root, test-deps and bench-deps
+check: ## all checks, of which CI runs most; needs root, test-deps and bench-deps
 
 include xtask/more.mk

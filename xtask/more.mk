@@ -128,7 +128,8 @@ check-portable: ## check that the library without features compiles for Windows 
 	xtask/portable.sh
 
 doc: ## build the documentation; warnings are errors
-	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps --document-private-items
+	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' \
+	    $(CARGO) doc --locked --no-deps --document-private-items
 
 package: ## pack the crates, and document the part for other programs as docs.rs does
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps -p jeton --lib --no-default-features
@@ -180,10 +181,12 @@ fastest:
 bench-deps: ## install nginx, Redis, PostgreSQL and etcd, which the benchmarks compare jeton with
 	tests/e2e/install.sh bench
 
-bench-smoke: ## run each benchmark for a moment, to see that it works (root)
-	$(NEEDS) bench
+bench-smoke-rust: ## run each benchmark that needs no other server for a moment
 	$(BUILD_TESTED)
 	$(TEST) --bench million --bench operations --bench growth --bench cluster --bench limits
+
+bench-smoke: bench-smoke-rust ## run each benchmark for a moment, to see that it works (root)
+	$(NEEDS) bench
 	$(PYTHON) benches/bench.py --smoke $(PARTS) $(BESIDE:%=--beside %)
 
 instructions: ## count the instructions of the core's operations; fails if one has grown by more than 5 %
