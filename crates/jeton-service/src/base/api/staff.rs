@@ -84,10 +84,11 @@ pub struct StaffTable {
 /// A column that jeton cannot interpret.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ColumnQuestion {
+    #[serde(rename = "question_type")]
     pub kind: QuestionKind,
-    /// Empty for the kind `user`.
+    /// Empty for the type `user`.
     pub column: String,
-    /// Values of the column. For the kind `user`, the columns to choose from.
+    /// Values of the column. For the type `user`, the columns to choose from.
     pub values: Vec<String>,
 }
 

@@ -42,7 +42,7 @@ function answers() {
 }
 
 /** Adds the fields for a question, unless they are there. */
-function ask({ kind, column, values }) {
+function ask({ question_type: kind, column, values }) {
   const isAsked = ({ dataset }) => dataset.kind === kind && dataset.column === column;
   if ([...questionsBox().children].some(isAsked)) return;
   const group = message("div", "stack tight", "");
