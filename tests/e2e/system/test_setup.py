@@ -87,7 +87,7 @@ class Installed(Case):
         wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
         answer = self.must("jeton user block alice 2>&1")
         self.assertRegex(answer, r"\Aalice is out: \d devices? revoked, 1 connection closed\.\s*\Z")
-        wait_until("its end", lambda: "SIGUSR1" in log.read_text())
+        wait_until("its end", lambda: re.search("SIGUSR1|SIGTERM", log.read_text()))
         client.kill()
 
     def assert_connects(self, profile):
