@@ -161,6 +161,16 @@ mod tests {
     }
 
     #[test]
+    fn reads_the_file_of_format_1() {
+        let saved = r#"[["mira",{"server":"a.conf","began_at":"1970-01-01T00:15:50Z",
+                                 "seen_at":"1970-01-01T00:16:00Z"}]]"#;
+        let mut intrusions = Intrusions::default();
+        intrusions.restore(saved.as_bytes());
+        let found = intrusions.after_block(&UserName::new("mira").unwrap(), NOW).unwrap();
+        assert_eq!((found.server.as_str(), found.began_at.get()), ("a.conf", 950));
+    }
+
+    #[test]
     fn counts_a_tunnel_once_while_the_server_still_lists_it() {
         let (mira, mut intrusions) = (UserName::new("mira").unwrap(), Intrusions::default());
         intrusions.note_in_effect(&mira, UnixSeconds::new(900));
