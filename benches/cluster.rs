@@ -300,6 +300,7 @@ async fn open(
     let listener = Arc::new(ClusterListener {
         acme: None,
         sign_in: None,
+        answers: None,
         identity,
         receiver: Arc::clone(&ledger) as _,
         membership: Arc::clone(&ledger) as _,

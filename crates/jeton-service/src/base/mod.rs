@@ -8,5 +8,6 @@ pub mod humanize;
 pub mod metrics;
 pub mod names;
 pub mod net;
+pub mod nodes;
 pub mod qr;
 pub mod share;

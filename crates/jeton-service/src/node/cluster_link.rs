@@ -23,8 +23,8 @@ use crate::listeners::cluster::{
     NodeCertificate, OtherNodes, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
 use crate::node::config::{ClusterConfig, Config};
-use crate::redeem::{KeyStore, Redeemer};
-use crate::sign_in::SignIn;
+use crate::redeem::KeyStore;
+use crate::service::Service;
 
 const LOG_TARGET: &str = "jeton::node::cluster_link";
 
@@ -103,19 +103,19 @@ impl ClusterLink {
     pub(super) fn listener(
         &self,
         ledger: &Arc<RaftLedger>,
-        redeemer: &Arc<Redeemer>,
+        service: &Arc<Service>,
         acme: Option<Arc<Acme>>,
-        sign_in: Arc<SignIn>,
         public_url: &PublicUrl,
     ) -> Arc<ClusterListener> {
-        let keys = Arc::clone(&redeemer.keys);
+        let keys = Arc::clone(&service.keys);
         Arc::new(ClusterListener {
             identity: self.identity,
             receiver: Arc::clone(ledger) as _,
             membership: Arc::clone(ledger) as _,
-            issuing: Arc::clone(redeemer) as _,
+            issuing: Arc::clone(&service.redeemer) as _,
             acme,
-            sign_in: Some(sign_in),
+            sign_in: Some(Arc::clone(&service.sign_in)),
+            answers: Some(Arc::clone(service) as _),
             invites: Arc::clone(&self.invites),
             authority: Arc::clone(self.certificate.authority()),
             public_url: public_url.to_string(),

@@ -142,6 +142,9 @@ impl Node {
             Arc::new(Service::new(redeemer, timed, ledger.clone(), activity, metrics, served));
         let inviter = link.clone().map(|link| link as _);
         let admin_listener = Arc::new(AdminListener::new(Arc::clone(&service), inviter));
+        if let Some(link) = &link {
+            service.reach_nodes(link.other_nodes(&ledger));
+        }
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));
         let runner = Runner {
@@ -350,14 +353,8 @@ impl Runner {
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
         let (Some(socket), Some(link)) = (socket, &self.link) else { return };
-        let sign_in = Arc::clone(&self.service.sign_in);
-        let listener = link.listener(
-            &self.ledger,
-            &self.service.redeemer,
-            self.acme.clone(),
-            sign_in,
-            &self.public_url,
-        );
+        let listener =
+            link.listener(&self.ledger, &self.service, self.acme.clone(), &self.public_url);
         if let Err(error) = cluster::run(socket, link.tls(), listener, slots, stop).await {
             tracing::error!(target: LOG_TARGET, %error, "the cluster listener has closed");
         }

@@ -12,6 +12,7 @@
 //!   overview              the state of the service on one screen
 //!   node_facts            the state of this node
 //!   membership, loss      the state of all nodes, and what a restore has lost
+//!   other_nodes           questions to and from the other nodes
 //!   readings              the values of the metrics
 //! changes
 //!   link_records          records links, and lets only one run renew a device
@@ -28,6 +29,7 @@ mod lists;
 mod loss;
 mod membership;
 mod node_facts;
+mod other_nodes;
 mod overview;
 mod people;
 mod readings;

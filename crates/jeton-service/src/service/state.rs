@@ -1,7 +1,7 @@
 //! The parts of the running service.
 
 use std::fmt::Debug;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use jeton_core::token::{KeyId, UnixSeconds};
@@ -14,6 +14,7 @@ use super::link_records::LinkRecords;
 use super::ways_in::sources::AccessSources;
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
+use crate::base::nodes::NodeCalls;
 use crate::certificates::acme::AcmeStatus;
 use crate::certificates::issuing::Issuing;
 use crate::enforce::coordinator::Coordinator;
@@ -33,6 +34,8 @@ pub struct Service {
     pub issuing: Arc<Issuing>,
     pub ledger: Arc<dyn Ledger>,
     pub cluster: Arc<dyn Membership>,
+    /// Empty if this node has no cluster listener.
+    pub(super) nodes: OnceLock<Arc<dyn NodeCalls>>,
     pub activity: Arc<Activity>,
     pub metrics: Arc<Metrics>,
     /// The certificate of the public listener, if it has TLS.
@@ -117,6 +120,7 @@ impl Service {
             issuing,
             ledger,
             cluster,
+            nodes: OnceLock::new(),
             activity,
             metrics,
             certificate,

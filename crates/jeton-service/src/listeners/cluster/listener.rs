@@ -1,5 +1,5 @@
-//! The requests at the cluster listener: `POST /raft`, `/issuing`, `/acme` and `/account` from nodes
-//! with a certificate, and `POST /join` from invited nodes.
+//! The requests at the cluster listener: `POST /raft`, `/issuing`, `/acme`, `/account` and the path
+//! of each [`NodeTopic`] from nodes with a certificate, and `POST /join` from invited nodes.
 //!
 //! The listener only authenticates the sender of a message. The ledger knows who is a member.
 
@@ -26,6 +26,7 @@ use super::authority::Authority;
 use super::invite::{Invites, Secret};
 use super::welcome::{self, JoinRefusal, JoinRequest, TrustedKeyFile, Welcome};
 use crate::base::net::connection_limit::Slot;
+use crate::base::nodes::{NODE_QUESTION_LEN_MAX, NodeAnswers, NodeTopic};
 use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
 use crate::sign_in::SignIn;
@@ -104,6 +105,8 @@ pub struct ClusterListener {
     pub acme: Option<Arc<Acme>>,
     /// Answers the requests of users who sign in.
     pub sign_in: Option<Arc<SignIn>>,
+    /// Answers the questions of the other members' services.
+    pub answers: Option<Arc<dyn NodeAnswers>>,
     /// The open invitations of this node.
     pub invites: Arc<Invites>,
     /// The authority of all members.
@@ -123,6 +126,9 @@ impl ClusterListener {
         slot: Arc<Slot>,
     ) -> Result<Response<ResponseBody>, Infallible> {
         let path = request.uri().path();
+        if let Some(topic) = NodeTopic::at(path).filter(|_| request.method() == Method::POST) {
+            return Ok(self.answer_member(caller, topic, request).await.unwrap_or_else(empty));
+        }
         let response = match (request.method(), path, caller) {
             (&Method::POST, MESSAGE_PATH, Some(caller)) => self.receive(caller, request).await,
             (&Method::POST, ISSUING_PATH, Some(caller)) => self.answer(caller, request).await,
@@ -190,6 +196,20 @@ impl ClusterListener {
         let message = read(request.into_body(), ACCOUNT_REQUEST_LEN_MAX, MESSAGE_TIME).await?;
         let answer = sign_in.answer_peer(&message).await.ok_or(StatusCode::BAD_REQUEST)?;
         Ok(Response::new(whole(answer)))
+    }
+
+    /// Answers a question of another member's service.
+    async fn answer_member(
+        self: Arc<Self>,
+        caller: Option<NodeId>,
+        topic: NodeTopic,
+        request: Request<Incoming>,
+    ) -> Handled {
+        let caller = caller.filter(|node| self.is_member(*node)).ok_or(StatusCode::FORBIDDEN)?;
+        let answers = self.answers.as_ref().ok_or(StatusCode::NOT_FOUND)?;
+        let question = read(request.into_body(), NODE_QUESTION_LEN_MAX, MESSAGE_TIME).await?;
+        let answer = answers.answer(caller, topic, &question).await;
+        Ok(Response::new(whole(answer.ok_or(StatusCode::SERVICE_UNAVAILABLE)?)))
     }
 
     fn is_member(&self, node: NodeId) -> bool {

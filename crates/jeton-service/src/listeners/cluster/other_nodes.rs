@@ -1,18 +1,23 @@
 //! Messages between nodes that the cluster only carries: news about the certificate of the links
-//! (`POST /acme`), and the requests of users who sign in (`POST /account`).
+//! (`POST /acme`), the requests of users who sign in (`POST /account`), and the questions of the
+//! service ([`NodeTopic`]).
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
+use hyper::StatusCode;
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Membership, NodeId};
 use zeroize::Zeroizing;
 
+use super::connection::PeerResponse;
 use super::listener::{ACCOUNT_PATH, ACME_PATH};
 use super::peers::PeerNetwork;
+use crate::base::nodes::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::certificates::acme::{AcmePeers, PeerAnswers};
 use crate::sign_in::{AccountPeers, RelayedAnswer};
 
@@ -54,6 +59,30 @@ impl AccountPeers for OtherNodes {
         Box::pin(async move {
             let answer = self.network.ask(&to?, ACCOUNT_PATH, message, within).await;
             answer.ok().map(Zeroizing::new)
+        })
+    }
+}
+
+impl NodeCalls for OtherNodes {
+    fn members(&self) -> Vec<PeerAddress> {
+        self.addresses().collect()
+    }
+
+    fn call<'a>(
+        &'a self,
+        to: &'a PeerAddress,
+        topic: NodeTopic,
+        question: Vec<u8>,
+        within: Duration,
+    ) -> BoxFuture<'a, Result<AnswerBytes, NodeCallError>> {
+        Box::pin(async move {
+            match self.network.request(to, topic.path(), question, within).await {
+                Ok(PeerResponse { status: StatusCode::OK, body }) => Ok(Zeroizing::new(body)),
+                Ok(PeerResponse { status: StatusCode::NOT_FOUND, .. }) => {
+                    Err(NodeCallError::TooOld)
+                }
+                Ok(_) | Err(_) => Err(NodeCallError::NoAnswer),
+            }
         })
     }
 }

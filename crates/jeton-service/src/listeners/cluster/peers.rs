@@ -92,7 +92,7 @@ impl PeerNetwork {
         within: Duration,
     ) -> Result<Vec<u8>, TransportError> {
         let pool = self.pool(to);
-        let answered = self.exchange(&pool, to, (path, message), within).await;
+        let answered = self.exchange(&pool, to, (path, message), within).await.and_then(body);
         let was_silent = pool.is_silent.swap(answered.is_err(), Ordering::Relaxed);
         match &answered {
             Ok(_) if was_silent => {
@@ -112,13 +112,25 @@ impl PeerNetwork {
         answered
     }
 
+    /// Sends a request and returns the response, whatever its status. Logs nothing about a node that
+    /// does not answer: the messages of the ledger do.
+    pub(super) async fn request(
+        &self,
+        to: &PeerAddress,
+        path: &'static str,
+        message: Vec<u8>,
+        within: Duration,
+    ) -> Result<PeerResponse, TransportError> {
+        self.exchange(&self.pool(to), to, (path, message), within).await
+    }
+
     async fn exchange(
         &self,
         pool: &Arc<Pool>,
         to: &PeerAddress,
         (path, mut message): (&'static str, Vec<u8>),
         within: Duration,
-    ) -> Result<Vec<u8>, TransportError> {
+    ) -> Result<PeerResponse, TransportError> {
         if message.len() > MESSAGE_LEN_MAX {
             return Err(TransportError::NotDelivered("the message is too long".to_owned()));
         }
@@ -126,11 +138,11 @@ impl PeerNetwork {
         while let Some(connection) = pool.take() {
             match pool.ask(connection, (path, message), deadline).await {
                 Err(CallFailure::NotSent(unsent, _)) => message = unsent,
-                other => return outcome(other),
+                other => return other.map_err(without_response),
             }
         }
         let connection = self.open(pool, to, deadline).await?;
-        outcome(pool.ask(connection, (path, message), deadline).await)
+        pool.ask(connection, (path, message), deadline).await.map_err(without_response)
     }
 
     /// Opens a connection. If that takes too long for this message, the connection is kept for the
@@ -255,16 +267,21 @@ impl Pool {
     }
 }
 
-/// Returns the answer, or what is known of the message without one.
-fn outcome(answered: Result<PeerResponse, CallFailure>) -> Result<Vec<u8>, TransportError> {
-    match answered {
-        Ok(PeerResponse { status: StatusCode::OK, body }) => Ok(body),
-        // The listener rejected the message unread.
-        Ok(PeerResponse { status, .. }) => {
-            Err(TransportError::NotDelivered(format!("the node returns status {status}")))
-        }
-        Err(CallFailure::NotSent(_, why)) => Err(TransportError::NotDelivered(why)),
-        Err(CallFailure::Unknown(why)) => Err(TransportError::Unknown(why)),
+/// Returns the answer in `response`. With another status than 200, the listener has rejected the
+/// message unread.
+fn body(PeerResponse { status, body }: PeerResponse) -> Result<Vec<u8>, TransportError> {
+    if status == StatusCode::OK {
+        Ok(body)
+    } else {
+        Err(TransportError::NotDelivered(format!("the node returns status {status}")))
+    }
+}
+
+/// Returns what is known of a message without a response.
+fn without_response(failure: CallFailure) -> TransportError {
+    match failure {
+        CallFailure::NotSent(_, why) => TransportError::NotDelivered(why),
+        CallFailure::Unknown(why) => TransportError::Unknown(why),
     }
 }
 

@@ -163,6 +163,7 @@ impl TestNode {
         let listener = Arc::new(ClusterListener {
             acme: None,
             sign_in: None,
+            answers: None,
             identity: Identity {
                 ledger_id: LEDGER,
                 node_id: NodeId(1),

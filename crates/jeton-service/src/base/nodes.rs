@@ -1,0 +1,77 @@
+//! The questions that the service asks the other nodes, beside the messages of the ledger.
+//!
+//! Each topic has a path at the cluster listener, and its question and answer are JSON. A new topic
+//! needs no new message format: a node that does not know the path answers 404.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::PeerAddress;
+use thiserror::Error;
+use zeroize::Zeroizing;
+
+/// The most bytes of a question.
+pub(crate) const NODE_QUESTION_LEN_MAX: usize = 1024 * 1024;
+
+/// What a question is about.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum NodeTopic {
+    /// Whether users and devices are out, as far as the node can see.
+    Access,
+}
+
+impl NodeTopic {
+    const ALL: &[Self] = &[Self::Access];
+
+    pub(crate) const fn path(self) -> &'static str {
+        match self {
+            Self::Access => "/access",
+        }
+    }
+
+    pub(crate) fn at(path: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|topic| topic.path() == path)
+    }
+}
+
+/// Why a question has no answer. The text follows the name of the node.
+#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
+pub(crate) enum NodeCallError {
+    /// The node does not know the topic.
+    #[error("runs an older jeton")]
+    TooOld,
+    #[error("does not answer")]
+    NoAnswer,
+}
+
+/// The bytes of an answer, which may hold a secret.
+pub type AnswerBytes = Zeroizing<Vec<u8>>;
+
+/// Carries questions to the other members.
+pub(crate) trait NodeCalls: Debug + Send + Sync {
+    /// Returns the other members, as far as this node knows them.
+    fn members(&self) -> Vec<PeerAddress>;
+
+    /// Sends `question` to the node `to`, and gives up after `within`.
+    fn call<'a>(
+        &'a self,
+        to: &'a PeerAddress,
+        topic: NodeTopic,
+        question: Vec<u8>,
+        within: Duration,
+    ) -> BoxFuture<'a, Result<AnswerBytes, NodeCallError>>;
+}
+
+/// Answers the questions of the other members.
+pub trait NodeAnswers: Send + Sync {
+    /// Returns the answer to the member `from`; `None` if the question is malformed, or if this node
+    /// cannot answer now.
+    fn answer<'a>(
+        &'a self,
+        from: NodeId,
+        topic: NodeTopic,
+        question: &'a [u8],
+    ) -> BoxFuture<'a, Option<Vec<u8>>>;
+}

@@ -1,0 +1,69 @@
+//! Asks the other nodes, and answers them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, join_all};
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::PeerAddress;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Service;
+use crate::base::nodes::{NodeAnswers, NodeCallError, NodeCalls, NodeTopic};
+
+impl Service {
+    /// Reaches the other nodes through `nodes` from now on.
+    pub(crate) fn reach_nodes(&self, nodes: Arc<dyn NodeCalls>) {
+        self.nodes.get_or_init(|| nodes);
+    }
+
+    /// Returns the other members; none if this node has no cluster listener.
+    pub(crate) fn other_nodes(&self) -> Vec<PeerAddress> {
+        self.nodes.get().map(|nodes| nodes.members()).unwrap_or_default()
+    }
+
+    /// Asks the node `to`, and waits at most `within`.
+    pub(crate) async fn ask_node<A: DeserializeOwned>(
+        &self,
+        to: &PeerAddress,
+        topic: NodeTopic,
+        question: &impl Serialize,
+        within: Duration,
+    ) -> Result<A, NodeCallError> {
+        let nodes = self.nodes.get().ok_or(NodeCallError::NoAnswer)?;
+        let question = serde_json::to_vec(question).map_err(|_| NodeCallError::NoAnswer)?;
+        let answer = nodes.call(to, topic, question, within).await?;
+        serde_json::from_slice(&answer).map_err(|_| NodeCallError::NoAnswer)
+    }
+
+    /// Asks all other members at once, and waits at most `within`.
+    pub(crate) async fn ask_nodes<A: DeserializeOwned>(
+        &self,
+        topic: NodeTopic,
+        question: &impl Serialize,
+        within: Duration,
+    ) -> Vec<(PeerAddress, Result<A, NodeCallError>)> {
+        let asked = self.other_nodes().into_iter().map(|to| async move {
+            let answer = self.ask_node(&to, topic, question, within).await;
+            (to, answer)
+        });
+        join_all(asked).await
+    }
+}
+
+impl NodeAnswers for Service {
+    fn answer<'a>(
+        &'a self,
+        _from: NodeId,
+        topic: NodeTopic,
+        question: &'a [u8],
+    ) -> BoxFuture<'a, Option<Vec<u8>>> {
+        match topic {
+            NodeTopic::Access => Box::pin(async move {
+                let question = serde_json::from_slice(question).ok()?;
+                serde_json::to_vec(&self.answer_about_access(question).await.ok()?).ok()
+            }),
+        }
+    }
+}
