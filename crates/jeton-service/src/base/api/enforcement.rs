@@ -1,5 +1,5 @@
-//! What `jeton enforce` and a node send each other. `docs/node-protocol.md` specifies it; it is no
-//! part of the admin API.
+//! What `jeton enforce` and a node send each other. `docs/internals/node-protocol.md` specifies it;
+//! it is no part of the admin API.
 
 use std::collections::BTreeSet;
 

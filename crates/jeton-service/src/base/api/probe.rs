@@ -1,5 +1,5 @@
-//! What a node and the prober of its machine send each other. `docs/node-protocol.md` specifies it;
-//! it is no part of the admin API.
+//! What a node and the prober of its machine send each other. `docs/internals/node-protocol.md`
+//! specifies it; it is no part of the admin API.
 
 use jeton_ledger::{RevocationPosition, ServerName};
 use jeton_openvpn::probe::{

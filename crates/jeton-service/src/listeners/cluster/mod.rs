@@ -17,7 +17,7 @@
 //! ```
 //!
 //! This module carries bytes and authenticates their senders. The ledger decides what the bytes mean
-//! and who is a member. `docs/node-protocol.md` specifies both.
+//! and who is a member. `docs/internals/node-protocol.md` specifies both.
 
 mod address;
 mod authority;
