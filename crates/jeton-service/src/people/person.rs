@@ -98,13 +98,18 @@ impl Person {
         self.devices.iter().filter(|device| device.is_working())
     }
 
-    /// Returns `true` if the user was given a link, and has no working profile from jeton.
+    /// Returns `true` if the user was given a link, and has no profile yet that works.
     pub(crate) fn is_invited(&self) -> bool {
         // The uses of an unlimited link may not be counted.
         let is_waiting =
             |link: &UserLink| link.state == TokenState::Unused && link.token.uses_left().is_some();
-        !self.is_blocked
-            && !self.working_devices().any(Device::is_from_jeton)
+        // If jeton cannot list devices, a used link is the only sign of one.
+        let has_unlisted_device =
+            self.devices.is_empty() && self.links.iter().any(|link| link.token.used > 0);
+        !self.must_be_out()
+            && !self.is_connected
+            && !has_unlisted_device
+            && self.working_devices().next().is_none()
             && (self.settings.invited_at.is_some() || self.links.iter().any(is_waiting))
     }
 

@@ -185,7 +185,7 @@ pub struct Overview {
     pub users: usize,
     /// How many users are blocked.
     pub blocked: usize,
-    /// How many users were given a link and have not fetched a profile.
+    /// How many users were given a link and have no device.
     pub invited: usize,
     /// The number of devices that are neither expired nor revoked.
     pub devices: usize,

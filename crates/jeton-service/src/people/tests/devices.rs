@@ -17,6 +17,7 @@ fn lists_everyone_with_a_device_a_link_or_a_setting() {
     office.link("bob", None);
     office.register(RegistryChange::SetLastDay { user: user("carl"), until: Some(day(9)) });
     office.pki("mira", 100, None);
+    office.link("mira", None);
     office.pki("former", 100, Some(0));
     office.issue(UserName::doctor().as_str(), 1);
 

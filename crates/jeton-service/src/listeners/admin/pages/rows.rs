@@ -138,7 +138,7 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
         ("", "Past the last day")
     } else if !has_profile {
         ("soon", "No profile to deliver")
-    } else if person.is_invited() && !has_device {
+    } else if person.is_invited() {
         ("unused", "Invited")
     } else if !has_device && !person.devices.is_empty() {
         ("", "No valid device")
