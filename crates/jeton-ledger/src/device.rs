@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds};
+use jeton_core::token::{IpNetwork, ProfileKind, UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
 use super::{DownloadId, Note, PkiSerial, ProfileBasis, ProfileChange};
@@ -15,6 +15,26 @@ pub enum DeviceId {
     Jeton(DownloadId),
     /// A certificate of the installer's PKI.
     Pki(PkiSerial),
+}
+
+/// How many digits of the serial number are in the name of a device.
+const NAME_DIGITS: usize = 8;
+
+impl DeviceId {
+    /// Returns the name that people see for this device of `user`: `alice.4f3c2a10`, or
+    /// `mira.pki-1a2b3c4d`.
+    #[must_use]
+    pub fn name(&self, user: &UserName) -> String {
+        match self {
+            Self::Jeton(id) => id.common_name(user),
+            Self::Pki(serial) => {
+                // Some PKIs count their serial numbers, which then differ only at the end.
+                let mut digits = serial.to_string().to_ascii_lowercase();
+                let last = digits.split_off(digits.len().saturating_sub(NAME_DIGITS));
+                format!("{}.pki-{last}", user.as_str())
+            }
+        }
+    }
 }
 
 /// A device in a command. The ledger cannot read the PKI, so the command describes its certificate.

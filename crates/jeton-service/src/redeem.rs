@@ -28,8 +28,8 @@ use jeton_core::token::{
     Claims, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken,
 };
 use jeton_ledger::{
-    DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId, Spend,
-    TokenRecord,
+    DeviceId, DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId,
+    Spend, TokenRecord,
 };
 
 use self::cache::CacheSizes;
@@ -104,6 +104,8 @@ pub struct Delivery {
     pub profile: Profile,
     /// The name of the download. A look has the name that the next download would get.
     pub name: DownloadName,
+    /// The device whose certificate the profile has, if it has one.
+    pub device: Option<DeviceId>,
     /// The uses left, after the one that was spent, if any; `None` if unlimited.
     pub uses_left: Option<u32>,
     /// The time by which the token was judged.
@@ -240,9 +242,15 @@ impl Redeemer {
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let valid_until = profile_end(profile, until, standing, now);
         let profile = profile.for_download(&download, issued);
+        let device = match certificate {
+            Some(_) => {
+                Some(DeviceId::Jeton(DownloadId { token: token.id(), number: name.number.get() }))
+            }
+            None => profiles.facts(&rendered).certificate.map(|(serial, _)| DeviceId::Pki(serial)),
+        };
         let token = Arc::clone(token);
         let uses_left = spent.uses_left;
-        Ok(Delivery { token, kind, profile, name, uses_left, judged_at: now, valid_until })
+        Ok(Delivery { token, kind, profile, name, device, uses_left, judged_at: now, valid_until })
     }
 
     /// Returns `true` if `attempt` may be the repetition of a download that is ended by now.

@@ -29,10 +29,11 @@ class Activity(Case):
             f"{count} lines", lambda: (lines := self.world.audit)[count - 1 :] and lines
         )
 
-    def test_the_revocation_of_the_doctor_is_only_in_the_audit_log(self):
+    def test_the_revocation_of_the_doctor_is_listed_only_on_request(self):
         self.operator.must("POST", "revocations", {"user": "jeton  doctor"})
         self.assertIn("doctor", self.written(1)[0]["did"])
         self.assertEqual(self.operator.events(), [])
+        self.assertEqual(len(self.operator.events(user="jeton  doctor")), 1)
 
     def test_events_of_a_token_are_listed_newest_first_and_logged_in_order(self):
         minted = self.operator.mint("bob", uses=1)
@@ -50,9 +51,12 @@ class Activity(Case):
             self.assertEqual((event["user"], event["profile_type"]), ("bob", "user-locked"))
             self.assertEqual(event["client"], "127.0.0.1")
         self.assertEqual(delivered["uses_left"], 0)
+        devices = self.operator.must("GET", "devices?user=bob")["devices"]
+        self.assertEqual([delivered["device"]], [device["name"] for device in devices])
         self.assertEqual(refused["reason"], "used-up")
         for event in (revoked, made):
             self.assertEqual((event["operator"], event["role"]), ("olga", "admin"))
+        self.assertEqual(self.operator.events(user="bob"), events)
         self.assertIn("revoked", revoked["did"])
         self.assertIn(minted.id, revoked["did"])
         self.assertIn(minted.id, made["did"])

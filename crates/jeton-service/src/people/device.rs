@@ -18,9 +18,6 @@ const DUE_S: u64 = 30 * DAY_S;
 /// For how long a device stays listed after it has expired or was revoked.
 const LISTED_S: u64 = 400 * DAY_S;
 
-/// How many digits of the serial number are in the name of a device.
-const NAME_DIGITS: usize = 8;
-
 /// A certificate from jeton or from the installer's PKI.
 #[derive(Clone, Debug)]
 pub struct Device {
@@ -88,15 +85,7 @@ impl Device {
 
     /// Returns the name in lists: `alice.4f3c2a10`, or `mira.pki-1a2b3c4d`.
     pub fn name(&self) -> String {
-        match self.id {
-            DeviceId::Jeton(id) => id.common_name(&self.user),
-            DeviceId::Pki(serial) => {
-                // Some PKIs count their serial numbers, which then differ only at the end.
-                let mut digits = serial.to_string().to_ascii_lowercase();
-                let last = digits.split_off(digits.len().saturating_sub(NAME_DIGITS));
-                format!("{}.pki-{last}", self.user.as_str())
-            }
-        }
+        self.id.name(&self.user)
     }
 
     /// Returns the serial number as `openssl x509 -serial` prints it.

@@ -73,19 +73,20 @@ impl Service {
         for (user, until) in due {
             let day = state.registry().user(user).and_then(|settings| settings.last_day);
             if day == Some(LastDay { until: *until, state: LastDayState::Enforced }) {
-                self.record_own_action(format!(
-                    "revoked the devices of {user}: access ended at {until}"
-                ));
+                self.record_own_action(
+                    user,
+                    format!("revoked the devices of {user}: access ended at {until}"),
+                );
             }
         }
         Ok(())
     }
 
-    pub(super) fn record_own_action(&self, did: String) {
+    pub(super) fn record_own_action(&self, user: &UserName, did: String) {
         let Ok(operator) = UserName::new("jeton") else { return };
         let role = AdminRole::Admin;
         tracing::info!(target: "jeton::audit", operator = ?operator.as_str(), %role, did);
-        let kind = EventKind::Operation { operator, role, did };
+        let kind = EventKind::Operation { operator, role, user: Some(user.clone()), did };
         self.activity.record(Event::new(self.now(), None, kind));
     }
 }

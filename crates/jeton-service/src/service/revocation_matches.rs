@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName};
-use jeton_ledger::{DownloadRule, State, StateFilter, TokenQuery};
+use jeton_ledger::{DownloadRecord, DownloadRule, State, StateFilter, TokenQuery};
 use tokio::task::spawn_blocking;
 
 use super::Service;
@@ -86,10 +86,46 @@ impl Service {
         }
     }
 
+    /// Returns the user whom a revocation is about, if this node knows of exactly one.
+    pub(crate) async fn only_user_of(&self, new: &NewRevocation) -> Option<UserName> {
+        let nonce = match new {
+            NewRevocation::User(RevokeUser { user, .. }) => return Some(user.clone()),
+            NewRevocation::Key(_) => return None,
+            NewRevocation::Batch(RevokeBatch { batch, .. }) => {
+                let all = TokenQuery { state: StateFilter::All, ..TokenQuery::default() };
+                let links = self.tokens(TokenQuery { batch: Some(*batch), ..all }).await;
+                let mut users = links.tokens.into_iter().map(|link| link.token.record.user);
+                let first = users.next()?;
+                return (links.next.is_none() && users.all(|user| user == first)).then_some(first);
+            }
+            NewRevocation::Token(RevokeToken { token, .. }) => *token,
+            NewRevocation::Download(RevokeDownload { download }) => download.token,
+        };
+
+        // A device outlives its link.
+        let state = self.ledger.copy().state;
+        let rule = DownloadRule::Token(nonce);
+        let of_device = state.downloads().named_by(&rule).next().map(|one| one.user.clone());
+        of_device.or_else(|| self.user_of_link(&state, nonce))
+    }
+
+    /// Returns the name of the device, if the revocation is of one download that is listed as a device.
+    pub(crate) fn device_of(&self, new: &NewRevocation) -> Option<String> {
+        let rule = matches!(new, NewRevocation::Download(_)).then(|| new.rule())?;
+        let state = self.ledger.copy().state;
+        state.downloads().named_by(&rule).next().map(DownloadRecord::common_name)
+    }
+
     fn knows_link(&self, state: &State, nonce: Nonce) -> bool {
+        self.user_of_link(state, nonce).is_some()
+    }
+
+    fn user_of_link(&self, state: &State, nonce: Nonce) -> Option<UserName> {
         let keys = self.keys.keyring();
-        keys.iter()
-            .any(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }).is_some())
+        let link = keys
+            .iter()
+            .find_map(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }));
+        link.map(|link| link.record.user)
     }
 
     async fn known_users(&self) -> BTreeSet<UserName> {

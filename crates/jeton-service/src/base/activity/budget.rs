@@ -104,7 +104,7 @@ mod tests {
         let user = UserName::new("alice").unwrap();
         let token = TokenSeen { id, user, kind: Some(ProfileKind::UserLocked) };
         let number = UseNumber::Random(1);
-        let kind = EventKind::Delivered { token, uses_left: None, number };
+        let kind = EventKind::Delivered { token, uses_left: None, number, device: None };
         Event::new(UnixSeconds::new(7), Some(client.parse().unwrap()), kind)
     }
 

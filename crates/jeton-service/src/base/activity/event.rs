@@ -47,6 +47,8 @@ pub enum EventKind {
         uses_left: Option<u32>,
         /// The number of the use.
         number: UseNumber,
+        /// The name under which lists show the device; `None` if the profile has no certificate.
+        device: Option<String>,
     },
     /// A request got no profile.
     Refused {
@@ -61,6 +63,8 @@ pub enum EventKind {
         operator: UserName,
         /// The operator's role.
         role: AdminRole,
+        /// The user whose access, settings, link or device has changed, if there is only one.
+        user: Option<UserName>,
         /// The change, such as `revoked user alice`.
         did: String,
     },
@@ -98,13 +102,22 @@ impl EventKind {
         !matches!(self, Self::Delivered { .. }) && self.token().is_some_and(|t| t.kind.is_none())
     }
 
-    /// Returns the user of the token, or the person who made the change. `None` if unknown.
+    /// Returns the user whom the event is about, if there is one.
     #[must_use]
     pub fn user(&self) -> Option<&UserName> {
-        if let Self::Operation { operator: user, .. } | Self::Account { user, .. } = self {
-            return Some(user);
+        match self {
+            Self::Operation { user, .. } => user.as_ref(),
+            Self::Account { user, .. } => Some(user),
+            Self::Viewed { .. } | Self::Delivered { .. } | Self::Refused { .. } => {
+                self.token().map(|token| &token.user)
+            }
         }
-        self.token().map(|token| &token.user)
+    }
+
+    /// Returns the operator who made the change.
+    #[must_use]
+    pub const fn operator(&self) -> Option<&UserName> {
+        if let Self::Operation { operator, .. } = self { Some(operator) } else { None }
     }
 }
 

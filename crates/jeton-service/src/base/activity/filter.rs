@@ -8,7 +8,7 @@ use super::line::EventName;
 /// A filter for events. The default accepts all.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct EventFilter {
-    /// The user of the token, or the operator who made the change.
+    /// The user whom the event is about, or the operator who made the change.
     pub user: Option<UserName>,
     /// What happened.
     pub event: Option<EventName>,
@@ -18,7 +18,8 @@ impl EventFilter {
     /// Returns `true` if the filter accepts `event`.
     #[must_use]
     pub fn accepts(&self, event: &Event) -> bool {
-        self.user.as_ref().is_none_or(|user| event.kind.user() == Some(user))
+        let names = [event.kind.user(), event.kind.operator()];
+        self.user.as_ref().is_none_or(|user| names.contains(&Some(user)))
             && self.event.is_none_or(|name| event.kind.name() == name)
     }
 }

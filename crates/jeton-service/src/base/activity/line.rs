@@ -32,7 +32,7 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = KeyId, required = false)]
     key_id: Option<KeyId>,
-    /// The user in the token.
+    /// The user in the token, or the user whom a change is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UserName, required = false)]
     user: Option<UserName>,
@@ -52,6 +52,10 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     download: Option<String>,
+    /// The name of the device that got the profile, as the list of devices has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    device: Option<String>,
     /// The operator who made the change.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = UserName, required = false)]
@@ -128,11 +132,12 @@ impl EventLine {
             reason: event.kind.reason().map(|reason| reason.as_str().into()),
             id: token.map(|token| token.id.nonce),
             key_id: token.map(|token| token.id.key_id),
-            user: token.map(|token| token.user.clone()),
+            user: event.kind.user().cloned(),
             profile_type: token.and_then(|token| token.kind),
             client: event.client,
             uses_left: None,
             download: None,
+            device: None,
             operator: None,
             role: None,
             did: None,
@@ -140,15 +145,18 @@ impl EventLine {
         };
         match &event.kind {
             EventKind::Viewed { found, .. } => Self { uses_left: found.ok(), ..line },
-            EventKind::Delivered { token, uses_left, number } => {
+            EventKind::Delivered { token, uses_left, number, device } => {
                 let name = DownloadName { token: token.id.nonce, number: *number };
-                Self { uses_left: Some(*uses_left), download: Some(name.to_string()), ..line }
+                Self {
+                    uses_left: Some(*uses_left),
+                    download: Some(name.to_string()),
+                    device: device.clone(),
+                    ..line
+                }
             }
             EventKind::Refused { .. } => line,
-            EventKind::Account { user, did } => {
-                Self { user: Some(user.clone()), did: Some(did.clone()), ..line }
-            }
-            EventKind::Operation { operator, role, did } => Self {
+            EventKind::Account { did, .. } => Self { did: Some(did.clone()), ..line },
+            EventKind::Operation { operator, role, did, .. } => Self {
                 operator: Some(operator.clone()),
                 role: Some(*role),
                 did: Some(did.clone()),
@@ -176,13 +184,21 @@ impl EventLine {
             }
             EventName::Delivered => {
                 let DownloadName { number, .. } = self.download?.parse().ok()?;
-                EventKind::Delivered { token: token?, uses_left: uses_left?, number }
+                EventKind::Delivered {
+                    token: token?,
+                    uses_left: uses_left?,
+                    number,
+                    device: self.device,
+                }
             }
             EventName::Refused => EventKind::Refused { token, reason: reason? },
             EventName::Account => EventKind::Account { user: user?, did: self.did? },
-            EventName::Operation => {
-                EventKind::Operation { operator: self.operator?, role: self.role?, did: self.did? }
-            }
+            EventName::Operation => EventKind::Operation {
+                operator: self.operator?,
+                role: self.role?,
+                user,
+                did: self.did?,
+            },
         };
         let left_out = self.left_out.unwrap_or_default();
         Some(Event { at: self.at, client: self.client, kind, left_out })
@@ -240,11 +256,17 @@ mod tests {
         let at = "2026-09-21T14:13:20Z";
         let id = "AAAAAAEBAQEBAQEBAQEBAQ";
         let number = UseNumber::Counted(3);
-        let left = |uses_left| EventKind::Delivered { token: alice(), uses_left, number };
+        let device = || Some("alice.4f3c2a10".to_owned());
+        let left = |uses_left| EventKind::Delivered {
+            token: alice(),
+            uses_left,
+            number,
+            device: device(),
+        };
         let expected = json!({
             "at": at, "event": "delivered", "id": id, "key_id": "abababab", "user": "alice",
             "profile_type": "user-locked", "client": "192.0.2.1", "uses_left": 0,
-            "download": "AAAAAAEBAQEBAQEBAQEBAQ/3",
+            "download": "AAAAAAEBAQEBAQEBAQEBAQ/3", "device": "alice.4f3c2a10",
         });
         assert_eq!(json_of(left(Some(0)), Some("192.0.2.1")), expected);
         assert_eq!(json_of(left(None), None)["uses_left"], Value::Null);
@@ -268,11 +290,12 @@ mod tests {
         let did = EventKind::Operation {
             operator,
             role: AdminRole::Admin,
+            user: UserName::new("bob").ok(),
             did: "revoked user bob".to_owned(),
         };
         let expected = json!({
             "at": at, "event": "operation", "operator": "root", "role": "admin",
-            "did": "revoked user bob", "client": "127.0.0.1",
+            "user": "bob", "did": "revoked user bob", "client": "127.0.0.1",
         });
         assert_eq!(json_of(did, Some("127.0.0.1")), expected);
     }

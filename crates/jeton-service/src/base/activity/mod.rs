@@ -144,13 +144,6 @@ impl Activity {
         Some(left_out)
     }
 
-    /// Writes an operation to the audit log, without listing it among the recent events.
-    pub(crate) fn record_unlisted(&self, event: Event) {
-        if let Some(audit) = &self.audit {
-            audit.record(event);
-        }
-    }
-
     /// Returns at most `max` of the events for which `wanted` is `true`, newest first.
     pub fn recent(&self, max: usize, wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
         // Requests wait for this lock, so only what is shown is copied.
@@ -202,6 +195,7 @@ mod tests {
         let kind = EventKind::Operation {
             operator,
             role: AdminRole::Admin,
+            user: None,
             did: "revoked user bob".to_owned(),
         };
         Event::new(UnixSeconds::new(at), None, kind)

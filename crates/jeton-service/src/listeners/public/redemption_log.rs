@@ -42,7 +42,8 @@ impl RedemptionLog {
             Intent::Look => EventKind::Viewed { token: Some(token), found: Ok(uses_left) },
             Intent::Spend(_) => {
                 self.metrics.redeemed(delivery.kind);
-                EventKind::Delivered { token, uses_left, number: delivery.name.number }
+                let device = delivery.device.map(|id| id.name(&token.user));
+                EventKind::Delivered { token, uses_left, number: delivery.name.number, device }
             }
         };
         let event = Event::new(delivery.judged_at, context.client, kind);

@@ -245,9 +245,10 @@ impl Service {
             let user = &person.name;
             if self.intrusions.lock().note(user, found.server, found.tunnel, self.now()) {
                 let server = found.server;
-                self.record_own_action(format!(
-                    "found {user} connected to {server} after the block"
-                ));
+                self.record_own_action(
+                    user,
+                    format!("found {user} connected to {server} after the block"),
+                );
             }
             to_close.push((found, true));
         }

@@ -29,7 +29,7 @@ pub(super) struct ActivityList {
         ("limit" = Option<u32>, Query, description = "At most this many; the default is 100.",
             minimum = 1, maximum = 1000),
         ("user" = Option<UserName>, Query,
-            description = "Only events about links of this user, or by an operator of this name."),
+            description = "Only events about this user, or by an operator of this name."),
         ("event" = Option<EventName>, Query, description = "Only those of this type."),
     ),
     responses((status = 200, description = "The events", body = ActivityList), ReadErrors),

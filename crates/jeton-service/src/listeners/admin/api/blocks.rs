@@ -54,6 +54,7 @@ pub(super) async fn set(
     let has_address = removed_email.is_some();
     let info = BlockInfo { removed_email, ..BlockInfo::unblocked(user.clone(), was_blocked) };
     let what = format!("unblocked user {user}");
+    let operator = operator.about(&user);
     let unblock = |node: Changeable| async move {
         if has_address {
             let change = RegistryChange::SetEmail { user: user.clone(), email: None };
@@ -95,8 +96,9 @@ async fn block_all(
     let mut blocks = Vec::new();
     for block in listener.service.prepare_blocks(users).await {
         let what = format!("blocked user {}", block.user());
+        let operator = operator.clone().about(block.user());
         let record = |node: Changeable| async move { block.record(&*node.ledger).await };
-        blocks.push(listener.change(operator.clone(), what, record).await?);
+        blocks.push(listener.change(operator, what, record).await?);
     }
     listener.service.judge_blocks(&mut blocks, deadline).await?;
     Ok(blocks)

@@ -88,6 +88,7 @@ pub(super) async fn label(
 
     let change = RegistryChange::SetLabel { device: device.to_ref(), label: label.clone() };
     let register = |node: Changeable| async move { node.ledger.register(vec![change]).await };
-    listener.change(operator, format!("labeled the device {}", device.name()), register).await?;
+    let what = format!("labeled the device {}", device.name());
+    listener.change(operator.about(&device.user), what, register).await?;
     Ok(Json(DeviceInfo { label, ..device.to_api() }))
 }

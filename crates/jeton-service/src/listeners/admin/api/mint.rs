@@ -96,7 +96,7 @@ pub(super) async fn mint_and_record(
     let record = |node: Changeable| async move {
         records.store(&*node.ledger, record, kept_note, renews).await
     };
-    listener.change(operator, what, record).await?;
+    listener.change(operator.about(user), what, record).await?;
 
     let mail = match mail {
         Some(mail) => Some(mail.send(&minted, renewed).await?),

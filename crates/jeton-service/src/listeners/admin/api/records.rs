@@ -96,7 +96,7 @@ async fn record_one(
         let Some(to) = mailed_to else { return Ok(None) };
         store_mailing(&*node.ledger, &link, to).await.map_err(AdminError::from)
     };
-    match listener.change(operator, what, store).await {
+    match listener.change(operator.about(&claims.user), what, store).await {
         Ok(stored_email) => Ok(RecordedToken { stored_email, ..recorded }),
         Err(AdminError::People(PeopleError::NeedlessRenewal)) => {
             Ok(RecordedToken { passed_over: true, ..recorded })

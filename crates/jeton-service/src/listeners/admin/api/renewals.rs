@@ -98,7 +98,7 @@ pub(super) async fn remind(
         let what = format!("reminded {} to replace the device {}", person.name, device.name());
         let change = RegistryChange::Reminded(device.to_ref());
         let register = |node: Changeable| async move { node.ledger.register(vec![change]).await };
-        listener.change(operator, what, register).await?;
+        listener.change(operator.about(&person.name), what, register).await?;
     }
     Ok(Json(ReminderReport { mail }))
 }

@@ -62,13 +62,18 @@ pub(super) async fn revoke(
     }
     let unendable = listener.service.unendable(&new).await;
     let now = listener.service.now();
-    let what = format!("revoked {}", new.info(now).revoked);
+    let what = match listener.service.device_of(&new) {
+        Some(name) => format!("revoked the device {name}"),
+        None => format!("revoked {}", new.info(now).revoked),
+    };
     let since =
         new.ends_downloads().then(|| listener.service.coordinator.next_position()).flatten();
     let owned = new.clone();
     let revoke = |node: Changeable| async move { owned.carry_out(&*node.ledger, now).await };
-    let is_test = matches!(&new, NewRevocation::User(RevokeUser { user, .. }) if user.is_doctor());
-    let operator = if is_test { operator.unlisted() } else { operator };
+    let operator = match listener.service.only_user_of(&new).await {
+        Some(user) => operator.about(&user),
+        None => operator,
+    };
     let info = listener.change(operator, what, revoke).await?;
     Ok(Json(listener.service.complete(RevocationInfo { unendable, since, ..info }, &new).await))
 }

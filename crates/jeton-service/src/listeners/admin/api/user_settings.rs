@@ -38,6 +38,7 @@ pub(super) async fn set(
 ) -> Result<Json<ChangedUserSettings>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
     let user = user_in_path(&request, "/settings")?;
+    let operator = operator.about(&user);
     let new = Fields::from_body(&request, &body)?.read(read)?;
 
     let people = listener.service.people().await?;

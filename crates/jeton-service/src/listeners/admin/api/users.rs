@@ -149,7 +149,7 @@ pub(super) async fn permit(
     let what = format!("{} autologin for {user}", if autologin { "allowed" } else { "denied" });
     let permitted = user.clone();
     let permit = |node: Changeable| async move { node.ledger.permit(permitted, autologin).await };
-    listener.change(operator, what, permit).await?;
+    listener.change(operator.about(&user), what, permit).await?;
     Ok(Json(Permitted { user, autologin }))
 }
 

@@ -136,7 +136,8 @@ pub(super) async fn revoke_device(
     let since = listener.service.coordinator.next_position();
     let revoke =
         |node: Changeable| async move { changes::revoke_device(&*node.ledger, revoked).await };
-    listener.change(operator, format!("revoked the device {}", device.name()), revoke).await?;
+    let what = format!("revoked the device {}", device.name());
+    listener.change(operator.about(&device.user), what, revoke).await?;
     Ok(Json(listener.service.judge_revoked_device(device, since, deadline).await?))
 }
 
@@ -164,7 +165,7 @@ pub(super) async fn confirm_last_days(
         let Some(change) = listener.service.prepare_last_day(&people, user) else { continue };
         let confirm = |node: Changeable| async move { node.ledger.register(vec![change]).await };
         let what = format!("confirmed the last day of {user}");
-        listener.change(operator.clone(), what, confirm).await?;
+        listener.change(operator.clone().about(user), what, confirm).await?;
     }
     Ok(Json(listener.service.judge_last_days(users, since, deadline).await?))
 }

@@ -24,6 +24,7 @@ pub(in crate::listeners::admin) struct Changeable {
 
 impl AdminListener {
     /// Carries out a change and records who made it. Every change at this listener goes through here.
+    /// [`Operator::about`] files it under a user.
     ///
     /// It runs as a task of its own: a handler is dropped when its client disconnects, and the
     /// change would then be in no log.
@@ -71,9 +72,9 @@ impl AdminListener {
         filter: &EventFilter,
     ) -> Vec<Event> {
         let may_see = |event: &Event| viewer == AdminRole::Admin || !event.kind.names_admin_token();
-        // The test links of `jeton doctor` are listed only under their reserved name.
+        // The tests of `jeton doctor` are listed only under their reserved name.
         let is_listed = |event: &Event| {
-            filter.user.is_some() || event.kind.token().is_none_or(|token| !token.user.is_doctor())
+            filter.user.is_some() || event.kind.user().is_none_or(|user| !user.is_doctor())
         };
 
         let mut events = self

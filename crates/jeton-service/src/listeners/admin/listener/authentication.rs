@@ -254,7 +254,7 @@ impl AdminListener {
             client: client_address(request),
             keys: Arc::clone(&self.service.keys),
             activity: Arc::clone(&self.service.activity),
-            is_listed: true,
+            user: None,
         }
     }
 

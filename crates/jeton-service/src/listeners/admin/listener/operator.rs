@@ -21,8 +21,8 @@ pub struct Operator {
     pub(super) client: IpAddr,
     pub(super) keys: Arc<KeyStore>,
     pub(super) activity: Arc<Activity>,
-    /// Whether actions appear among the recent events. The audit log has all actions.
-    pub(super) is_listed: bool,
+    /// The user whom the operator's actions are about.
+    pub(super) user: Option<UserName>,
 }
 
 /// The holder of an admin token, or of a company account.
@@ -74,9 +74,9 @@ impl Operator {
             && self.ledger.last_known_standing(token).is_ok_and(|standing| !standing.revoked)
     }
 
-    /// Returns the operator for an action on the reserved name of `jeton doctor`.
-    pub(in crate::listeners::admin) fn unlisted(self) -> Self {
-        Self { is_listed: false, ..self }
+    /// Returns the operator for an action that belongs to the activity of `user`.
+    pub(in crate::listeners::admin) fn about(self, user: &UserName) -> Self {
+        Self { user: Some(user.clone()), ..self }
     }
 
     /// Records an action of the operator.
@@ -87,12 +87,8 @@ impl Operator {
         let operator = name.clone();
         let role = *role;
         let did = did.to_owned();
-        let kind = EventKind::Operation { operator, role, did };
+        let kind = EventKind::Operation { operator, role, user: self.user.clone(), did };
         let event = Event::new(self.ledger.now(), Some(self.client), kind);
-        if self.is_listed {
-            self.activity.record(event);
-        } else {
-            self.activity.record_unlisted(event);
-        }
+        self.activity.record(event);
     }
 }

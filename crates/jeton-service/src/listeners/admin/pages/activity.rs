@@ -4,7 +4,6 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
-use jeton_core::profile::DownloadName;
 use jeton_core::text::counted;
 use jeton_core::token::{ProfileKind, UnixSeconds};
 use serde::Deserialize;
@@ -93,10 +92,7 @@ impl EventRow {
         let token = event.kind.token();
         let text = match &event.kind {
             EventKind::Viewed { found: Ok(uses_left), .. } => profile(token, *uses_left),
-            EventKind::Delivered { token, uses_left, number } => {
-                let name = DownloadName { token: token.id.nonce, number: *number };
-                format!("{}, device {name}", profile(Some(token), *uses_left))
-            }
+            EventKind::Delivered { token, uses_left, .. } => profile(Some(token), *uses_left),
             EventKind::Viewed { found: Err(reason), .. } | EventKind::Refused { reason, .. } => {
                 refused(*reason).to_owned()
             }

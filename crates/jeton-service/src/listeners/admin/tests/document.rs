@@ -106,9 +106,10 @@ fn events_have_exactly_the_documented_fields() {
             token: token.clone(),
             uses_left: Some(1),
             number: UseNumber::Counted(1),
+            device: Some("alice.4f3c2a10".to_owned()),
         },
         EventKind::Refused { token: Some(token), reason: Reason::UsedUp },
-        EventKind::Operation { operator, role: AdminRole::Admin, did },
+        EventKind::Operation { operator, role: AdminRole::Admin, user: None, did },
     ];
     let lines = events.map(|kind| {
         let client = Some("192.0.2.1".parse().unwrap());

@@ -83,17 +83,45 @@ async fn viewers_see_changes_newest_first() {
     let event = |did: &str| {
         json!({
             "at": "2026-09-21T14:13:20Z", "event": "operation", "client": "127.0.0.1",
-            "operator": "root", "role": "admin", "did": did,
+            "operator": "root", "role": "admin", "user": "alice", "did": did,
         })
     };
     let (first, last) = (event("denied autologin for alice"), event("allowed autologin for alice"));
     assert_eq!(all, json!({ "events": [first, last] }));
     let (_, one) = world.get("/api/v1/activity?limit=1&user=root&event=operation", &viewer).await;
     assert_eq!(one, json!({ "events": [first] }));
-    let (_, none) = world.get("/api/v1/activity?user=alice", &viewer).await;
+    assert_eq!(world.get("/api/v1/activity?user=alice", &viewer).await.1, all);
+    let (_, none) = world.get("/api/v1/activity?user=bob", &viewer).await;
     assert_eq!(none, json!({ "events": [] }));
     let (status, _) = world.get("/api/v1/activity?users=alice", &viewer).await;
     assert_eq!(status, StatusCode::BAD_REQUEST);
+}
+
+#[actix_web::test]
+async fn the_activity_of_a_user_has_each_change_to_that_user() {
+    let world = minting_world();
+    let admin = admin(AdminRole::Admin);
+    let (_, link) = world.post("/api/v1/tokens", &admin, json!({ "user": "alice" })).await;
+    world.issue("alice", 10).await;
+    let (_, listed) = world.get("/api/v1/devices", &admin).await;
+    let label = json!({ "name": listed["devices"][0]["name"], "label": "phone" });
+
+    for (method, path, body, did) in [
+        (Method::POST, "revocations", json!({ "token": link["id"] }), "revoked token"),
+        (Method::POST, "revocations", json!({ "batch": link["batch"] }), "revoked batch"),
+        (Method::POST, "revocations", json!({ "user": "alice" }), "revoked user"),
+        (Method::POST, "devices/labels", label, "labeled"),
+        (Method::POST, "users/alice/settings", json!({ "email": null }), "set for"),
+        (Method::POST, "blocks", json!({ "users": ["alice", "bob"], "wait": 0 }), "blocked"),
+        (Method::PUT, "users/alice/blocked", json!({ "blocked": false }), "unblocked"),
+    ] {
+        let (status, answer) = world.ask(method, &format!("/api/v1/{path}"), &admin, body).await;
+        assert!(status.is_success(), "{did}: {answer}");
+        let (_, own) = world.get("/api/v1/activity?user=alice&limit=1", &admin).await;
+        assert!(own["events"][0]["did"].as_str().unwrap().starts_with(did), "{did}: {own}");
+    }
+    let (_, own) = world.get("/api/v1/activity?user=alice", &admin).await;
+    assert_eq!(own["events"].as_array().unwrap().len(), 8, "{own}");
 }
 
 #[actix_web::test]

@@ -33,7 +33,12 @@ async fn hostile_names_and_notes_are_escaped() {
     let name = UserName::new(hostile).unwrap();
     world.ledger.permit(name.clone(), true).await.unwrap();
     let did = hostile.to_owned();
-    let kind = EventKind::Operation { operator: name, role: AdminRole::Admin, did };
+    let kind = EventKind::Operation {
+        user: Some(name.clone()),
+        operator: name,
+        role: AdminRole::Admin,
+        did,
+    };
     world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
     let cookie = world.signed_in(AdminRole::Admin).await;
     let encoded = "%22%3E%3Cimg%20src%3Dx%20onerror%3Dalert(1)%3E'%26";

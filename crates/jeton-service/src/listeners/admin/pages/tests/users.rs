@@ -61,7 +61,12 @@ async fn the_doctor_is_listed_only_on_request() {
     world.issue(user.as_str(), 1).await;
     let id = TokenId { key_id: KeyId([1; 4]), nonce: Nonce([1; 16]) };
     let token = TokenSeen { id, user, kind: Some(ProfileKind::UserLocked) };
-    let kind = EventKind::Delivered { token, uses_left: Some(0), number: UseNumber::Counted(1) };
+    let kind = EventKind::Delivered {
+        token,
+        uses_left: Some(0),
+        number: UseNumber::Counted(1),
+        device: None,
+    };
     world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
 
     for uri in ["/users", "/tokens?state=all", "/downloads?state=all", "/activity"] {
