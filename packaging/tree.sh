@@ -26,6 +26,7 @@ install -m 644 "$here"/../{README.md,CHANGELOG.md,CONTACTS,SECURITY.md,LICENSE-M
 # The program contains this list, whose license asks for its notice.
 sed -n 's/^# \{0,1\}//p' "$here/../crates/jeton-service/src/listeners/public/bots.txt" |
     install -m 644 /dev/stdin "$share/doc/jeton/LICENSE-crawler-user-agents"
+install -m 644 "$here"/../{ARCHITECTURE.md,CONTRIBUTING.md} "$share/doc/jeton/"
 cp -r "$here/../docs" "$share/doc/jeton/"
 
 install -D -m 644 -t "$root/usr/lib/systemd/system" "$here"/system/jeton*.{service,socket,timer}
