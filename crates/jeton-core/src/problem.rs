@@ -58,7 +58,7 @@ impl fmt::Display for Topic {
 /// A fault or a warning. It holds no secret.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Problem {
-    /// The name under which the troubleshooting guide explains the problem.
+    /// The name under which `docs/reference/problems.md` explains the problem.
     pub name: Option<&'static str>,
     pub level: Level,
     pub subject: Option<Topic>,

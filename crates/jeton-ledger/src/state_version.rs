@@ -13,7 +13,7 @@
 //! | 4 | the commands `RevokeWithDownloads` and `ChangeAccess`, and what VPN servers need to know of revocations |
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
 //!
-//! CONTRIBUTING.md says when a change needs a new version, and how to add one.
+//! `docs/reference/formats.md` says when a change needs a new version, and how to add one.
 
 use std::error::Error;
 use std::fmt;

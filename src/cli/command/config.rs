@@ -84,9 +84,8 @@ a warning, because the links of other users still work.";
 /// Report every problem of the configuration at once
 ///
 /// Checks jeton.toml, the JETON_* variables, and the keys, certificates and profiles that they
-/// name. It compares the profiles with each VPN server in `openvpn.config`; the troubleshooting
-/// guide explains each finding by its name. It changes nothing, and works while the service is
-/// running.
+/// name. It compares the profiles with each VPN server in `openvpn.config`; the manual's page
+/// "Problems" explains each finding. It changes nothing, and works while the service is running.
 #[derive(Args, Debug)]
 #[command(after_help = CHECK_EXAMPLES)]
 struct CheckArgs {

@@ -167,7 +167,7 @@ impl FoundServer {
         if self.authority.is_some() && self.crl.is_none() {
             return Some(
                 "The server has no `crl-verify FILE`, so a revoked device can still connect:\n\
-                 docs/guide/authority.md says how to change that."
+                 docs/reference/vpn-server.md says how to change that."
                     .to_owned(),
             );
         }

@@ -73,7 +73,7 @@ class Guide(Case):
     """A machine with the VPN server of an installer, on which the test does what a page says."""
 
     installer = staticmethod(installers.angristan)
-    set_up_by = ("install.md", "Step by step")
+    set_up_by = ("../reference/setup.md", "Step by step")
 
     def setUp(self):
         self.machine = Machine(self)
@@ -219,14 +219,14 @@ class Proxies(Guide):
 
     def test_nginx(self):
         self.start_acme()
-        self.follow("proxies.md", "Behind nginx, Caddy or HAProxy")
+        self.follow("proxies.md", "jeton's settings")
         self.must("systemctl start nginx")
         self.follow("proxies.md", "nginx")
         self.assert_passes_on("cat /var/log/nginx/jeton.log")
 
     def test_caddy(self):
         self.start_acme()
-        self.follow("proxies.md", "Behind nginx, Caddy or HAProxy")
+        self.follow("proxies.md", "jeton's settings")
         acme = {"# For all logs": f"acme_ca {ACME_URL}\n\t# For all logs"}
         self.follow("proxies.md", "Caddy", **acme)
         wait_until("its certificate", lambda: self.get("/readyz", "127.0.0.1")[0] == 200)
@@ -239,7 +239,7 @@ class Proxies(Guide):
         self.must("jeton healthcheck")
         self.file("/etc/haproxy/haproxy.cfg").write_text(before)
         self.must("cat /etc/jeton/tls/*.pem > /etc/haproxy/vpn.example.com.pem")
-        self.follow("proxies.md", "Behind nginx, Caddy or HAProxy")
+        self.follow("proxies.md", "jeton's settings")
         self.must("journalctl --rotate --vacuum-time=1s")
         self.follow("proxies.md", "HAProxy with the certificate")
         self.assert_passes_on("journalctl --unit haproxy")
@@ -277,7 +277,7 @@ class Operation(Guide):
     def test_a_lost_disk_is_restored(self):
         used, unused = (self.mint("--user", "alice") for _ in "12")
         self.assertEqual(self.download(used["token"]), 200)
-        self.follow("backup.md", "Back up")
+        self.follow("backup.md")
         self.must("systemctl disable --now jeton jeton-enforce")
         self.must("rm -r /etc/jeton /etc/openvpn /var/lib/jeton/*")
         self.follow("backup.md", "Restore", **{"2026-12-21": date.today().isoformat()})
@@ -289,8 +289,9 @@ class Operation(Guide):
         self.must(f"jeton ledger acknowledge-loss; {revoke}")
         crl = "openssl storeutl -text -crls /etc/openvpn/server/crl.pem"
         wait_until("the new CRL", lambda: serial in self.must(crl))
-        self.follow("watch.md")
-        self.follow("upgrade.md", "One machine")
+        self.must("jeton status")
+        self.follow("doctor.md", "Monitor it")
+        self.follow("upgrade.md")
 
 
 class Theft(Guide):

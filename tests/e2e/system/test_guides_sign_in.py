@@ -19,9 +19,9 @@ PAGE = "sign-in.md"
 CONFIG = "/etc/jeton/jeton.toml"
 
 
-def block(heading, language):
+def block(heading, language, page=PAGE):
     """Returns the one code block of a section that is in this language."""
-    [text] = (text for _, kind, text in BLOCK.findall(section(PAGE, heading)) if kind == language)
+    [text] = (text for _, kind, text in BLOCK.findall(section(page, heading)) if kind == language)
     return text
 
 
@@ -58,17 +58,17 @@ class SignInGuide(Installed):
 
     def set_up_signing_in(self):
         issuer = self.provider.issuer
-        settings = block("Set it up", "toml").replace("https://login.example.com", issuer)
+        settings = block(None, "toml").replace("https://login.example.com", issuer)
         self.must("umask 077; cat >/etc/jeton/oidc-secret", input=f"{CLIENT_SECRET}\n")
         self.must(f"cat >>{CONFIG}", input=f"\n{settings}")
-        script = " && ".join(commands(block("Set it up", "console")))
+        script = " && ".join(commands(block(None, "console")))
         shell = Process(self.machine.inside(script), self.work / "shell.log")
         self.addCleanup(shell.kill)
 
         address = rf"({issuer}/authorize\S+)\n"
         self.assertTrue(shell.logs(address), shell.log + self.machine.last_log_lines())
         back = self.provider.authorize(re.search(address, shell.log)[1], account("hana"))
-        self.assertIn(f"`{back.partition('?')[0]}`", section(PAGE, "Set it up"))
+        self.assertIn(f"`{back.partition('?')[0]}`", section(PAGE))
         Visitor(self.provider, self).send(back)
         self.assertEqual(shell.process.wait(TIMEOUT_S), 0, shell.log)
         self.assertNotIn("warning", shell.log)
@@ -85,7 +85,8 @@ class SignInGuide(Installed):
         [adopt] = commands(block("Accounts and user names", "console"))
         self.must(adopt.replace("CODE", CODE.search(refusal)[0]))
         self.assertEqual(mira.sign_in(account("mira")).user(), "mira")
-        self.must(*commands(block("When the provider changes", "console")))
+        unbind = block("When the provider changes", "console", "../reference/sign-in.md")
+        self.must(*commands(unbind))
         self.assertIsNone(mira.user())
 
     def admit_a_help_desk(self):

@@ -29,6 +29,8 @@ until curl -sf http://127.0.0.1:8025/readyz; do sleep 0.05; done
 """
 MAIL_API = "http://127.0.0.1:8025/api/v1"
 PKI = "/etc/openvpn/server/easy-rsa/pki"
+CA_PAGE = "../reference/ca.md"
+KEYS_PAGE = "../reference/keys.md"
 SERVICES = "openvpn-server@server jeton jeton-enforce"
 
 
@@ -69,20 +71,25 @@ class People(Tasks):
         phone = self.profile_of("alice")
         [lost] = self.devices("alice")
         laptop = self.profile_of("alice")
+        self.follow("access.md")
         self.assertIn("mira", self.run_quoted("access.md"))
-        self.run_quoted("access.md", "Users")
+        self.run_quoted("../reference/users.md", "Users")
         self.assertIn("alice@example.com", self.must("jeton user show alice"))
 
-        self.run_quoted("lost-device.md", **{"alice.4f3c2a10": lost["name"]})
+        self.follow("lost-device.md", **{"alice.4f3c2a10": lost["name"]})
         self.assertIn("new phone", self.must("jeton list"))
+        [kept] = (device for device in self.devices("alice") if device["state"] == "valid")
+        name = {"alice.91d07be4": kept["name"]}
+        self.follow("lost-device.md", "If you cannot tell the devices apart", **name)
+        self.assertIn("work laptop", self.must("jeton device list"))
         self.assert_is_refused(phone)
         self.file("/root/alice.ovpn").write_text(laptop)
         self.follow("doctor.md")
         self.follow("doctor.md", "Why does this profile not connect?")
 
-        self.follow("contractors.md")
+        self.follow("access.md", "Set a last day")
         self.assertIn("2035", self.must("jeton user show carol"))
-        self.follow("contractors.md", "Extend the contract")
+        self.follow("access.md", "Extend the contract")
         self.assertNotIn("2035", self.must("jeton user show carol"))
 
         for user in ("bob", "router-1"):
@@ -92,8 +99,10 @@ class People(Tasks):
         states = [self.states(user) for user in ("bob", "router-1", "mira")]
         self.assertEqual(states, [["revoked"], ["valid"], ["valid"]])
 
-        self.run_quoted("remove.md", undo="undo --yes")
+        self.follow("remove.md", **{"--undo": "--undo --yes"})
         self.assertEqual(self.machine.run("systemctl is-active jeton").stdout, "inactive\n")
+        self.follow("remove.md", "Remove the package", **{"apt remove": "apt-get remove --yes"})
+        self.assertFalse(self.file("/usr/bin/jeton").exists())
         self.assert_connects(laptop)
 
 
@@ -138,10 +147,10 @@ class Mail(Tasks):
         self.assertEqual(self.take_mails(), {})
 
         [old] = self.devices("mira")
-        self.follow("installer-users.md")
+        self.follow("renewal.md", "Move the installer's users")
         self.use_link_in(self.take_mails()["mira"])
         name = {"mira.pki-1a2b3c4d": old["name"]}
-        self.follow("installer-users.md", "Revoke the old certificate", **name)
+        self.follow("renewal.md", "Revoke the old certificate", **name)
         self.assertEqual(self.states("mira"), ["revoked", "valid"])
 
         [template] = re.findall(r'(?m)^template = "(.*)"', lasting)
@@ -155,9 +164,9 @@ class KeysAndCa(Tasks):
     def test_a_key_is_rotated_and_the_ca_is_replaced(self) -> None:
         [key] = self.file("/etc/jeton/keys/signing").glob("profile-*.pem")
         elsewhere = {"profile-69920ecd.pem": f"/etc/jeton/keys/signing/{key.name}"}
-        self.follow("links.md", "Mint on another machine", **elsewhere)
+        self.follow(KEYS_PAGE, "Mint on another machine", **elsewhere)
         link = self.mint("--user", "alice")
-        self.run_quoted("keys.md", "Rotate a key", OLD=key.stem.removeprefix("profile-"))
+        self.run_quoted(KEYS_PAGE, "Rotate a key", OLD=key.stem.removeprefix("profile-"))
         self.assertFalse(key.exists())
         self.assertEqual(self.download(link["token"]), 200)
 
@@ -168,9 +177,11 @@ class KeysAndCa(Tasks):
             self.assertIn("/t/", self.must(shlex.join(["jeton", "mint", "--user", "bob", *words])))
 
         old = self.profile_of("alice")
-        self.follow("authority.md", "Have the VPN server refuse revoked devices")
+        self.follow("../reference/vpn-server.md", "Add a CRL file")
         self.assert_connects(old)
-        self.follow("authority.md", "Replace the CA", **{"easyrsa revoke": "easyrsa --batch revoke"})
+        self.follow(
+            "authority.md", "Replace the CA", **{"easyrsa revoke": "easyrsa --batch revoke"}
+        )
         self.must(r"sed -i '/^ca_\(cert\|key\)/s|ca/|ca2/|' /etc/jeton/jeton.toml")
         self.must("systemctl reload jeton; " + self.on_this_machine("jeton setup"))
         self.assert_is_refused(old)
@@ -178,11 +189,11 @@ class KeysAndCa(Tasks):
 
 
 class OtherCas(Tasks):
-    set_up_by = ("install.md", "Step by step")
+    set_up_by = ("../reference/setup.md", "Step by step")
 
     def test_each_way_to_create_the_ca_gives_profiles_that_connect(self) -> None:
         def blocks(heading: str) -> list[list[str]]:
-            text = section("authority.md", heading).replace("--parent PKI", f"--parent {PKI}")
+            text = section(CA_PAGE, heading).replace("--parent PKI", f"--parent {PKI}")
             return [commands(block) for _, _, block in BLOCK.findall(text)]
 
         (request, *by_jeton), (*by_easy_rsa, install) = blocks(

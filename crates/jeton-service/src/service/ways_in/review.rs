@@ -26,7 +26,7 @@ const CLOSED_WITHIN: Duration = Duration::from_secs(2);
 /// The most warnings about blocks that could not be checked.
 const DOUBTS_MAX: usize = 20;
 
-/// The names under which the troubleshooting guide explains the problems.
+/// The names under which `docs/reference/problems.md` explains the problems.
 const WAY_IN_OPEN: &str = "way-in-open";
 const CONNECTED: &str = "blocked-user-connected";
 const UNCHECKED: &str = "block-unchecked";
