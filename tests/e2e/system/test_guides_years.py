@@ -28,3 +28,11 @@ class Years(test_guides.Guide):
         self.assertEqual([root in old, root in new], [False, True])
         self.connect(old)
         self.connect(new)
+
+        # jeton's CA is renewed alone only under a root that outlasts it.
+        sign = "openssl x509 -in ca-before-renewal.crt -signkey private/ca.key -days 7300"
+        self.must(f"cd /etc/openvpn/server/easy-rsa/pki; {sign} -out ca.crt")
+        before = self.file("/etc/jeton/ca/ca.crt").read_text()
+        self.follow("authority.md", "Renew the CA")
+        self.assertNotEqual(self.file("/etc/jeton/ca/ca.crt").read_text(), before)
+        self.connect(new)
