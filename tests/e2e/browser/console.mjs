@@ -30,10 +30,10 @@ export async function make(dialog, { kind, hours, uses, note } = {}) {
   return shownLinks(dialog);
 }
 
-/** Returns the links that the dialog shows, by kind. */
+/** Returns the links of the dialog by kind, also those that are folded away. */
 export async function shownLinks(dialog) {
   await dialog.getByRole('button', { name: /copy/i }).first().waitFor();
-  const found = await dialog.getByRole('textbox').evaluateAll((all) => all.map((f) => f.value));
+  const found = await dialog.locator('input').evaluateAll((all) => all.map((f) => f.value));
   const one = (name, test) => {
     const links = found.filter(test);
     assert.equal(links.length, 1, `one ${name}`);
@@ -55,6 +55,21 @@ export async function close(dialog) {
 export async function confirm(scope, name) {
   await scope.getByRole('button', { name }).click();
   await scope.page().getByRole('dialog').getByRole('button', { name }).click();
+}
+
+/** Opens the page of a user from the list of users, and blocks the user. Returns the result. */
+export async function block(page, user) {
+  await row(page, user).getByRole('link', { name: user }).click();
+  await page.getByRole('heading', { name: user, level: 1 }).waitFor();
+  await confirm(page.getByRole('main'), /^block/i);
+  return outcome(page);
+}
+
+/** Unblocks the user whose page is open, and returns to the list of users. */
+export async function unblock(page) {
+  await confirm(page.getByRole('main'), /^unblock/i);
+  await page.getByRole('main').getByRole('button', { name: /^block/i }).waitFor();
+  await page.goto(new URL('/users', page.url()).href);
 }
 
 /** Waits until the VPN servers have answered. Returns the dialog with the result. */

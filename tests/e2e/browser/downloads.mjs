@@ -19,7 +19,7 @@ await runScenario(async (browser, options) => {
 async function* views(page, { adminUrl, link }) {
   await signIn(page, link);
   await page.goto(`${adminUrl}/downloads`);
-  await page.getByRole('row', { name: /bob.*(Connected|ago.*ago)/ }).waitFor();
+  await row(page, 'bob').locator('[data-label="Last connection"]', { hasText: /Connected|ago/ }).waitFor();
   yield 'downloads-listed';
 }
 

@@ -39,6 +39,8 @@ async function makeAutologinLink(page, { publicUrl }) {
   assert.equal(links.importUrl, `openvpn://import-profile/${links.downloadUrl}`);
   const code = await readCode(dialog.getByRole('img', { name: /qr/i }));
   assert.equal(code, `openvpn://import-profile/${rest}/${token}`);
+  assert.equal(await dialog.getByRole('textbox').inputValue(), links.shareUrl, 'the only link shown');
+  await dialog.getByText('Other forms of the link').click();
   await copyEach(page, dialog, links);
   await close(dialog);
   await assertAbsent(page, token);
@@ -77,7 +79,7 @@ async function makeAutologinLinkAfterPermission(page) {
   await page.getByRole('switch', { name: /autologin for bob/i, checked: true }).waitFor();
   dialog = await openDialog(page, 'bob');
   const links = await make(dialog, { kind: /autologin/i });
-  assert.ok(links.shareUrl);
+  assert.equal(await dialog.getByRole('textbox').inputValue(), links.shareUrl, 'the only link shown');
   await close(dialog);
 }
 
@@ -115,7 +117,7 @@ async function revokeLinks(browser, page, { adminUrl }) {
   assert.match(await sharePageHeading(browser, other.shareUrl), /alice/);
 
   const facts = await row(page, 'a laptop').locator('.id code').getAttribute('title');
-  await page.goto(`${adminUrl}/tokens?batch=${/batch ([0-9a-f]{8})/.exec(facts)[1]}`);
+  await page.getByLabel('Search').fill(/batch ([0-9a-f]{8})/.exec(facts)[1]);
   await page.getByRole('button', { name: /revoke batch/i }).click();
   await confirmRevocation(page);
   await row(page, 'a laptop').waitFor({ state: 'hidden' });

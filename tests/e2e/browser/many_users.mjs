@@ -16,12 +16,29 @@ await runScenario(async (browser, options) => {
   if (count === 0) return;
 
   await page.getByRole('link', { name: 'Next page' }).click();
-  await row(page, 'user0100').waitFor();
-  assert.equal(await row(page, 'user0099').count(), 0);
+  await row(page, 'user0050').waitFor();
+  assert.equal(await row(page, 'user0049').count(), 0);
+  await assertWorksOnPhone(page);
 
   await page.goto(`${adminUrl}/downloads`);
-  await page.getByRole('link', { name: 'Next page' }).click();
-  await page.waitForURL(/after=/);
+  for (const number of [2, 3]) {
+    await page.getByRole('link', { name: 'Next page' }).click();
+    await page.getByText(`Page ${number} of 3`).waitFor();
+  }
   assert.equal(await page.getByRole('rowheader').count(), 20);
   await auditState(page, options, `devices-with-${count}`);
 });
+
+/** Sorts and searches on a small screen, which must show several users at once. */
+async function assertWorksOnPhone(page) {
+  const screen = { width: 360, height: 740 };
+  await page.setViewportSize(screen);
+  await page.getByRole('link', { name: 'Sort by User' }).click();
+  await row(page, 'user1999').waitFor();
+  const fifth = await row(page, 'user1995').boundingBox();
+  assert.ok(fifth.y + fifth.height <= screen.height, `the fifth user ends at ${fifth.y + fifth.height}`);
+
+  await page.getByLabel('Search').fill('777');
+  await page.getByText('2 users', { exact: true }).waitFor();
+  assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['user1777', 'user0777']);
+}

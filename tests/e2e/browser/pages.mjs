@@ -19,10 +19,11 @@ async function* views(page, { adminUrl, link, shareUrl, deadUrl }) {
   const dialog = await openDialog(page, 'alice');
   yield 'new-token-url';
   await make(dialog, { note: `at ${page.viewportSize().width}` });
+  await dialog.getByText('Other forms of the link').click();
   yield 'new-token-url-made';
   await close(dialog);
   const lists = ['tokens?state=all', 'downloads?state=all', 'activity'];
-  for (const name of ['overview', 'users/alice', ...lists, 'nodes', 'nothing-here']) {
+  for (const name of ['overview', 'users/alice', ...lists, 'server', 'nothing-here']) {
     await page.goto(`${adminUrl}/${name}`);
     yield name.replace(/\?state=|\//, '-');
   }

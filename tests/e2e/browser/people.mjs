@@ -2,7 +2,7 @@
 // and mira has a certificate of the PKI.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
-import { close, confirm, make, outcome, row, signIn } from './console.mjs';
+import { block, close, make, outcome, row, signIn, unblock } from './console.mjs';
 import { auditState } from './page_audit.mjs';
 import { collectErrors, runScenario } from './scenario.mjs';
 
@@ -29,6 +29,8 @@ async function addUser(page, options) {
   await dialog.getByLabel('User name').fill('Mira');
   await page.keyboard.press('Enter');
   await dialog.getByText('The user mira exists already').waitFor();
+  const kinds = await dialog.getByRole('radio').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().y));
+  assert.deepEqual(kinds, [kinds[0], kinds[0]], 'without passwords, the kinds share one line');
   await auditState(page, options, 'add-user');
 
   await dialog.getByLabel('User name').fill('dora');
@@ -46,9 +48,10 @@ async function addUser(page, options) {
 async function search(page) {
   await page.getByRole('link', { name: 'Users', exact: true }).click();
   await page.waitForURL(/users$/);
-  await page.getByLabel('Search users').fill('dor');
+  await page.getByLabel('Search').fill('dor');
   await row(page, 'erik').waitFor({ state: 'hidden' });
   assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['dora']);
+  assert.equal(await page.getByRole('switch').count(), 0, 'without passwords, autologin is no column');
 }
 
 async function editUser(page, options) {
@@ -96,22 +99,22 @@ async function blockWithEachAnswer(page, { adminUrl }) {
     [{ verdict: 'out', summary: 'erik is out' }, /^erik is out\s+\w+\s*$/],
   ]) {
     await answerWith(page, verdict);
-    await confirm(row(page, 'erik'), /^block/i);
-    const dialog = await outcome(page);
+    const dialog = await block(page, 'erik');
     assert.match(await dialog.innerText(), expected);
     await close(dialog);
-    await confirm(row(page, 'erik'), /^unblock/i);
+    await unblock(page);
   }
   await page.unroute('**/api/v1/verdicts');
 }
 
 /** Asserts that the way in comes first. */
 async function blockWithAWayIn(page, options) {
-  await confirm(row(page, 'mira'), /^block/i);
-  const dialog = await outcome(page);
+  const dialog = await block(page, 'mira');
   assert.match(await dialog.innerText(), /^mira can STILL connect\s+Still open.*What to do/s);
   await auditState(page, options, 'block-with-a-way-in');
   await close(dialog);
+  await page.getByRole('link', { name: 'Activity of mira' }).click();
+  await row(page, 'blocked user mira').getByText('olga').waitFor();
 
   for (const path of ['users/mira', 'overview']) {
     await page.goto(`${options.adminUrl}/${path}`);

@@ -1,7 +1,7 @@
 // The actions that pages offer to each role, and signing in by pasting a token.
 import assert from 'node:assert/strict';
 import { newContext } from './chromium.mjs';
-import { close, confirm, outcome, row } from './console.mjs';
+import { block, close, row, unblock } from './console.mjs';
 import { assertAbsent, collectErrors, runScenario } from './scenario.mjs';
 
 const MINT = /new token url/i;
@@ -39,19 +39,19 @@ async function assertOffers(page, adminUrl, role) {
   const permit = page.getByRole('switch', { name: /autologin/i });
   const permits = (await permit.count()) > 0 && (await permit.first().isEnabled());
   assert.equal(permits, role === 'admin', `${role} permits`);
-  assert.equal(await offers(/^block/i), role === 'admin', `${role} blocks`);
   if (role === 'admin') await blockAndUnblock(page, 'bob');
+  await page.goto(`${adminUrl}/users/bob`);
+  assert.equal(await offers(/^block/i), role === 'admin', `${role} blocks`);
   await page.goto(`${adminUrl}/tokens`);
   await row(page, 'alice').first().waitFor();
   assert.equal(await offers(REVOKE), role !== 'viewer', `${role} revokes`);
 }
 
 async function blockAndUnblock(page, user) {
-  await confirm(row(page, user), /^block/i);
-  await close(await outcome(page));
+  await close(await block(page, user));
   // The user's certificate is still valid in the PKI.
-  await row(page, user).getByText('Can STILL connect').waitFor();
-  await confirm(row(page, user), /^unblock/i);
+  await page.getByRole('definition').getByText('Can STILL connect').waitFor();
+  await unblock(page);
   await row(page, user).getByText('Has access').waitFor();
 }
 
@@ -60,11 +60,15 @@ async function assertPagesWorkWithoutJavaScript(browser, adminUrl, token) {
   const context = await newContext(browser, { javaScriptEnabled: false });
   const page = await context.newPage();
   await pasteToken(page, adminUrl, `${adminUrl}/sign-in#${token}`);
-  for (const name of ['Users', 'Overview', 'Links', 'Devices', 'Activity', 'Nodes']) {
+  for (const name of ['Users', 'Overview', 'Links', 'Devices', 'Activity', 'Server']) {
     await page.getByRole('link', { name, exact: true }).click();
     await page.getByRole('heading', { name, level: 1 }).waitFor();
   }
-  await page.goto(`${adminUrl}/tokens?user=alice`);
+  await page.goto(`${adminUrl}/tokens`);
+  await page.getByLabel('Search').fill('lic');
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.waitForURL(/q=lic/);
+  await row(page, 'alice').waitFor();
   assert.equal(await row(page, 'bob').count(), 0);
   await page.goto(`${adminUrl}/users`);
   await page.getByRole('button', { name: /sign out/i }).click();

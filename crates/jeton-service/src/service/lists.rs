@@ -2,7 +2,7 @@
 //! if the query asks for it.
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::{DownloadQuery, TokenPage, TokenQuery};
+use jeton_ledger::{DownloadQuery, ListedToken, TokenPage, TokenQuery};
 use tokio::task::yield_now;
 
 use super::Service;
@@ -17,9 +17,19 @@ impl Service {
     /// Returns as many tokens as `query` allows, if there are so many, and where the next page
     /// starts, if it has any.
     pub async fn tokens(&self, query: TokenQuery) -> TokenPage {
+        self.tokens_where(query, |_| true).await
+    }
+
+    /// Returns tokens as [`tokens`](Self::tokens) does, but only those that are `wanted`.
+    pub(crate) async fn tokens_where(
+        &self,
+        query: TokenQuery,
+        wanted: impl Fn(&ListedToken) -> bool,
+    ) -> TokenPage {
         let now = self.now();
         let (tokens, next) = page(query.after, query.limit, |after, limit| {
-            let page = self.ledger.tokens(&TokenQuery { after, limit, ..query.clone() }, now);
+            let mut page = self.ledger.tokens(&TokenQuery { after, limit, ..query.clone() }, now);
+            page.tokens.retain(&wanted);
             (page.tokens, page.next)
         })
         .await;

@@ -1,6 +1,5 @@
 //! The kinds of profile and the states of links, in words for operators.
 
-use jeton_core::profile::Passwords;
 use jeton_core::token::ProfileKind;
 use jeton_ledger::TokenState;
 
@@ -15,21 +14,6 @@ pub(crate) struct KindWords {
 }
 
 impl KindWords {
-    /// Returns the words for a kind of profile of a server that asks for passwords or does not.
-    pub(crate) const fn at(kind: ProfileKind, passwords: Passwords) -> Self {
-        let words = Self::new(kind);
-        match (kind, passwords) {
-            (ProfileKind::UserLocked, Passwords::None) => {
-                Self { asks: "The usual choice: your server asks for no password", ..words }
-            }
-            (ProfileKind::Autologin, Passwords::None) => Self {
-                asks: "Like user-locked on your server, but needs the autologin permission",
-                ..words
-            },
-            _ => words,
-        }
-    }
-
     pub(crate) const fn new(kind: ProfileKind) -> Self {
         match kind {
             ProfileKind::UserLocked => Self {

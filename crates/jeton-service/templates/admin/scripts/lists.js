@@ -3,6 +3,9 @@ import { signIn } from "./api.js";
 import { $, $$, showToast } from "./dom.js";
 import { updateTimes } from "./times.js";
 
+/** A search starts when no key was pressed for this long. */
+const TYPING_PAUSE_MS = 250;
+
 let latestSwap = 0;
 
 /** Replaces the list with that of `address` and keeps the focus. Returns `true` on
@@ -49,31 +52,19 @@ export async function refresh() {
 for (const form of $$("form[data-live]")) {
   let timer;
   const load = () => {
+    clearTimeout(timer);
     const query = new URLSearchParams(new FormData(form));
     for (const [key, value] of [...query]) if (!value.trim()) query.delete(key);
     const address = query.size ? `${form.getAttribute("action")}?${query}` : form.action;
     history.replaceState(null, "", address);
     return swap(address);
   };
-  form.addEventListener("input", () => {
+  form.addEventListener("input", ({ target }) => {
     clearTimeout(timer);
-    timer = setTimeout(load, 250);
+    timer = setTimeout(load, target.matches("select") ? 0 : TYPING_PAUSE_MS);
   });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    clearTimeout(timer);
     load();
   });
-}
-
-// Blanks around a pasted text are no part of it. A link may lead to a name that has some.
-for (const input of $$(".filter input")) {
-  input.addEventListener("change", () => {
-    input.value = input.value.trim();
-  });
-}
-
-// Selecting an option submits the filter.
-for (const select of $$(".filter select")) {
-  select.addEventListener("change", () => select.form.requestSubmit());
 }

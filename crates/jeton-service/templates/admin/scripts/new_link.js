@@ -133,7 +133,7 @@ function showLinks(token, opener) {
     input.scrollLeft = 0;
   }
   fact("kind", $(`[value="${token.profile_type}"]`, createDialog).parentElement.querySelector("strong").textContent);
-  fact("uses", token.uses === null ? "Unlimited" : String(token.uses));
+  fact("uses", token.uses === 1 ? "once" : `${token.uses ?? "any number of"} times`);
   fact("expires", formatDate(new Date(token.expires_at)));
   fact("profile", token.profile_valid_until ? formatDate(new Date(token.profile_valid_until)) : "Unknown");
   fact("id", token.id);
@@ -141,6 +141,7 @@ function showLinks(token, opener) {
   image.setAttribute("role", "img");
   image.setAttribute("aria-label", "QR code that imports this profile into OpenVPN Connect");
   $("[data-qr]", linksDialog).replaceChildren(document.adoptNode(image));
+  $("details", linksDialog).open = false;
   showMail(token);
   // A link that was mailed is not lost when the dialog closes.
   isCopied = token.mail?.sent === true;

@@ -5,31 +5,37 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
-use jeton_core::token::{ProfileKind, UnixSeconds};
+use jeton_core::text::plain_text::without_steering;
+use jeton_core::token::{AdminRole, UserName};
 use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
 use super::link::{ACTIVITY, link};
+use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
+use super::search::SearchedRow;
 use crate::base::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
-use crate::base::humanize::{Moment, Titled as _};
+use crate::base::humanize::Moment;
 use crate::listeners::admin::AdminListener;
 
-/// The number of events shown at first.
-const ROWS: usize = 100;
-
-/// The number of events shown if the reader asks for more.
-const ROWS_MAX: usize = 1_000;
+const COLUMNS: [SortColumn<Event>; 3] = [
+    // The events come newest first, also within a second.
+    SortColumn::descending("when", |_: &Event| SortValue::Number(0)),
+    SortColumn::ascending("event", |event: &Event| {
+        SortValue::from_text(event_name(event.kind.name()))
+    }),
+    SortColumn::ascending("user", |event: &Event| {
+        SortValue::from_text(event.kind.user().map_or("", UserName::as_str))
+    }),
+];
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct ActivityPageQuery {
     user: String,
     event: String,
-    /// Not empty, for more rows.
-    more: String,
 }
 
 #[derive(Template)]
@@ -37,10 +43,14 @@ pub(super) struct ActivityPageQuery {
 struct ActivityPage<'a> {
     frame: Frame,
     query: &'a ActivityPageQuery,
-    events: [(&'static str, &'static str); EventName::ALL.len()],
+    listing: Listing,
+    /// Set if only the events of one user are shown.
+    user: Option<UserName>,
+    events: Vec<(&'static str, &'static str)>,
     rows: Vec<EventRow>,
+    /// The number of events that match, with the unit.
+    total: String,
     is_filtered: bool,
-    more: Option<String>,
 }
 
 struct EventRow {
@@ -51,7 +61,10 @@ struct EventRow {
     user: Option<(String, String)>,
     text: String,
     left_out: u64,
+    /// The ID of the link.
     id: Option<String>,
+    /// Who has made a change.
+    operator: Option<(String, AdminRole)>,
     client: Option<String>,
 }
 
@@ -62,18 +75,27 @@ pub(super) async fn show(
     let frame = Frame::enter(&request, &listener, ACTIVITY)?;
     let query: ActivityPageQuery = parse_query(&request)?;
     let filter = query.to_filter()?;
-    let max = if query.more.is_empty() { ROWS } else { ROWS_MAX };
-    let now = frame.now;
-    let events = listener.recent_events(frame.role, max, &filter);
-    let is_truncated = query.more.is_empty() && events.len() == max;
-    let more = [("user", query.user.as_str()), ("event", &query.event), ("more", "1")];
+    let mut listing = Listing::new(&request, ACTIVITY, &COLUMNS)?
+        .with_choice("event", &query.event)
+        .with_scope("user", &query.user);
+
+    let mut events = listener.recent_events(frame.role, usize::MAX, &filter);
+    events.retain(|event| listing.search.finds(|| searched(event, &frame)));
+    let shown = listing.arrange(&COLUMNS, events.iter().collect());
+
+    let has_sign_in = listener.service.sign_in.settings().is_some();
+    let applies = |name: &EventName| {
+        *name != EventName::Account || has_sign_in || filter.event == Some(*name)
+    };
     let page = ActivityPage {
-        frame,
         query: &query,
-        events: EventName::ALL.map(filter_option),
-        rows: events.iter().map(|event| EventRow::new(event, now)).collect(),
-        is_filtered: filter != EventFilter::default(),
-        more: is_truncated.then(|| link(ACTIVITY.path, &more)),
+        events: EventName::ALL.into_iter().filter(applies).map(filter_option).collect(),
+        rows: shown.into_iter().map(|event| EventRow::new(event, &frame)).collect(),
+        total: counted(events.len(), "event"),
+        is_filtered: listing.is_narrowed() || filter != EventFilter::default(),
+        user: filter.user,
+        listing,
+        frame,
     };
     Ok(html(StatusCode::OK, &page)?)
 }
@@ -88,28 +110,51 @@ impl ActivityPageQuery {
 }
 
 impl EventRow {
-    fn new(event: &Event, now: UnixSeconds) -> Self {
-        let token = event.kind.token();
-        let text = match &event.kind {
-            EventKind::Viewed { found: Ok(uses_left), .. } => profile(token, *uses_left),
-            EventKind::Delivered { token, uses_left, .. } => profile(Some(token), *uses_left),
-            EventKind::Viewed { found: Err(reason), .. } | EventKind::Refused { reason, .. } => {
-                refused(*reason).to_owned()
-            }
-            EventKind::Operation { role, did, .. } => format!("{did} (as {role})"),
-            EventKind::Account { did, .. } => did.clone(),
-        };
-        let user = event.kind.user().map(ToString::to_string);
+    fn new(event: &Event, frame: &Frame) -> Self {
+        let user = event.kind.user();
         Self {
-            at: Moment::event(event.at, now),
+            at: Moment::event(event.at, frame.now),
             event: event.kind.name().as_str(),
             event_name: event_name(event.kind.name()),
-            user: user.map(|user| (link(ACTIVITY.path, &[("user", &user)]), user)),
-            text,
+            user: user
+                .map(|user| (link(ACTIVITY.path, &[("user", user.as_str())]), user.to_string())),
+            text: describe(event, frame),
             left_out: event.left_out,
-            id: token.map(|token| token.id.nonce.to_string()),
+            id: event.kind.token().map(|token| token.id.nonce.to_string()),
+            operator: if let EventKind::Operation { operator, role, .. } = &event.kind {
+                Some((operator.to_string(), *role))
+            } else {
+                None
+            },
             client: event.client.map(|client| client.to_string()),
         }
+    }
+}
+
+fn searched(event: &Event, frame: &Frame) -> SearchedRow {
+    let names = [event.kind.user(), event.kind.operator()].into_iter().flatten();
+    let mut texts: Vec<_> = names.map(|name| name.as_str().to_owned()).collect();
+    texts.push(describe(event, frame));
+    texts.extend(event.client.map(|client| client.to_string()));
+    let ids = Vec::from_iter(event.kind.token().map(|token| token.id.nonce.to_string()));
+    SearchedRow { texts, ids }
+}
+
+fn describe(event: &Event, frame: &Frame) -> String {
+    let token = event.kind.token();
+    match &event.kind {
+        EventKind::Viewed { found: Ok(uses_left), .. }
+        | EventKind::Delivered { uses_left, device: None, .. } => {
+            format!("{}, {}", profile(token, frame), uses(*uses_left))
+        }
+        EventKind::Delivered { uses_left, device: Some(device), .. } => {
+            let device = without_steering(device);
+            format!("{} for the device {device}, {}", profile(token, frame), uses(*uses_left))
+        }
+        EventKind::Viewed { found: Err(reason), .. } | EventKind::Refused { reason, .. } => {
+            refused(*reason).to_owned()
+        }
+        EventKind::Operation { did, .. } | EventKind::Account { did, .. } => did.clone(),
     }
 }
 
@@ -134,12 +179,18 @@ const fn filter_option(event: EventName) -> (&'static str, &'static str) {
     (event.as_str(), text)
 }
 
-fn profile(token: Option<&TokenSeen>, uses_left: Option<u32>) -> String {
-    let kind = token.and_then(|token| token.kind).map_or("Profile", ProfileKind::title);
-    match uses_left {
-        None => format!("{kind} profile, unlimited uses"),
-        Some(0) => format!("{kind} profile, last use"),
-        Some(left) => format!("{kind} profile, {} left", counted(left, "use")),
+fn profile(token: Option<&TokenSeen>, frame: &Frame) -> String {
+    match token.and_then(|token| frame.kind_title(&token.kind?)) {
+        Some(kind) => format!("{kind} profile"),
+        None => "Profile".to_owned(),
+    }
+}
+
+fn uses(left: Option<u32>) -> String {
+    match left {
+        None => "unlimited uses".to_owned(),
+        Some(0) => "last use".to_owned(),
+        Some(left) => format!("{} left", counted(left, "use")),
     }
 }
 
@@ -150,7 +201,7 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::AdminToken => "An admin token was used as a link",
         Reason::NotYet => "The link is not valid yet: compare the clocks",
         Reason::Expired => "The link had expired",
-        Reason::ClockUncertain => "The clock of this machine may be wrong: see Nodes",
+        Reason::ClockUncertain => "The clock of this machine may be wrong: see Overview",
         Reason::OutsideNetwork => "The request came from outside the link's network",
         Reason::Revoked => "The link was revoked",
         Reason::BeforeLedger => "The link is older than this ledger",

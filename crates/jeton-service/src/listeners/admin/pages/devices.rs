@@ -7,7 +7,7 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
-use jeton_core::token::{Nonce, UserName};
+use jeton_core::token::{Nonce, UnixSeconds, UserName};
 use jeton_ledger::DeviceId;
 use serde::Deserialize;
 
@@ -16,13 +16,27 @@ use super::frame::Frame;
 use super::link::HasPage as _;
 use super::link::{DEVICES, link};
 use super::link_form::LinkForm;
+use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
-use super::rows::{DeviceRow, LastConnection, ProblemRow, ROWS, is_from_pki};
+use super::rows::{DeviceRow, LastConnection, ProblemRow, is_from_pki, origin};
+use super::search::SearchedRow;
 use crate::base::api::people::DeviceState;
 use crate::base::share::Language;
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People};
+
+const COLUMNS: [SortColumn<Device>; 5] = [
+    SortColumn::ascending("user", |device: &Device| SortValue::from_text(device.user.as_str())),
+    SortColumn::ascending("state", |device: &Device| SortValue::from_text(device.state.as_str())),
+    SortColumn::descending("created", |device: &Device| {
+        SortValue::Number(device.created_at.map_or(0, UnixSeconds::get))
+    }),
+    SortColumn::ascending("expires", |device: &Device| SortValue::Number(device.expires_at.get())),
+    SortColumn::descending("seen", |device: &Device| {
+        LastConnection::sort_value(device.is_connected, device.last_seen)
+    }),
+];
 
 /// The query. Forms send empty values, which mean the default.
 #[derive(Default, Deserialize)]
@@ -31,8 +45,6 @@ struct DevicesPageQuery {
     user: String,
     state: String,
     token: String,
-    /// The number of devices on the previous pages.
-    after: String,
 }
 
 /// Which devices the page shows.
@@ -51,6 +63,7 @@ pub(super) enum ShownDevices {
 struct DevicesPage<'a> {
     frame: Frame,
     query: &'a DevicesPageQuery,
+    listing: Listing,
     filter: ShownDevices,
     /// Set if only the devices of one user are shown.
     user: Option<UserName>,
@@ -62,8 +75,6 @@ struct DevicesPage<'a> {
     is_filtered: bool,
     /// The selection for which the reader can mail renewal links.
     renewals: Option<&'static str>,
-    first: String,
-    next: Option<String>,
     problems: Vec<ProblemRow>,
     form: LinkForm,
 }
@@ -77,33 +88,40 @@ pub(super) async fn show(
     let filter: ShownDevices = parse_optional(&query.state, "state", DEVICES)?.unwrap_or_default();
     let user: Option<UserName> = parse_optional(&query.user, "user", DEVICES)?;
     let token: Option<Nonce> = parse_optional(&query.token, "link ID", DEVICES)?;
-    let skipped: usize = parse_optional(&query.after, "list position", DEVICES)?.unwrap_or(0);
+    let mut listing = Listing::new(&request, DEVICES, &COLUMNS)?
+        .with_choice("state", &query.state)
+        .with_scope("user", &query.user)
+        .with_scope("token", &query.token);
 
-    let people = listener.service.people_live().await?;
+    // A search runs at each keystroke, so it does not wait for the VPN servers.
+    let people = if listing.search.is_empty() {
+        listener.service.people_live().await?
+    } else {
+        listener.service.people().await?
+    };
     let matching: Vec<_> = filter
         .select(&people)
         .filter(|device| user.as_ref().is_none_or(|user| device.user == *user))
         .filter(|device| token.is_none_or(|token| is_from_link(device, token)))
+        .filter(|device| listing.search.finds(|| searched(device, &frame)))
         .collect();
-    let row = |device: &&Device| Some(DeviceRow::new(people.user(&device.user)?, device, &frame));
-    let end = skipped.saturating_add(ROWS);
+    let total = matching.len();
+    let shown = listing.arrange(&COLUMNS, matching);
+    let row = |device: &Device| Some(DeviceRow::new(people.user(&device.user)?, device, &frame));
 
     let form = LinkForm::new(&listener);
     let can_mail = frame.is_operator() && form.can_mint() && form.mail_language.is_some();
-    let offers_renewals = can_mail && token.is_none() && !matching.is_empty();
+    // The API selects renewals by state and user only.
+    let offers_renewals = can_mail && token.is_none() && listing.search.is_empty() && total > 0;
     let page = DevicesPage {
-        devices: matching.iter().skip(skipped).take(ROWS).filter_map(row).collect(),
+        devices: shown.into_iter().filter_map(row).collect(),
         due: ShownDevices::Due.select(&people).count(),
-        total: counted(matching.len(), "device"),
-        is_filtered: filter != ShownDevices::Valid
-            || user.is_some()
-            || token.is_some()
-            || skipped > 0,
+        total: counted(total, "device"),
+        is_filtered: listing.is_narrowed() || filter != ShownDevices::Valid,
         renewals: if offers_renewals { filter.renewals() } else { None },
-        first: query.link(""),
-        next: (end < matching.len()).then(|| query.link(&end.to_string())),
         problems: ProblemRow::pki_doubts(&people),
         query: &query,
+        listing,
         frame,
         filter,
         user,
@@ -112,16 +130,17 @@ pub(super) async fn show(
     Ok(html(StatusCode::OK, &page)?)
 }
 
-fn is_from_link(device: &Device, link: Nonce) -> bool {
-    matches!(device.id, DeviceId::Jeton(download) if download.token.nonce == link)
+fn searched(device: &Device, frame: &Frame) -> SearchedRow {
+    let label = device.details.label.as_str().to_owned();
+    let download = device.download_name().map(|name| name.to_string());
+    SearchedRow {
+        texts: vec![device.name(), label, origin(device, frame)],
+        ids: download.into_iter().chain([device.serial()]).collect(),
+    }
 }
 
-impl DevicesPageQuery {
-    fn link(&self, after: &str) -> String {
-        let Self { user, state, token, after: _ } = self;
-        let query = [("user", user.as_str()), ("state", state), ("token", token), ("after", after)];
-        link(DEVICES.path, &query)
-    }
+fn is_from_link(device: &Device, link: Nonce) -> bool {
+    matches!(device.id, DeviceId::Jeton(download) if download.token.nonce == link)
 }
 
 impl ShownDevices {

@@ -87,7 +87,7 @@ impl ResponseError for PageError {
         let (link, link_text) = match self {
             Self::Query { section, .. } => (section.path, "Show the page without filters"),
             // This page is shown even then, and says what is wrong.
-            Self::Listener(AdminError::Ledger(_)) => (NODES.path, "Show the nodes"),
+            Self::Listener(AdminError::Ledger(_)) => (NODES.path, "Show what is wrong"),
             Self::SignIn { .. }
             | Self::NotFound
             | Self::Listener(_)

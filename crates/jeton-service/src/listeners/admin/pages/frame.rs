@@ -1,11 +1,13 @@
-//! The header of each page: the section, who is signed in, and until when.
+//! The header of each page: the section, who is signed in, and until when. Also what applies to
+//! this server.
 
 use actix_web::HttpRequest;
-use jeton_core::token::{AdminRole, UnixSeconds};
+use jeton_core::profile::Passwords;
+use jeton_core::token::{AdminRole, ProfileKind, UnixSeconds};
 
 use super::error::PageError;
-use super::link::{Section, own_address};
-use crate::base::humanize::Moment;
+use super::link::{NODES, SECTIONS, SERVER, Section, own_address};
+use crate::base::humanize::{Moment, Titled as _};
 use crate::listeners::admin::listener::{Holder, StaleViewer};
 use crate::listeners::admin::{AdminError, AdminListener, Sessions};
 
@@ -17,6 +19,10 @@ pub(super) struct Frame {
     pub(super) expires: Moment,
     /// The time that decides what has expired.
     pub(super) now: UnixSeconds,
+    /// Whether this machine shares its ledger with no other.
+    pub(super) is_alone: bool,
+    /// Whether the VPN server asks for passwords. If not, all kinds of profile work alike.
+    pub(super) has_passwords: bool,
 }
 
 impl Frame {
@@ -58,7 +64,28 @@ impl Frame {
         let Holder { name, role, expires_at, .. } = reader.holder();
         let now = listener.service.now();
         let expires = Moment::end(*expires_at, now);
-        Ok(Self { section, name: name.to_string(), role: *role, expires, now })
+        let is_alone = listener.service.cluster.members_known_here().members.len() == 1;
+        Ok(Self {
+            section: if is_alone && section == NODES { SERVER } else { section },
+            name: name.to_string(),
+            role: *role,
+            expires,
+            now,
+            is_alone,
+            has_passwords: listener.service.profiles.passwords() != Passwords::None,
+        })
+    }
+
+    /// Returns the sections that the header links to.
+    pub(super) fn sections(&self) -> Vec<Section> {
+        let other = if self.is_alone { NODES } else { SERVER };
+        SECTIONS.into_iter().filter(|section| *section != other).collect()
+    }
+
+    /// Returns the name of a kind of profile, unless it is the usual one of a server without
+    /// passwords.
+    pub(super) fn kind_title(&self, kind: &ProfileKind) -> Option<&'static str> {
+        (self.has_passwords || *kind != ProfileKind::UserLocked).then(|| kind.title())
     }
 
     /// Returns a time in words, relative to the time of the page.

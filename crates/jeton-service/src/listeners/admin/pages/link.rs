@@ -17,9 +17,12 @@ pub(super) const TOKENS: Section = Section { name: "Links", path: "/tokens" };
 pub(super) const DEVICES: Section = Section { name: "Devices", path: "/downloads" };
 pub(super) const ACTIVITY: Section = Section { name: "Activity", path: "/activity" };
 pub(super) const NODES: Section = Section { name: "Nodes", path: "/nodes" };
+/// Takes the place of [`NODES`] on a single machine.
+pub(super) const SERVER: Section = Section { name: "Server", path: "/server" };
 
 /// All sections, in the order of the header.
-pub(super) const SECTIONS: [Section; 6] = [OVERVIEW, USERS, DEVICES, TOKENS, ACTIVITY, NODES];
+pub(super) const SECTIONS: [Section; 7] =
+    [OVERVIEW, USERS, DEVICES, TOKENS, ACTIVITY, NODES, SERVER];
 
 /// The section that a sign-in leads to if no other was requested.
 pub(super) const FIRST: Section = OVERVIEW;

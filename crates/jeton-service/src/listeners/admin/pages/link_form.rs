@@ -37,7 +37,7 @@ impl LinkForm {
         Self {
             minting: Minting::new(listener),
             serves_any_user: listener.service.profiles.serves_any_user(),
-            kinds: kinds.map(|kind| (kind, KindWords::at(kind, passwords))).collect(),
+            kinds: kinds.map(|kind| (kind, KindWords::new(kind))).collect(),
             mail_language: listener.service.mailer.load().as_ref().map(|mailer| mailer.language()),
             account_page: listener.service.account_page(),
         }

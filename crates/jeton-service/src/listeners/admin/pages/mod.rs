@@ -6,8 +6,8 @@
 //!
 //! `sign_in`, `overview`, `users`, `user`, `tokens`, `devices`, `activity` and `nodes` are one page
 //! each. They share `frame` (the header of each page), `rows` (users, devices and problems in
-//! words), `link_form`, `query`, `error`, `response`, `link` (addresses) and `assets`. `provider`
-//! signs a company account in.
+//! words), `listing` and `search` (what all lists can do), `link_form`, `query`, `error`, `response`,
+//! `link` (addresses) and `assets`. `provider` signs a company account in.
 
 mod activity;
 mod assets;
@@ -16,12 +16,14 @@ mod error;
 mod frame;
 mod link;
 mod link_form;
+mod listing;
 mod nodes;
 mod overview;
 mod provider;
 mod query;
 mod response;
 mod rows;
+mod search;
 mod sign_in;
 mod tokens;
 mod user;
@@ -37,7 +39,7 @@ use actix_web::{FromRequest, Handler, HttpResponse, Resource};
 
 use crate::sign_in::OPERATOR_CALLBACK_PATH;
 use error::PageError;
-use link::{ACTIVITY, DEVICES, NODES, OVERVIEW, PROVIDER, SIGN_IN, TOKENS, USERS};
+use link::{ACTIVITY, DEVICES, NODES, OVERVIEW, PROVIDER, SERVER, SIGN_IN, TOKENS, USERS};
 
 /// Adds the pages to the admin listener.
 pub(super) fn configure(app: &mut ServiceConfig) {
@@ -58,6 +60,7 @@ pub(super) fn configure(app: &mut ServiceConfig) {
         .service(page(DEVICES.path, devices::show))
         .service(page(ACTIVITY.path, activity::show))
         .service(page(NODES.path, nodes::show))
+        .service(page(SERVER.path, nodes::show))
         .service(
             web::resource("/{path:.*}")
                 .guard(guard::fn_guard(accepts_error_page))

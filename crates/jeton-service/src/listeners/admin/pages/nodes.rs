@@ -1,5 +1,6 @@
 //! `/nodes`: the members of the cluster as the leader sees them, and the state of this node. It is
-//! read-only: members are changed with commands.
+//! read-only: members are changed with commands. On a single machine it is `/server`, without the
+//! members.
 
 use actix_web::http::StatusCode;
 use actix_web::web::Data;

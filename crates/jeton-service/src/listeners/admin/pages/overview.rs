@@ -115,7 +115,7 @@ fn totals(people: &People) -> [LinkedTotal; 4] {
 fn connected(people: &People) -> OverviewCard {
     let entries = ShownUsers::Connected.select(people).map(|person| {
         let devices = person.devices.iter().filter(|device| device.is_connected);
-        let text = devices.map(label_or_name).collect::<Vec<_>>().join(", ");
+        let text = devices.map(name_and_label).collect::<Vec<_>>().join(", ");
         CardEntry { user: person.name.clone(), text, at: None }
     });
     OverviewCard {
@@ -147,7 +147,7 @@ fn invited(people: &People) -> OverviewCard {
 fn due(people: &People) -> OverviewCard {
     let entries = ShownDevices::Due.select(people).map(|device| CardEntry {
         user: device.user.clone(),
-        text: label_or_name(device),
+        text: name_and_label(device),
         at: Some(device.expires_at),
     });
     OverviewCard {
@@ -172,9 +172,10 @@ fn leaving(people: &People) -> OverviewCard {
     }
 }
 
-fn label_or_name(device: &Device) -> String {
+fn name_and_label(device: &Device) -> String {
+    let name = without_steering(&device.name()).into_owned();
     match device.details.label.as_str() {
-        "" => without_steering(&device.name()).into_owned(),
-        label => label.to_owned(),
+        "" => name,
+        label => format!("{name} ({label})"),
     }
 }

@@ -2,18 +2,16 @@
 
 use jeton_core::problem::{Level, Problem};
 use jeton_core::text::plain_text::without_steering;
-use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::ProfileChange;
 
 use super::frame::Frame;
+use super::listing::SortValue;
 use crate::base::api::people::{DeviceSource, DeviceState, ProblemInfo};
 use crate::base::api::users::ProfileReadiness;
-use crate::base::humanize::{Moment, Titled as _};
+use crate::base::humanize::Moment;
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People, Person, Sighting};
-
-/// The most rows of a table on one page.
-pub(super) const ROWS: usize = 100;
 
 /// A state, and the CSS class that colors it.
 pub(super) struct Badge {
@@ -87,6 +85,16 @@ impl LastConnection {
             Sighting::Unknown => Self::Unknown,
         }
     }
+
+    /// Returns a value that grows from unknown over never and each time to a present connection.
+    pub(super) const fn sort_value(is_connected: bool, last_seen: Sighting) -> SortValue {
+        SortValue::Number(match last_seen {
+            _ if is_connected => u64::MAX,
+            Sighting::At(at) => at.get(),
+            Sighting::Never => 1,
+            Sighting::Unknown => 0,
+        })
+    }
 }
 
 impl UserRow {
@@ -148,7 +156,7 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
     Badge { class, text }
 }
 
-fn visible_email(person: &Person, frame: &Frame) -> String {
+pub(super) fn visible_email(person: &Person, frame: &Frame) -> String {
     match &person.settings.email {
         Some(address) if frame.is_operator() => address.to_string(),
         Some(_) | None => String::new(),
@@ -174,7 +182,7 @@ impl DeviceRow {
             user: device.user.clone(),
             email: visible_email(person, frame),
             label: device.details.label.as_str().to_owned(),
-            origin: origin(device),
+            origin: origin(device, frame),
             badge: device_badge(device.state),
             remark: device_remark(person, device),
             created: device.created_at.map(|at| frame.moment(&at)),
@@ -221,10 +229,10 @@ fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
     })
 }
 
-fn origin(device: &Device) -> String {
+pub(super) fn origin(device: &Device, frame: &Frame) -> String {
     let platform = device.details.platform().title();
     let source = is_from_pki(device).then_some("From your PKI");
-    let parts = [source, platform, device.kind.map(ProfileKind::title)];
+    let parts = [source, platform, device.kind.and_then(|kind| frame.kind_title(&kind))];
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 

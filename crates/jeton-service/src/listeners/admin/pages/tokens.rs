@@ -1,4 +1,4 @@
-//! `/tokens`: the links in the ledger, ordered by expiry.
+//! `/tokens`: the links in the ledger.
 
 use actix_web::http::StatusCode;
 use actix_web::web::Data;
@@ -6,21 +6,39 @@ use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
-use jeton_ledger::{StateFilter, TokenPage, TokenQuery, TokenState};
+use jeton_ledger::{ListedToken, StateFilter, TokenPage, TokenQuery, TokenState};
 use serde::Deserialize;
 
 use super::error::PageError;
 use super::frame::Frame;
 use super::link::HasPage as _;
 use super::link::{DEVICES, TOKENS, link};
+use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
+use super::search::SearchedRow;
 use crate::base::api::tokens::TokenInfo;
 use crate::base::humanize::Titled as _;
 use crate::listeners::admin::AdminListener;
 
-/// The most links that are counted.
-const COUNTED_MAX: usize = 10_000;
+/// The most links that are counted and sorted: those that expire first. A search looks at all.
+const LISTED_MAX: usize = 100_000;
+
+const COLUMNS: [SortColumn<ListedToken>; 5] = [
+    SortColumn::ascending("expires", |link: &ListedToken| {
+        SortValue::Number(link.token.record.expires_at.get())
+    }),
+    SortColumn::ascending("user", |link: &ListedToken| {
+        SortValue::from_text(link.token.record.user.as_str())
+    }),
+    SortColumn::ascending("state", |link: &ListedToken| SortValue::from_text(link.state.as_str())),
+    SortColumn::descending("uses", |link: &ListedToken| {
+        SortValue::Number(link.token.uses_left().map_or(u64::MAX, u64::from))
+    }),
+    SortColumn::ascending("note", |link: &ListedToken| {
+        SortValue::from_text(link.token.note.as_str())
+    }),
+];
 
 /// The query. Forms send empty values, which mean the default.
 #[derive(Default, Deserialize)]
@@ -30,7 +48,6 @@ pub(super) struct TokensPageQuery {
     profile_type: String,
     state: String,
     batch: String,
-    after: String,
 }
 
 #[derive(Template)]
@@ -38,6 +55,7 @@ pub(super) struct TokensPageQuery {
 struct TokensPage<'a> {
     frame: Frame,
     query: &'a TokensPageQuery,
+    listing: Listing,
     /// Set if only the links of one user are shown.
     user: Option<UserName>,
     links: Vec<TokenInfo>,
@@ -50,8 +68,6 @@ struct TokensPage<'a> {
     revocable: Option<UserName>,
     /// The batch whose links can be revoked all at once. It must have links here.
     revocable_batch: Option<Batch>,
-    first: String,
-    next: Option<String>,
     /// Whether each download creates a device.
     has_devices: bool,
 }
@@ -63,39 +79,58 @@ pub(super) async fn show(
     let frame = Frame::enter(&request, &listener, TOKENS)?;
     let query: TokensPageQuery = parse_query(&request)?;
     let filter = query.to_token_query()?;
-    let list = listener.service.tokens(filter.clone()).await;
-    let whole = TokenQuery { after: None, limit: COUNTED_MAX, ..filter.clone() };
-    let is_whole = filter.after.is_none() && list.next.is_none();
-    let whole = if is_whole { list.clone() } else { listener.service.tokens(whole).await };
-    let is_empty = whole.tokens.is_empty();
-    let every = TokenQuery { state: StateFilter::All, after: None, limit: 1, ..filter.clone() };
-    let has_more = is_empty && !listener.service.tokens(every).await.tokens.is_empty();
+    let mut listing = Listing::new(&request, TOKENS, &COLUMNS)?
+        .with_choice("profile_type", &query.profile_type)
+        .with_choice("state", &query.state)
+        .with_scope("user", &query.user)
+        .with_scope("batch", &query.batch);
+
+    let is_found = |link: &ListedToken| listing.search.finds(|| searched(link));
+    let listed = TokenQuery { limit: LISTED_MAX, ..filter.clone() };
+    let TokenPage { tokens: found, next } = listener.service.tokens_where(listed, is_found).await;
+    let in_other_state = if found.is_empty() {
+        let every = TokenQuery { state: StateFilter::All, limit: 1, ..filter.clone() };
+        listener.service.tokens_where(every, is_found).await.tokens
+    } else {
+        Vec::new()
+    };
+    let mut known = found.iter().chain(&in_other_state).map(|link| &link.token.record);
+
     // A user without links in the ledger may have links that were minted offline.
     let is_known = |user: &UserName| {
-        !is_empty
-            || has_more
+        !found.is_empty()
+            || !in_other_state.is_empty()
             || listener.service.ledger.autologin_users().contains(user)
             || listener.service.profiles.users().is_ok_and(|users| users.contains(user))
     };
+    let batch = filter.batch.or_else(|| listing.q.trim().parse().ok()).filter(|batch| {
+        frame.is_operator() && known.any(|record| record.token.nonce.batch() == *batch)
+    });
+    let links = listing.arrange(&COLUMNS, found.iter().collect());
+    let total = counted(found.len(), "link");
     let page = TokensPage {
-        first: query.link(&query.state, ""),
-        next: list.next.map(|next| query.link(&query.state, &next.to_string())),
-        is_filtered: TokenQuery { after: None, ..filter.clone() } != TokenQuery::default(),
-        every_state: has_more.then(|| query.link("all", "")),
+        is_filtered: listing.is_narrowed() || filter != TokenQuery::default(),
+        every_state: (!in_other_state.is_empty()).then(|| listing.choosing("state", "all")),
         revocable: filter.user.clone().filter(|user| frame.is_operator() && is_known(user)),
-        revocable_batch: if frame.is_operator() && (!is_empty || has_more) {
-            filter.batch
-        } else {
-            None
-        },
-        frame,
+        revocable_batch: batch,
+        links: links.into_iter().cloned().map(TokenInfo::from_listed).collect(),
+        total: if next.is_some() { format!("The first {total} to expire") } else { total },
+        has_devices: listener.service.ledger.copy().state.downloads().iter().next().is_some(),
         user: filter.user,
         query: &query,
-        links: list.tokens.into_iter().map(TokenInfo::from_listed).collect(),
-        total: total(&whole),
-        has_devices: listener.service.ledger.copy().state.downloads().iter().next().is_some(),
+        listing,
+        frame,
     };
     Ok(html(StatusCode::OK, &page)?)
+}
+
+fn searched(link: &ListedToken) -> SearchedRow {
+    let record = &link.token.record;
+    let nonce = record.token.nonce;
+    SearchedRow {
+        texts: vec![record.user.as_str().to_owned(), link.token.note.as_str().to_owned()],
+        ids: vec![nonce.to_string(), nonce.batch().to_string()],
+    }
 }
 
 impl TokensPageQuery {
@@ -105,21 +140,8 @@ impl TokensPageQuery {
             kind: parse_optional(&self.profile_type, "profile kind", TOKENS)?,
             state: parse_optional(&self.state, "state", TOKENS)?.unwrap_or_default(),
             batch: parse_optional(&self.batch, "batch", TOKENS)?,
-            after: parse_optional(&self.after, "list position", TOKENS)?,
             ..TokenQuery::default()
         })
-    }
-
-    fn link(&self, state: &str, after: &str) -> String {
-        let Self { user, profile_type, state: _, batch, after: _ } = self;
-        let query = [
-            ("user", user.as_str()),
-            ("profile_type", profile_type),
-            ("state", state),
-            ("batch", batch),
-            ("after", after),
-        ];
-        link(TOKENS.path, &query)
     }
 
     fn states(&self) -> impl Iterator<Item = (&'static str, &'static str, bool)> {
@@ -144,10 +166,4 @@ impl TokenInfo {
     pub(super) const fn is_over(&self) -> bool {
         matches!(self.state, TokenState::Revoked | TokenState::UsedUp)
     }
-}
-
-/// Returns the number of links, with the unit.
-fn total(list: &TokenPage) -> String {
-    let links = counted(list.tokens.len(), "link");
-    if list.next.is_some() { format!("more than {links}") } else { links }
 }

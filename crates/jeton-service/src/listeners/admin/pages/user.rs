@@ -12,8 +12,9 @@ use super::frame::Frame;
 use super::link::HasPage as _;
 use super::link::{ACTIVITY, DEVICES, Section, TOKENS, USERS, link, user_at};
 use super::link_form::LinkForm;
+use super::listing::{Listing, ROWS};
 use super::response::html;
-use super::rows::{DeviceRow, LastConnection, ProblemRow, ROWS, UserRow};
+use super::rows::{DeviceRow, LastConnection, ProblemRow, UserRow};
 use crate::base::api::tokens::TokenInfo;
 use crate::base::humanize::Titled as _;
 use crate::base::share::Language;
@@ -25,6 +26,8 @@ use crate::sign_in::AccountCode;
 struct UserPage {
     frame: Frame,
     row: UserRow,
+    /// For the headers of the tables.
+    listing: Listing,
     problems: Vec<ProblemRow>,
     /// The users whose names differ only by letter case.
     namesakes: Vec<UserName>,
@@ -90,6 +93,7 @@ pub(super) async fn show(
         links: links.tokens.into_iter().map(TokenInfo::from_listed).collect(),
         activity: link(ACTIVITY.path, &[("user", name.as_str())]),
         form: LinkForm::new(&listener),
+        listing: Listing::default(),
         frame,
     };
     Ok(html(StatusCode::OK, &page)?)

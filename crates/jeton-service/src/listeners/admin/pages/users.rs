@@ -1,4 +1,4 @@
-//! `/users`: the list of users, with a search.
+//! `/users`: the list of users.
 
 use std::str::FromStr;
 
@@ -14,9 +14,11 @@ use super::frame::Frame;
 use super::link::HasPage as _;
 use super::link::{USERS, link};
 use super::link_form::LinkForm;
+use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
-use super::rows::{LastConnection, ProblemRow, ROWS, UserRow};
+use super::rows::{LastConnection, ProblemRow, UserRow, visible_email};
+use super::search::SearchedRow;
 use crate::base::share::Language;
 use crate::listeners::admin::AdminListener;
 use crate::people::{People, Person};
@@ -24,14 +26,20 @@ use crate::people::{People, Person};
 /// How long a user must not have been seen to count as idle.
 const IDLE_S: u64 = 90 * 86_400;
 
+const COLUMNS: [SortColumn<Person>; 3] = [
+    SortColumn::ascending("user", |person: &Person| SortValue::from_text(person.name.as_str())),
+    SortColumn::descending("devices", |person: &Person| {
+        SortValue::Number(person.working_devices().count().try_into().unwrap_or(u64::MAX))
+    }),
+    SortColumn::descending("seen", |person: &Person| {
+        LastConnection::sort_value(person.is_connected, person.last_seen)
+    }),
+];
+
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct UsersPageQuery {
-    /// A part of the name.
-    q: String,
+struct UsersPageQuery {
     state: String,
-    /// The last user of the previous page.
-    after: String,
 }
 
 /// Which users the page shows.
@@ -48,15 +56,12 @@ pub(super) enum ShownUsers {
 
 #[derive(Template)]
 #[template(path = "admin/users.html")]
-struct UsersPage<'a> {
+struct UsersPage {
     frame: Frame,
-    q: &'a str,
+    listing: Listing,
     rows: Vec<UserRow>,
     /// The number of users that match, with the unit.
     matching: String,
-    is_first: bool,
-    first: String,
-    next: Option<String>,
     filter: ShownUsers,
     is_filtered: bool,
     problems: Vec<ProblemRow>,
@@ -70,43 +75,36 @@ pub(super) async fn show(
     let frame = Frame::enter(&request, &listener, USERS)?;
     let query: UsersPageQuery = parse_query(&request)?;
     let filter: ShownUsers = parse_optional(&query.state, "state", USERS)?.unwrap_or_default();
-    let part = query.q.trim().to_lowercase();
+    let mut listing = Listing::new(&request, USERS, &COLUMNS)?.with_choice("state", &query.state);
 
     // A search runs at each keystroke, so it does not wait for the VPN servers.
-    let people = if part.is_empty() {
+    let people = if listing.search.is_empty() {
         listener.service.people_live().await?
     } else {
         listener.service.people().await?
     };
-    let has_part = |person: &&Person| person.name.as_str().to_lowercase().contains(&part);
-    let mut users: Vec<_> = filter.select(&people).filter(has_part).collect();
-    let total = users.len();
-    users.retain(|person| person.name.as_str() > query.after.as_str());
-    let has_more = users.len() > ROWS;
-    users.truncate(ROWS);
+    let is_found = |person: &&Person| listing.search.finds(|| searched(person, &frame));
+    let users: Vec<_> = filter.select(&people).filter(is_found).collect();
+    let matching = counted(users.len(), "user");
+    let users = listing.arrange(&COLUMNS, users);
 
     let faults = listener.service.access_faults(&people).await;
-    let last = if has_more { users.last() } else { None };
     let page = UsersPage {
-        q: &query.q,
         rows: UserRow::load(&listener, &people, &users, &faults, &frame).await,
-        matching: counted(total, "user"),
-        is_first: query.after.is_empty(),
-        first: query.link(""),
-        next: last.map(|person| query.link(person.name.as_str())),
+        matching,
         filter,
-        is_filtered: !part.is_empty() || filter != ShownUsers::All || !query.after.is_empty(),
+        is_filtered: listing.is_narrowed() || filter != ShownUsers::All,
         problems: ProblemRow::pki_doubts(&people),
         form: LinkForm::new(&listener),
+        listing,
         frame,
     };
     Ok(html(StatusCode::OK, &page)?)
 }
 
-impl UsersPageQuery {
-    fn link(&self, after: &str) -> String {
-        link(USERS.path, &[("q", &self.q), ("state", &self.state), ("after", after)])
-    }
+fn searched(person: &Person, frame: &Frame) -> SearchedRow {
+    let texts = vec![person.name.as_str().to_owned(), visible_email(person, frame)];
+    SearchedRow { texts, ids: Vec::new() }
 }
 
 impl ShownUsers {

@@ -29,6 +29,8 @@ pub(in crate::listeners::admin) struct TwoNodes {
     proceed: Notify,
     /// Whether the second is listed as a voter until the members are confirmed.
     is_outdated: AtomicBool,
+    /// Whether the second is not listed at all.
+    pub(in crate::listeners::admin) is_alone: AtomicBool,
 }
 
 impl TwoNodes {
@@ -58,8 +60,11 @@ impl Membership for TwoNodes {
             true => jeton_ledger::MemberRole::Voter,
             false => jeton_ledger::MemberRole::Learner,
         };
-        let members =
+        let mut members =
             vec![member(1, jeton_ledger::MemberRole::Voter, true), member(2, second, false)];
+        if self.is_alone.load(Ordering::Relaxed) {
+            members.pop();
+        }
         MemberList { members, is_by_leader: true, is_half_changed: false }
     }
 

@@ -34,7 +34,7 @@ async fn the_filters_select_valid_expiring_and_revoked_devices() {
         assert_eq!(body.matches(">Revoked<").count(), revoked, "{query}");
         assert_eq!(body.contains(soon), query != "?state=expiring", "{query}: {body}");
     }
-    for query in ["state=ended", "token=x", "after=x"] {
+    for query in ["state=ended", "token=x", "page=x"] {
         let status = world.page(&format!("/downloads?{query}"), &cookie).await.status;
         assert_eq!(status, StatusCode::BAD_REQUEST, "{query}");
     }

@@ -1,6 +1,7 @@
 //! Tests of the pages over HTTP.
 
 mod devices;
+mod lists;
 mod other_sites;
 mod safety;
 mod sessions;

@@ -14,6 +14,7 @@ async fn pages_have_a_strict_policy_and_are_not_stored() {
         "/downloads",
         "/activity",
         "/nodes",
+        "/server",
         "/users?q=%FF",
     ] {
         let answer = world.page(uri, if uri == "/sign-in" { "" } else { &cookie }).await;
@@ -49,6 +50,8 @@ async fn hostile_names_and_notes_are_escaped() {
         "/overview".to_owned(),
         "/tokens".to_owned(),
         format!("/tokens?user={encoded}"),
+        format!("/tokens?q={encoded}&sort=-note"),
+        format!("/downloads?user={encoded}&q={encoded}"),
         "/activity".to_owned(),
         format!("/activity?user={encoded}&event={encoded}"),
         format!("/tokens?state={encoded}"),

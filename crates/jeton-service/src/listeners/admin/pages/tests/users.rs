@@ -1,6 +1,7 @@
 //! The overview, the list of users, and the page of a user.
 
 use jeton_core::profile::UseNumber;
+use jeton_ledger::DeviceId;
 
 use super::*;
 use crate::base::activity::TokenSeen;
@@ -50,6 +51,22 @@ async fn the_page_of_a_user_offers_each_role_its_own_actions() {
         for task in ["block", "editSettings", "permit"] {
             assert_eq!(offers(task), role == AdminRole::Admin, "{role}: {task}");
         }
+    }
+}
+
+#[actix_web::test]
+async fn the_activity_names_a_device_as_its_list_does() {
+    let (world, cookie) = signed_in(AdminRole::Viewer).await;
+    world.issue("alice", 10).await;
+    let record = world.ledger.copy().state.downloads().iter().next().unwrap().clone();
+    let name = DeviceId::Jeton(record.id).name(&record.user);
+    let token = TokenSeen { id: record.id.token, user: record.user, kind: Some(record.kind) };
+    let (number, device) = (UseNumber::Counted(1), Some(name.clone()));
+    let kind = EventKind::Delivered { token, uses_left: None, number, device };
+    world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
+
+    for uri in ["/overview", "/users/alice", "/downloads", "/activity?user=alice"] {
+        assert!(world.page(uri, &cookie).await.body.contains(&name), "{uri}");
     }
 }
 

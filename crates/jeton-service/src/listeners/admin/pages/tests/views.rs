@@ -42,7 +42,7 @@ async fn long_lists_are_paged_and_show_each_token_once() {
     let cookie = world.signed_in(AdminRole::Viewer).await;
     let mut seen = BTreeSet::new();
     let mut uri = "/tokens?state=unused".to_owned();
-    for expected in [100, 100, 50] {
+    for expected in [50; 5] {
         let body = world.page(&uri, &cookie).await.body;
         assert!(body.contains("250 links"));
         let ids: Vec<_> =
@@ -81,6 +81,20 @@ async fn the_nodes_page_shows_members_and_alarms() {
         "Node 0000000000000002 at a:1 has not been heard from for 6 s: start it",
     ] {
         assert!(nodes.contains(expected), "{expected}: {nodes}");
+    }
+}
+
+#[actix_web::test]
+async fn a_single_machine_has_a_page_server_and_no_word_of_a_cluster() {
+    let (world, cookie) = signed_in(AdminRole::Admin).await;
+    world.cluster.is_alone.store(true, std::sync::atomic::Ordering::Relaxed);
+    for uri in ["/server", "/nodes", "/overview", "/users", "/tokens", "/downloads", "/activity"] {
+        let body = world.page(uri, &cookie).await.body;
+        assert!(body.contains(r#"<a href="/server""#), "{uri}: {body}");
+        assert_eq!(body.contains("<h1>Server</h1>"), ["/server", "/nodes"].contains(&uri), "{uri}");
+        for word in ["node", "leader", "voter", "cluster", "ledger", "entries"] {
+            assert!(!body.to_lowercase().contains(word), "{uri}: {word}: {body}");
+        }
     }
 }
 
@@ -131,7 +145,8 @@ async fn an_invalid_query_is_explained_on_a_page() {
     for (uri, what) in [
         ("/tokens?state=bogus", "invalid state: "),
         ("/tokens?batch=x", "8 hex digits"),
-        ("/tokens?after=x", "invalid list position: "),
+        ("/tokens?page=0", "invalid page: "),
+        ("/tokens?sort=size", "invalid order: expected one of expires, user"),
         ("/tokens?user=a&user=b", "a parameter occurs twice"),
     ] {
         let answer = world.page(uri, &cookie).await;

@@ -1,0 +1,76 @@
+//! Finds the rows of a list by parts of their texts. Pure.
+
+use crate::base::names::plain_letters;
+
+/// An ID is random, so that fewer of its characters would match by chance.
+const ID_START_MIN: usize = 4;
+
+/// What the reader has typed into the search field of a list.
+#[derive(Default)]
+pub(super) struct Search {
+    words: Vec<String>,
+}
+
+/// What a search looks at in one row.
+pub(super) struct SearchedRow {
+    /// A word may be any part of one of these.
+    pub(super) texts: Vec<String>,
+    /// A word may be the start of one of these.
+    pub(super) ids: Vec<String>,
+}
+
+impl Search {
+    pub(super) fn new(text: &str) -> Self {
+        Self { words: text.split_whitespace().map(folded).collect() }
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.words.is_empty()
+    }
+
+    /// Returns `true` if the row has each word, whatever its letter case and accents.
+    pub(super) fn finds(&self, row: impl FnOnce() -> SearchedRow) -> bool {
+        if self.is_empty() {
+            return true;
+        }
+        let fold =
+            |texts: &[String]| -> Vec<String> { texts.iter().map(|text| folded(text)).collect() };
+        let row = row();
+        let (texts, ids) = (fold(&row.texts), fold(&row.ids));
+        self.words.iter().map(String::as_str).all(|word| {
+            texts.iter().any(|text| text.contains(word))
+                || (word.len() >= ID_START_MIN && ids.iter().any(|id| id.starts_with(word)))
+        })
+    }
+}
+
+/// Returns `text` in lower case and without accents.
+pub(super) fn folded(text: &str) -> String {
+    if text.is_ascii() { text.to_ascii_lowercase() } else { plain_letters(&text.to_lowercase()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_parts_of_texts_and_starts_of_ids() {
+        let row = || SearchedRow {
+            texts: vec!["Joanna.P\u{e9}rez".to_owned(), "work phone".to_owned()],
+            ids: vec!["Xy7Qbob3".to_owned()],
+        };
+        for (typed, expected) in [
+            (" ", true),
+            ("anna", true),
+            ("PEREZ", true),
+            ("P\u{c9}r", true),
+            ("phone anna", true),
+            ("anna laptop", false),
+            ("Xy7Q", true),
+            ("Xy7", false),
+            ("bob3", false),
+        ] {
+            assert_eq!(Search::new(typed).finds(row), expected, "{typed}");
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Searching, sorting and turning the pages of the lists.
+
+use jeton_ledger::RegistryChange;
+
+use super::*;
+
+/// Returns a world in which each user has devices that expire after these days, and an event.
+async fn office() -> World {
+    let world = world();
+    for (user, days) in [("Zoe", vec![300]), ("anna", vec![200]), ("joanna", vec![100, 400])] {
+        for days in days {
+            world.issue(user, days).await;
+        }
+        let kind =
+            EventKind::Account { user: UserName::new(user).unwrap(), did: "signed in".to_owned() };
+        world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
+    }
+    world
+}
+
+/// Returns the users that the rows of a list link to.
+fn users_in(body: &str) -> Vec<&str> {
+    let rows = body.split("<tbody").nth(1).unwrap_or_default();
+    rows.split("\"><bdi>").skip(1).map(|rest| rest.split('<').next().unwrap()).collect()
+}
+
+#[actix_web::test]
+async fn each_list_is_searched_by_a_part_and_sorted() {
+    let world = office().await;
+    let cookie = world.signed_in(AdminRole::Viewer).await;
+    for (uri, expected) in [
+        ("/users", "alice anna joanna Zoe"),
+        ("/users?sort=-user", "Zoe joanna anna alice"),
+        ("/users?sort=-devices&q=ANN", "joanna anna"),
+        ("/users?page=99&q=zo", "Zoe"),
+        ("/downloads?q=nna", "anna joanna joanna"),
+        ("/downloads?sort=expires", "joanna anna Zoe joanna"),
+        ("/downloads?user=anna", "anna"),
+        ("/tokens?sort=user", "anna joanna Zoe"),
+        ("/tokens?sort=-user&q=anna", "joanna anna"),
+        ("/tokens?q=5a5a5a5a", "Zoe"),
+        ("/activity?event=account", "joanna anna Zoe"),
+        ("/activity?event=account&sort=when", "Zoe anna joanna"),
+        ("/activity?q=anna&sort=user", "anna joanna"),
+    ] {
+        let body = world.page(uri, &cookie).await.body;
+        assert_eq!(users_in(&body).join(" "), expected, "{uri}");
+    }
+    let too_long = world.page(&format!("/users?q={}", "a".repeat(129)), &cookie).await;
+    assert_eq!(too_long.status, StatusCode::BAD_REQUEST);
+}
+
+#[actix_web::test]
+async fn headers_pages_and_the_form_keep_what_the_reader_has_chosen() {
+    let (world, cookie) = signed_in(AdminRole::Viewer).await;
+    for number in 0..101 {
+        world.record(&format!("user{number:03}"), "").await;
+    }
+    let body = world.page("/users?state=invited&q=user&sort=-user&page=2", &cookie).await.body;
+    assert_eq!(users_in(&body).first(), Some(&"user050"));
+    let body = body.replace("&#38;", "&");
+    for expected in [
+        "101 users",
+        "Page 2 of 3",
+        r#"href="/users?state=invited&q=user&sort=-user" rel="prev""#,
+        r#"href="/users?state=invited&q=user&sort=-user&page=3" rel="next""#,
+        r#"aria-sort="descending"><a href="/users?state=invited&q=user">"#,
+        r#"<a href="/users?state=invited&q=user&sort=-seen">"#,
+        r#"<input type="hidden" name="sort" value="-user">"#,
+    ] {
+        assert!(body.contains(expected), "{expected}: {body}");
+    }
+}
+
+/// Otherwise a viewer could guess an address letter by letter.
+#[actix_web::test]
+async fn a_search_finds_a_mail_address_only_for_those_who_may_see_it() {
+    let world = world();
+    let email = "secret@example.com".parse().ok();
+    let change = RegistryChange::SetEmail { user: UserName::new("alice").unwrap(), email };
+    world.ledger.register(vec![change]).await.unwrap();
+    let (operator, did) =
+        (UserName::new("root").unwrap(), "mailed to secret@example.com".to_owned());
+    let user = UserName::new("alice").ok();
+    let kind = EventKind::Operation { operator, role: AdminRole::Admin, user, did };
+    world.listener.service.activity.record(Event::new(UnixSeconds::new(NOW), None, kind));
+
+    for role in [AdminRole::Viewer, AdminRole::Operator] {
+        let cookie = world.signed_in(role).await;
+        for uri in ["/users?q=secret", "/activity?q=secret"] {
+            let body = world.page(uri, &cookie).await.body;
+            assert_eq!(users_in(&body).contains(&"alice"), role == AdminRole::Operator, "{uri}");
+        }
+    }
+}
+
+#[actix_web::test]
+async fn a_search_for_a_whole_batch_offers_to_revoke_it() {
+    let (world, cookie) = signed_in(AdminRole::Operator).await;
+    world.record("bob", "02020202").await;
+    for (typed, is_offered) in [("01010101", true), ("0101", false), ("02020202", false)] {
+        let body = world.page(&format!("/tokens?q={typed}"), &cookie).await.body;
+        assert_eq!(users_in(&body), ["bob"], "{typed}");
+        assert_eq!(body.contains("Revoke batch"), is_offered, "{typed}");
+    }
+}
