@@ -1,8 +1,12 @@
-//! Writes the initial, self-signed certificate.
+//! Writes the self-signed certificate of the links.
+
+use std::path::Path;
 
 use jeton_core::failure::Failure;
+use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::pki::read_certificates;
 use jeton_service::certificates::ca::self_signed;
 
 use super::staging::Staging;
@@ -14,4 +18,30 @@ pub(crate) fn write(staging: &Staging, url: &PublicUrl, now: UnixSeconds) -> Res
         self_signed::create(url.host(), now).map_err(|error| Failure::new(&error, hint))?;
     staging.write("tls/cert.pem", 0o644, &certificate)?;
     staging.write("tls/key.pem", 0o600, &key)
+}
+
+/// Returns `true` if `file` has a certificate that [`write()`] has made.
+pub(super) fn is_own(file: &Path) -> bool {
+    read_certificates(file).first().is_some_and(|leaf| {
+        leaf.is_self_issued() && leaf.common_name().as_deref() == Some(self_signed::NAME)
+    })
+}
+
+/// Replaces the certificate in `file` by one for the host of `url`. The private key in `key` stays,
+/// so the two files match at every moment.
+pub(super) fn replace(
+    file: &Path,
+    key: &Path,
+    url: &PublicUrl,
+    now: UnixSeconds,
+) -> Result<(), Failure> {
+    let hint = "run this with sudo";
+    let pem = input::secret(key, input::KEY_MAX).map_err(Failure::cannot("read", key, hint))?;
+    let certificate = self_signed::for_key(url.host(), &pem, now).map_err(|error| {
+        Failure::new(
+            &error,
+            "nothing was changed; `jeton config check` checks the key of the links",
+        )
+    })?;
+    durable::rewrite(file, certificate.as_bytes()).map_err(Failure::cannot("write", file, hint))
 }

@@ -1,5 +1,7 @@
 //! `jeton setup`: from a VPN server to a link that works.
 
+mod questions;
+
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, ValueHint};
@@ -16,6 +18,7 @@ use crate::cli::terminal::{output, question};
 use crate::setup::doctor::CheckResult;
 use crate::setup::guided::{
     AcmeOptions, CertificateChoice, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
+    parse_organization, plan_step,
 };
 use crate::setup::layout::Layout;
 use crate::setup::openvpn_server::DevicesAtOnce;
@@ -24,9 +27,11 @@ use crate::setup::staging;
 const EXAMPLES: &str = "\
 Examples:
   jeton setup                  shows its plan, and asks
-  jeton setup --dry-run        only shows it
+  jeton setup --dry-run        shows every step, and changes nothing
   jeton setup --yes --restart-openvpn --public-url https://vpn.example.com
                                asks nothing
+  jeton setup --public-url https://links.example.com
+                               later: corrects the address of the links
   jeton setup --undo           removes jeton's lines from server.conf, and stops the services
 
 Exit codes: 0 setup is done, except for any steps that it printed for you; 1 a step has
@@ -52,6 +57,11 @@ pub(crate) struct SetupArgs {
     #[arg(long, value_name = "URL", env = "JETON_PUBLIC_URL", value_hint = ValueHint::Url)]
     public_url: Option<PublicUrl>,
 
+    /// Name of your organization, which mails and the pages for users show [default: the host of
+    /// the links]
+    #[arg(long, value_name = "NAME", value_parser = parse_organization)]
+    organization: Option<String>,
+
     /// Ask nothing, and carry the plan out
     #[arg(long, short)]
     yes: bool,
@@ -60,9 +70,13 @@ pub(crate) struct SetupArgs {
     #[arg(long)]
     restart_openvpn: bool,
 
-    /// Show the plan, and change nothing
+    /// Show every step of the plan, and change nothing
     #[arg(long)]
     dry_run: bool,
+
+    /// Show every step of the plan
+    #[arg(long)]
+    verbose: bool,
 
     /// Remove jeton's lines from the VPN server's configuration, except for `crl-verify` and a
     /// moved pool, and stop the services
@@ -178,6 +192,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
             contact: args.acme_contact.as_deref(),
         }),
         may_mint: !args.no_minting,
+        organization: args.organization.clone(),
         passphrase: &args.passphrase,
     };
     if !args.dry_run {
@@ -198,7 +213,8 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
 
     let plan = args.plan(&request, &node)?;
     plan.notes().iter().for_each(|note| say(note));
-    if args.dry_run || args.may_ask() && !plan.steps().is_empty() {
+    let items = plan_step::items(&plan.steps(), args.shows_details());
+    if args.dry_run || args.may_ask() && !items.is_empty() {
         // The first order of a certificate would fail.
         plan.closed_ports().iter().for_each(|paragraph| say(paragraph));
     }
@@ -207,31 +223,22 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     }
 
     let advice = plan.restart_advice().filter(|_| !args.restart_openvpn);
-    let agreed = args.agree(&plan.steps(), &plan.restarts(), advice.as_deref())?;
+    let agreed = args.agree(&items, &plan.restarts(), advice.as_deref())?;
     let Some(may_restart) = agreed else { return Ok(()) };
     conclude(&plan.carry_out(may_restart, output::remark)?)
 }
 
-fn ask_for_vpn_port() -> Result<u16, Failure> {
-    say("The VPN server runs in a container. `docker ps` shows under which port it is published.");
-    loop {
-        match question::ask("Port that VPN clients connect to:")?.parse() {
-            Ok(port @ 1..) => return Ok(port),
-            Ok(0) | Err(_) => say("expected a number from 1 to 65535"),
-        }
-    }
-}
-
-/// Shows the result of `jeton doctor`, what is left to do, and the command that mints.
+/// Shows the result of `jeton doctor`, what is left to do, and the commands to begin with.
 fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
     let with = |result| outcome.checks.iter().filter(move |check| check.result == result);
     if !outcome.checks.is_empty() {
         let mut untested: Vec<_> = with(CheckResult::NotTested).map(|check| check.name).collect();
         untested.dedup();
-        let untested = if untested.is_empty() { "nothing".to_owned() } else { untested.join(", ") };
+        let label = if untested.is_empty() { "" } else { "; not tested: " };
+        let untested = untested.join(", ");
         let passed = counted(with(CheckResult::Ok).count(), "check");
         let shown = doctor::text(&outcome.remarkable());
-        output::show(&format!("\n{shown}jeton doctor: {passed} ok; not tested: {untested}\n"))?;
+        output::show(&format!("\n{shown}jeton doctor: {passed} ok{label}{untested}\n"))?;
     }
     outcome.left.iter().chain(&outcome.later).for_each(|paragraph| say(&format!("\n{paragraph}")));
 
@@ -255,12 +262,18 @@ fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
             "jeton could not confirm that {unproven}: see above.\nTry a link yourself before you send one"
         )
     };
-    output::show(&format!("\n{then}:\n  {}\n", outcome.mint))
+    let pages =
+        outcome.admin_link.as_ref().map(|line| format!("Open the admin pages:\n  {line}\n"));
+    output::show(&format!("\n{then}:\n  {}\n{}", outcome.mint, pages.unwrap_or_default()))
 }
 
 impl SetupArgs {
     fn may_ask(&self) -> bool {
         !self.yes && !self.dry_run && question::is_possible()
+    }
+
+    const fn shows_details(&self) -> bool {
+        self.dry_run || self.verbose
     }
 
     fn plan<'a>(
@@ -279,9 +292,12 @@ impl SetupArgs {
     /// Completes `request` with what only the administrator knows. Returns the address of the links.
     fn ask_about_new_node(&self, request: &mut SetupRequest<'_>) -> Result<PublicUrl, Failure> {
         if self.may_ask() && request.lacks_vpn_port() {
-            request.vpn_port = Some(ask_for_vpn_port()?);
+            request.vpn_port = questions::ask_for_vpn_port()?;
         }
         let url = self.url(request)?;
+        if self.may_ask() && request.organization.is_none() {
+            request.organization = questions::ask_for_organization(&url)?;
+        }
         if self.may_ask() && request.leaves_devices_open() {
             let several = question::offer(SEVERAL_DEVICES)?;
             request.devices =
@@ -296,15 +312,11 @@ impl SetupArgs {
             return Ok(url.clone());
         }
         let proposed = request.proposed_url()?;
-        while self.may_ask() {
-            let default = proposed.as_ref().map(|url| format!(" [{url}]")).unwrap_or_default();
-            let answer = question::ask(&format!("Address of the links{default}:"))?;
-            let scheme = if answer.contains("://") { "" } else { "https://" };
-            match (format!("{scheme}{answer}").parse(), &proposed) {
-                (_, Some(url)) if answer.is_empty() => return Ok(url.clone()),
-                (Ok(url), _) => return Ok(url),
-                (Err(error), _) => say(&format!("{error}")),
-            }
+        if self.may_ask()
+            && let Some(url) =
+                questions::ask_for_url(proposed.as_ref())?.or_else(|| proposed.clone())
+        {
+            return Ok(url);
         }
         let url = proposed.ok_or_else(|| {
             Failure::say(
@@ -330,8 +342,10 @@ impl SetupArgs {
             steps.iter().chain(&restart).map(|step| format!("\n- {step}")).collect();
         let plan = if lines.is_empty() {
             "Nothing needs to change.".to_owned()
-        } else {
+        } else if self.shows_details() || self.undo {
             format!("The plan:{}", lines.concat())
+        } else {
+            format!("The plan (--dry-run has the details):{}", lines.concat())
         };
         output::show(&format!("{}\n", lines_of(&plan)))?;
 

@@ -34,11 +34,18 @@ pub(crate) fn offer(question: &str) -> Result<bool, Failure> {
 fn yes_or_no(question: &str, default: bool) -> Result<bool, Failure> {
     let choices = if default { "[Y/n]" } else { "[y/N]" };
     loop {
-        match ask(&format!("{question} {choices}"))?.to_ascii_lowercase().as_str() {
-            "y" | "yes" => return Ok(true),
-            "n" | "no" => return Ok(false),
-            "" => return Ok(default),
-            _ => {}
+        if let Some(is_yes) = parse_yes_or_no(&ask(&format!("{question} {choices}"))?, default) {
+            return Ok(is_yes);
         }
+    }
+}
+
+/// Returns whether `answer` is yes, `default` for no answer, and `None` for any other text.
+pub(crate) fn parse_yes_or_no(answer: &str, default: bool) -> Option<bool> {
+    match answer.to_ascii_lowercase().as_str() {
+        "y" | "yes" => Some(true),
+        "n" | "no" => Some(false),
+        "" => Some(default),
+        _ => None,
     }
 }

@@ -1,32 +1,23 @@
-//! Options that an existing configuration contradicts. `setup` changes no setting that is there, and
-//! passes over no option in silence.
+//! Options that an existing configuration contradicts. `setup` changes only the settings of
+//! `corrections`, and passes over no option in silence.
 
 use std::path::{Path, absolute};
 
 use jeton_core::failure::Failure;
-use jeton_core::token::url::PublicUrl;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
 use super::certificate_choice::CertificateChoice;
 use super::node::SetupRequest;
 use crate::setup::openvpn_server::{DevicesAtOnce, quoted};
 
-/// Fails if `config` has another address of the links than `url`, or a setting that `request`
-/// contradicts.
-pub(super) fn check(
-    request: &SetupRequest<'_>,
-    url: Option<&PublicUrl>,
-    config: &Config,
-) -> Result<(), Failure> {
+/// Fails if `config` has a setting that `request` contradicts.
+pub(super) fn check(request: &SetupRequest<'_>, config: &Config) -> Result<(), Failure> {
     let conflict = |what: &str, remedy: String| {
         Err(Failure::say(
             format!("{} exists, and has {what}", config.name()),
             format!("{remedy}, restart jeton, and run this again"),
         ))
     };
-    if let Some(url) = url.filter(|url| config.public_url.as_ref() != Some(url)) {
-        return conflict("another `public_url`", format!("write `public_url = \"{url}\"` there"));
-    }
     if !request.may_mint && config.admin.signing_key.is_some() {
         let what = "`admin.signing_key`, which --no-minting contradicts";
         return conflict(what, "remove that setting".to_owned());

@@ -3,8 +3,9 @@
 //! Each step can be repeated, so the next run finishes a run that was killed.
 //!
 //! ```text
-//! plan          what is still to do, and doing it
+//! plan          what is still to do, and doing it; `plan_step` has its short and its full form
 //! node          the configuration to create or complete; `conflicts` has contradicting options
+//! corrections   the settings that a later run changes
 //! server_plan   the changes to one VPN server
 //! additions     the lines that a server lacks; `named_file` creates what they name
 //! gate_script   the script of the gate, which keeps the server's own check of keys in force
@@ -24,6 +25,7 @@ mod certificate_choice;
 mod config_block;
 mod confinement;
 mod conflicts;
+mod corrections;
 mod firewall;
 mod gate_script;
 mod left_out;
@@ -33,12 +35,14 @@ mod node;
 mod node_needs;
 mod pki_offer;
 mod plan;
+pub(crate) mod plan_step;
 mod pool_move;
 mod program;
 mod proxy;
 mod public_host;
 mod restart_wait;
 mod sandbox;
+mod secrets_step;
 mod server_file;
 mod server_plan;
 mod server_program;
@@ -50,6 +54,7 @@ mod undo;
 mod wording;
 
 pub(crate) use certificate_choice::CertificateChoice;
+pub(crate) use corrections::parse_organization;
 pub(crate) use node::{AcmeOptions, SetupRequest};
 pub(crate) use plan::{SetupOutcome, SetupPlan};
 pub(crate) use undo::UndoPlan;

@@ -10,12 +10,14 @@ use jeton_core::token::url::PublicUrl;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::node::config::{Config, Environment, source};
+use jeton_service::node::config::{Config, Environment, source, with_setting};
 
 use super::additions;
 use super::ca_directory::DeviceCa;
 use super::certificate_choice::{self, CertificateChoice};
+use super::corrections::{Corrections, ORGANIZATION, organization_step};
 use super::node_needs::NodeNeeds;
+use super::plan_step::{PlanStep, StepTopic};
 use super::public_host::is_public;
 use super::{managed, pki_offer, proxy};
 use crate::setup::check::is_self_signed;
@@ -58,6 +60,8 @@ pub(crate) struct SetupRequest<'a> {
     pub(crate) acme: Option<AcmeOptions<'a>>,
     /// Whether a new service that has a CA gets a key for links.
     pub(crate) may_mint: bool,
+    /// The name that mails show; `None` leaves it as it is.
+    pub(crate) organization: Option<String>,
     pub(crate) passphrase: &'a PassphraseArgs,
 }
 
@@ -83,8 +87,7 @@ pub(super) struct NodePlan {
     pub(super) check_port: Option<u16>,
     /// The name of a user for examples.
     pub(super) user: String,
-    /// What will be done, in lines.
-    pub(super) steps: Vec<String>,
+    pub(super) steps: Vec<PlanStep>,
     /// What was chosen, and why.
     pub(super) notes: Vec<String>,
 }
@@ -92,13 +95,13 @@ pub(super) struct NodePlan {
 /// A section for jeton.toml, and its step in the plan.
 struct NewSection {
     text: String,
-    step: String,
+    step: PlanStep,
 }
 
 pub(super) enum NodeWork {
     Create(Box<Plan>),
-    /// Appends this text to jeton.toml.
-    Complete(String),
+    /// Makes these changes to jeton.toml, and appends this text.
+    Complete(Box<Corrections>, String),
     None,
 }
 
@@ -194,12 +197,13 @@ impl SetupRequest<'_> {
 
         let source = match options.directory {
             None | Some(LETS_ENCRYPT) => {
-                "Let's Encrypt, and accept its terms\n  (https://letsencrypt.org/repository/)"
+                "Let's Encrypt, whose terms you accept\n  (https://letsencrypt.org/repository/)"
                     .to_owned()
             }
-            Some(directory) => format!("{directory}, and accept its terms"),
+            Some(directory) => format!("{directory}, whose terms you accept"),
         };
-        Ok(Some(NewSection { text, step: format!("get a certificate for {host} from {source}") }))
+        let step = format!("get a certificate for {host} from {source}");
+        Ok(Some(NewSection { text, step: PlanStep::new(StepTopic::Links, step) }))
     }
 
     /// Returns the sections that the existing configuration with the text `old` lacks.
@@ -215,43 +219,43 @@ impl SetupRequest<'_> {
         if config.openvpn.config.is_empty() && lacks("[openvpn]") {
             let files = self.find(url.host(), url.port())?.servers;
             let names: Vec<_> = files.iter().map(|file| quoted(file)).collect::<Result<_, _>>()?;
+            let step = format!("name {} in {}", names.join(" and "), self.file().display());
             sections.push(NewSection {
                 text: format!("[openvpn]\nconfig = [{}]\n", names.join(", ")),
-                step: format!("name {} in {}", names.join(" and "), self.file().display()),
+                step: PlanStep::new(StepTopic::Keys, step),
             });
         }
 
         // The first run has said why a host gets no certificate.
-        if lacks("[acme]")
-            && is_self_signed(config)
-            && let Some(NewSection { text, step }) = self.acme_section(url, &mut Vec::new())?
-        {
-            let step = format!("add [acme] to {}, {step}", self.file().display());
-            sections.push(NewSection { text, step });
+        if lacks("[acme]") && is_self_signed(config) {
+            sections.extend(self.acme_section(url, &mut Vec::new())?);
         }
         Ok(sections)
     }
 
     /// Returns the steps that create the files and the CA for `found`.
-    fn creation_steps(&self, found: &FoundServer) -> Vec<String> {
-        let mut steps = vec![format!(
+    fn creation_steps(&self, found: &FoundServer) -> Vec<PlanStep> {
+        let files = format!(
             "create {}, keys, and the database {}",
             self.file().display(),
             self.layout.path("ledger").display()
-        )];
-        steps.push(match &found.ca_key {
+        );
+        let brief = format!("create jeton's settings and keys in {}", self.layout.dir.display());
+        let certificates = match &found.ca_key {
             Some(key) if found.issues => {
                 format!("sign a new CA for devices with {}", key.display())
             }
             Some(_) | None => {
                 format!("give each device its user's certificate from {}", found.pki.display())
             }
-        });
+        };
+        let mut steps = vec![
+            PlanStep::new(StepTopic::Keys, files).briefly(brief),
+            PlanStep::new(StepTopic::Keys, certificates),
+        ];
         if self.minting_key(found) == MintingKey::Own {
-            steps.push(
-                "give the admin pages a minting key to create links (--no-minting declines)"
-                    .to_owned(),
-            );
+            let text = "give the admin pages a minting key to create links (--no-minting declines)";
+            steps.push(PlanStep::detail(StepTopic::Keys, text));
         }
         steps
     }
@@ -306,6 +310,12 @@ impl NodePlan {
         if request.revokes_in_pki {
             steps.extend(pki_offer::add_to(&mut found));
         }
+        if let Some(name) = &request.organization
+            && let Some(section) = with_setting(&found.section, ORGANIZATION, name)
+        {
+            found.section = section;
+            steps.push(PlanStep::detail(StepTopic::Keys, organization_step(name)));
+        }
         let mut notes = std::mem::take(&mut found.remarks);
         if front == Front::Proxy {
             notes.push(format!(
@@ -339,9 +349,14 @@ impl NodePlan {
         Ok(node)
     }
 
-    /// Plans what the node of `config` lacks. Its certificate stays unless that is self-signed.
-    pub(super) fn existing(request: &SetupRequest<'_>, config: &Config) -> Result<Self, Failure> {
-        let url = config.public_url.clone().ok_or_else(|| config.missing("public_url"))?;
+    /// Plans what the node of `config` lacks, with links at the `wanted` address or else at its own.
+    pub(super) fn existing(
+        request: &SetupRequest<'_>,
+        wanted: Option<&PublicUrl>,
+        config: &Config,
+    ) -> Result<Self, Failure> {
+        let own = config.public_url.as_ref().ok_or_else(|| config.missing("public_url"))?;
+        let url = wanted.unwrap_or(own).clone();
         // The service would not start with a faulty template.
         if let Some(profiles) = &config.profiles {
             source::open(profiles).map_err(|error| {
@@ -353,22 +368,31 @@ impl NodePlan {
         }
 
         let file = request.file();
-        let old = settings(&file)?;
-        let sections = request.missing_sections(&old, config, &url)?;
+        let corrections = Corrections::new(request, &url, config)?;
+        let corrected = corrections.applied_to(&settings(&file)?, &file)?;
+        let config = request.preview(&corrected);
+        if config.public_url.as_ref() != Some(&url) {
+            let what = "JETON_PUBLIC_URL has another address than --public-url";
+            return Err(Failure::say(what, "change or unset that variable"));
+        }
+        let sections = request.missing_sections(&corrected, &config, &url)?;
         let text: String = sections.iter().flat_map(|section| ["\n", &section.text]).collect();
 
-        let mut plan = Self::without_work(request, request.preview(&format!("{old}{text}")), url);
-        if sections.is_empty() {
+        let config = request.preview(&format!("{corrected}{text}"));
+        let mut plan = Self::without_work(request, config, url);
+        if sections.is_empty() && corrections.is_empty() {
             return Ok(plan);
         }
-        if managed::notice_in(old.as_bytes()).is_some() {
+        if managed::notice_in(corrected.as_bytes()).is_some() {
             plan.notes.push(format!(
                 "{} is managed by a tool, so jeton does not edit it. Add to its template:\n{text}",
                 file.display()
             ));
         } else {
-            plan.steps = sections.into_iter().map(|section| section.step).collect();
-            plan.work = NodeWork::Complete(text);
+            plan.notes.clone_from(&corrections.notes);
+            plan.steps.clone_from(&corrections.steps);
+            plan.steps.extend(sections.into_iter().map(|section| section.step));
+            plan.work = NodeWork::Complete(Box::new(corrections), text);
         }
         Ok(plan)
     }
@@ -402,9 +426,11 @@ impl NodeWork {
                 }
                 new_node::create(&request.layout, &plan, &SystemClock)?;
             }
-            Self::Complete(sections) => {
+            Self::Complete(corrections, sections) => {
                 // The file may have been edited while a question was open.
-                let text = settings(&file)? + &sections;
+                let text = corrections.applied_to(&settings(&file)?, &file)? + &sections;
+                // The certificate is first: a later run sees only from the file what is left to do.
+                corrections.replace_certificate()?;
                 let unwritable = Failure::cannot("write", &file, "run this as its owner");
                 durable::rewrite(&file, text.as_bytes()).map_err(unwritable)?;
             }

@@ -3,6 +3,7 @@
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_service::enforce::pki::check_can_revoke;
 
+use super::plan_step::{PlanStep, StepTopic};
 use crate::setup::openvpn_server::FoundServer;
 
 const SECTION: &str = "[openvpn]\n";
@@ -11,7 +12,7 @@ const SETTING: &str =
 
 /// Adds the setting to the configuration of `found` if it can work there, and returns its step.
 /// Otherwise adds a remark, if the PKI lists certificates.
-pub(super) fn add_to(found: &mut FoundServer) -> Option<String> {
+pub(super) fn add_to(found: &mut FoundServer) -> Option<PlanStep> {
     if let Err(failure) = check_can_revoke(&found.pki, SystemClock.now()) {
         if found.pki.join("index.txt").exists() {
             found.remarks.push(format!(
@@ -25,9 +26,11 @@ pub(super) fn add_to(found: &mut FoundServer) -> Option<String> {
     }
     let start = found.section.find(SECTION)? + SECTION.len();
     found.section.insert_str(start, SETTING);
-    Some(format!(
-        "let root revoke blocked users in {}\n  (`revoke_in_pki`, with backups in \
-         jeton-revocations there; --no-revoke-in-pki declines)",
-        found.pki.display()
-    ))
+    let pki = found.pki.display();
+    let text = format!(
+        "let root revoke blocked users in {pki}\n  (`revoke_in_pki`, with backups in \
+         jeton-revocations there; --no-revoke-in-pki declines)"
+    );
+    let brief = format!("let jeton revoke blocked users in {pki}");
+    Some(PlanStep::new(StepTopic::Revocations, text).briefly(brief))
 }

@@ -12,10 +12,11 @@ use jeton_service::certificates::acme::AcmeSettings;
 use jeton_service::node::config::Config;
 
 use super::node::{NodePlan, NodeWork, SetupRequest};
+use super::plan_step::{PlanStep, StepTopic};
 use super::restart_wait::RestartWait;
 use super::server_plan::ServerPlan;
 use super::systemd::{self, SERVICES};
-use super::{conflicts, firewall, proxy, wording};
+use super::{conflicts, firewall, proxy, secrets_step, wording};
 use crate::client::health::{self, ProxyHeader};
 use crate::setup::doctor::{self, CheckResult, DoctorCheck};
 use crate::setup::grant;
@@ -26,7 +27,8 @@ const POLL: Duration = Duration::from_millis(200);
 
 /// The checks of `jeton doctor` that a link needs, and what each one shows.
 const NEEDED: [(&str, &str); 2] =
-    [("links", "recipients reach the links without a warning"), (HANDSHAKE, "a profile connects")];
+    [(LINKS, "recipients reach the links without a warning"), (HANDSHAKE, "a profile connects")];
+const LINKS: &str = "links";
 const HANDSHAKE: &str = "handshake";
 
 /// The steps from the machine as it is to a link that works.
@@ -48,6 +50,8 @@ pub(crate) struct SetupOutcome {
     pub(crate) later: Vec<String>,
     /// The command that mints a link.
     pub(crate) mint: String,
+    /// The command that opens the admin pages, unless they are off.
+    pub(crate) admin_link: Option<String>,
     /// Whether a handshake needs a download, which a run that changes nothing does not make.
     is_passive: bool,
 }
@@ -98,8 +102,8 @@ impl<'a> SetupPlan<'a> {
         url: Option<&PublicUrl>,
         config: &Config,
     ) -> Result<Self, Failure> {
-        conflicts::check(request, url, config)?;
-        let mut node = NodePlan::existing(request, config)?;
+        conflicts::check(request, config)?;
+        let mut node = NodePlan::existing(request, url, config)?;
         node.notes.extend(conflicts::unused(request, config));
         Self::with_servers(request, node)
     }
@@ -118,86 +122,84 @@ impl<'a> SetupPlan<'a> {
         &self.node.notes
     }
 
-    /// Returns what will change, apart from restarts. A step may have several lines.
-    pub(crate) fn steps(&self) -> Vec<String> {
-        let mut steps = self.node.steps.clone();
-        steps.extend(self.servers.iter().flat_map(ServerPlan::steps));
-
-        let new_files: Vec<_> = self.servers.iter().flat_map(ServerPlan::new_files).collect();
-        if !new_files.is_empty() {
-            steps.push(format!("create {}", wording::paths(&new_files)));
-        }
-
+    /// Returns what will change, apart from restarts.
+    pub(crate) fn steps(&self) -> Vec<PlanStep> {
         let starts_services = self.has_services && !are_services_up();
         let changes_settings = !matches!(self.node.work, NodeWork::None);
-        if starts_services || !steps.is_empty() {
-            steps.extend(self.revocation_step());
-        }
+        let mut steps = Vec::new();
         if starts_services || changes_settings {
-            steps.extend(self.access_steps());
-            steps.push(self.listening_step());
+            steps.push(self.listening_step(starts_services));
+            steps.extend(self.access_steps(starts_services));
         }
 
-        let services = "the services jeton, jeton-enforce (as root) and jeton-grant (as root)";
-        if starts_services {
-            steps.push(format!("enable and start {services}"));
-        } else if self.has_services && changes_settings {
-            steps.push(format!("restart {services}"));
+        steps.extend(self.node.steps.iter().cloned());
+        let edits = self.servers.iter().flat_map(ServerPlan::steps);
+        steps.extend(edits.map(|text| PlanStep::new(StepTopic::Server, text)));
+        let new_files: Vec<_> = self.servers.iter().flat_map(ServerPlan::new_files).collect();
+        if !new_files.is_empty() {
+            let text = format!("create {}", wording::paths(&new_files));
+            steps.push(PlanStep::detail(StepTopic::Server, text));
+        }
+        if !steps.is_empty() {
+            steps.extend(self.revocation_step());
+        }
+
+        if self.has_services && (starts_services || changes_settings) {
+            let verb = if starts_services { "enable and start" } else { "restart" };
+            let services = "the services jeton, jeton-enforce (as root) and jeton-grant (as root)";
+            steps.push(PlanStep::detail(StepTopic::Links, format!("{verb} {services}")));
         }
         steps
     }
 
-    fn revocation_step(&self) -> Option<String> {
+    fn revocation_step(&self) -> Option<PlanStep> {
         let issues = self.node.needs.issues;
         let files: Vec<_> =
             self.servers.iter().flat_map(|plan| plan.revocation_files(issues)).collect();
-        let named = wording::paths(&files);
-        (!files.is_empty())
-            .then(|| format!("add jeton's revocations to {named}, with *.jeton-* files beside it"))
+        let brief = format!("add jeton's revocations to {}", wording::paths(&files));
+        let text = format!("{brief}, with *.jeton-* files beside it");
+        (!files.is_empty()).then(|| PlanStep::new(StepTopic::Revocations, text).briefly(brief))
     }
 
     /// Returns which secrets the service may read, and which ACLs change for it.
-    fn access_steps(&self) -> Vec<String> {
+    fn access_steps(&self, starts_services: bool) -> Vec<PlanStep> {
         let NodePlan { config, servers, work, .. } = &self.node;
-        let mut steps = Vec::new();
-
-        let mut secrets = grant::readable_secrets(config);
-        let mut users_keys = String::new();
-        if let Some(at) = secrets.iter().position(|path| path.is_dir()) {
-            users_keys =
-                format!("\n  and the users' private keys in {}", secrets.remove(at).display());
-        }
-        steps.push(format!(
-            "let jeton read these secrets: {}{users_keys}",
-            wording::paths(&secrets)
-        ));
+        // A service that runs has its secrets already.
+        let is_new = starts_services || matches!(work, NodeWork::Create(_));
+        let mut steps = Vec::from_iter(secrets_step::describe(config, is_new));
 
         let changed = match (work, self.request.layout.service_user()) {
             (_, None) => Vec::new(),
             (NodeWork::Create(_), Some(user)) => grant::files_to_close(servers, user),
-            (NodeWork::Complete(_) | NodeWork::None, Some(_)) => grant::files_to_change(config),
+            (NodeWork::Complete(..) | NodeWork::None, Some(_)) => grant::files_to_change(config),
         };
         if !changed.is_empty() {
-            steps.push(format!(
-                "limit the user jeton's access with an ACL entry on {}",
-                wording::paths(&changed)
-            ));
+            let files = wording::paths(&changed);
+            let text = format!("limit the user jeton's access with an ACL entry on {files}");
+            let brief = format!("limit jeton's access to {files}");
+            steps.push(PlanStep::new(StepTopic::Secrets, text).briefly(brief));
         }
         steps
     }
 
-    fn listening_step(&self) -> String {
+    fn listening_step(&self, starts_services: bool) -> PlanStep {
         let NodePlan { config, url, check_port, .. } = &self.node;
         let admin =
             config.admin.listen.map(|address| format!(", and the admin pages on {address}"));
         let challenge = check_port.map(|port| format!(", ACME challenges on port {port}"));
-        format!(
+        let text = format!(
             "serve links on TCP port {} ({}){}{}",
             url.port(),
             config.public.listen,
             challenge.unwrap_or_default(),
             admin.unwrap_or_default(),
-        )
+        );
+        let brief = match (self.has_services, starts_services) {
+            (true, true) => format!("start jeton's services, with links at {url}"),
+            (true, false) => format!("restart jeton's services, with links at {url}"),
+            (false, _) => format!("serve links at {url}"),
+        };
+        PlanStep::new(StepTopic::Links, text).briefly(brief)
     }
 
     /// Returns what to write into the templates of files that a tool such as Ansible manages.
@@ -260,6 +262,12 @@ impl<'a> SetupPlan<'a> {
                  Then check it all: jeton doctor{option}"
             ));
         }
+        let has_old_settings = answers && is_changed && !self.has_services;
+        if has_old_settings {
+            left.push(format!(
+                "Restart `jeton serve` for its new settings. Then check it all: jeton doctor{option}"
+            ));
+        }
         if let Some(acme) = &config.acme
             && answers
             && left.is_empty()
@@ -267,7 +275,7 @@ impl<'a> SetupPlan<'a> {
             wait_for_certificate(acme, &report);
         }
 
-        let is_started = answers || self.has_services;
+        let is_started = (answers || self.has_services) && !has_old_settings;
         // The checks would only report the lines that the template still lacks.
         let checks = (is_started && !awaits_template).then(|| {
             if is_finished {
@@ -277,10 +285,26 @@ impl<'a> SetupPlan<'a> {
             }
         });
         left.extend(self.network_remedies(&config));
+        let checks = checks.unwrap_or_default();
+        later.extend(self.address_remedy(&checks));
 
         let is_passive = is_finished && self.node.needs.issues;
         let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
-        Ok(SetupOutcome { checks: checks.unwrap_or_default(), left, later, mint, is_passive })
+        let admin_link = config.admin.listen.map(|_| format!("jeton admin-link{option}"));
+        Ok(SetupOutcome { checks, left, later, mint, admin_link, is_passive })
+    }
+
+    /// Returns how to correct the address of the links, if `checks` have not reached them there.
+    fn address_remedy(&self, checks: &[DoctorCheck]) -> Option<String> {
+        let is_doubtful =
+            |check: &DoctorCheck| check.name == LINKS && check.result != CheckResult::Ok;
+        (checks.iter().any(is_doubtful) && !doctor::is_reached(&self.node.url)).then(|| {
+            format!(
+                "If {} is the wrong address: jeton setup{} --public-url https://HOST",
+                self.node.url,
+                self.request.layout.config_option()
+            )
+        })
     }
 
     /// Returns what a web server and the firewall need.
@@ -356,7 +380,14 @@ mod tests {
         let checks =
             results.iter().map(|(name, result)| DoctorCheck::new(*result, name, "")).collect();
         let (left, later) = (Vec::new(), Vec::new());
-        SetupOutcome { checks, left, later, mint: String::new(), is_passive: false }
+        SetupOutcome {
+            checks,
+            left,
+            later,
+            mint: String::new(),
+            admin_link: None,
+            is_passive: false,
+        }
     }
 
     #[test]

@@ -40,6 +40,10 @@ class Place:
     def setup(self, *options):
         return run([*self.command, "--public-url", self.url, *options])
 
+    def last_line(self):
+        """Returns the end of the screen after a run that has worked."""
+        return f"jeton admin-link --config {self.config}\r\n"
+
     def jeton(self, *words):
         return run([JETON, *words, "--config", self.config])
 
@@ -54,7 +58,7 @@ class Setup(Case):
     def test_a_first_run_gives_the_service_a_minting_key_of_its_own(self):
         place = Place(self, self.installed)
         done = place.setup("--yes")
-        self.assertIn("- give the admin pages a minting key", done.stdout, done)
+        self.assertRegex(done.stdout, "- let jeton read these secrets: .*\n.*a minting key for the admin pages")
         self.assertNotIn("00000000", done.stdout)
         settings = tomllib.loads(place.config.read_text())
         self.assertEqual(settings["profiles"]["certificate_days"], 3650)
@@ -134,7 +138,7 @@ class Setup(Case):
             done = place.setup("--yes", *options)
             self.assert_failed(done, "[acme]")
             self.assertIn(hint, done.stderr)
-        self.assert_failed(run([*place.command, "--public-url", "https://other.example"]), "public_url")
+        self.assert_failed(run([*place.command, "--public-url", "https://other.example"]), "no terminal")
         self.assertIn("--template applies only to the first run", place.setup("--template", place.conf).stderr)
         self.assertIn("other.conf is left out", place.setup("--openvpn", place.dir / "other.conf").stderr)
         self.assertEqual(state(place.dir), before)
@@ -172,16 +176,39 @@ class Setup(Case):
         place = Place(self, self.installed)
         dialogue = (
             ("links [https://vpn.example.com]: ", "https://two words\n"),
+            ("links [https://vpn.example.com]: ", "n\n"),
+            ("links [https://vpn.example.com]: ", "vpn\n"),
             ("links [https://vpn.example.com]: ", f"{place.url.removeprefix('https://')}\n"),
+            ("mails show [localhost]: ", "Example Ltd\n"),
             ("do not apply. [Y/n] ", "\n"),
             ("Go ahead? [y/N] ", "Y\n"),
-            ("--qr\r\n", ""),
+            (place.last_line(), ""),
         )
         code, screen = converse(place.command, ENVIRONMENT, dialogue)
         self.assertEqual(code, 0, screen)
         self.assertIn(f'public_url = "{place.url}"', place.config.read_text())
         self.assertIn('common_name = "per-download"', place.config.read_text())
-        self.assertLessEqual(rows(screen[screen.rindex("Address") : screen.index("Go ahead")]), 24, screen)
+        self.assertEqual(tomllib.loads(place.config.read_text())["share"], {"name": "Example Ltd"})
+        self.assertLessEqual(rows(screen[screen.rindex("Address") : screen.index("Go ahead")]), 20, screen)
+        self.assertEqual(screen.count("\n- "), 5, screen)
+        for named in "pki/private/ca.key", "tls-crypt-v2.key", "server.conf", "crl.pem":
+            self.assertIn(named, screen)
+
+    def test_y_accepts_a_proposal_and_a_later_run_corrects_the_address(self):
+        place = Place(self, self.installed)
+        questions = "links [https://vpn.example.com]: ", "show [vpn.example.com]: ", "[Y/n] ", "[y/N] "
+        dialogue = [*((question, "y\n") for question in questions), (place.last_line(), "")]
+        code, screen = converse(place.command, ENVIRONMENT, dialogue)
+        settings = tomllib.loads(place.config.read_text())
+        self.assertEqual((code, settings["public_url"]), (0, "https://vpn.example.com"), screen)
+        self.assertNotIn("share", settings)
+
+        done = place.setup("--yes")
+        self.assertIn(f"from https://vpn.example.com to {place.url}", done.stdout, done)
+        self.assertIn("Profiles still connect to vpn.example.com", done.stderr)
+        self.assertIn("Nothing needs to change.", place.setup().stdout)
+        self.assertEqual(place.jeton("config", "check").returncode, 0)
+        self.assertIn(f"{place.url}/t/", place.jeton("mint", "--user", "bob").stdout)
 
     def test_only_an_option_lets_yes_allow_several_devices(self):
         for options, name in ([], "user"), (["--one-device"], "user"), (["--several-devices"], "per-download"):
@@ -209,7 +236,7 @@ class Setup(Case):
         self.assertEqual(state(place.dir), before)
 
         command = ["setsid", "--ctty", *place.command, "--public-url", place.url, "--yes", "--ca-key", key]
-        code, screen = converse(command, ENVIRONMENT, ((f"{key}: ", "sesame\n"), ("--qr\r\n", "")))
+        code, screen = converse(command, ENVIRONMENT, ((f"{key}: ", "sesame\n"), (place.last_line(), "")))
         self.assertEqual(code, 0, screen)
         self.assertIn('source = "issue"', place.config.read_text())
 

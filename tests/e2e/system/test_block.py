@@ -383,7 +383,7 @@ class Packaged(Installed):
     def test_the_units_revoke_the_installers_profiles(self) -> None:
         self.install(installers.nyr)
         by_page = self.add_user("olga")
-        self.assertIn("revoke_in_pki", self.must(f"{self.setup} 2>&1"))
+        self.assertIn("let jeton revoke blocked users in", self.must(f"{self.setup} 2>&1"))
         self.assert_connects(by_page)
 
         curl = "curl -fsS -H @- -H 'Content-Type: application/json' http://127.0.0.1:8444/api/v1/blocks"

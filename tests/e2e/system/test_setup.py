@@ -66,7 +66,8 @@ class Installed(Case):
         said = self.must(f"{self.setup} {options} 2>&1")
         self.assertRegex(said, r"jeton doctor: \d+ checks ok")
         self.assertIsNone(re.search("FAULT|warning|not tested: .*(handshake|download)", said), said)
-        self.assertTrue(said.endswith("Ready. Send a link:\n  jeton mint --user alice --qr\n"), said)
+        end = "Ready. Send a link:\n  jeton mint --user alice --qr\nOpen the admin pages:\n  jeton admin-link\n"
+        self.assertTrue(said.endswith(end), said)
         shown = self.must("jeton mint --user alice --qr 2>&1")
         self.assertNotIn("self-signed", shown)
         return re.search(rf"https://{re.escape(host)}/t/[\w-]+", shown)[0]
@@ -111,7 +112,9 @@ class ThreeCommands(Installed):
     def test_with_a_name_and_a_browser_and_then_leaving(self):
         template = "/etc/openvpn/server/client-template.txt"
         self.install(installers.angristan, edit=lambda: self.replace(template, "127.0.0.1", NAME))
-        link = self.set_up(NAME, "--several-devices")
+        # The first address is wrong, and the second run corrects it.
+        self.machine.run(f"{self.setup} --several-devices --public-url https://127.0.0.1")
+        link = self.set_up(NAME, f"--public-url https://{NAME}")
         self.assertIn("<form", self.opened_in_chromium(link))
         alice = self.download(link)
         bob = self.download(self.must("jeton mint --user bob --format share").strip(), "bob")
@@ -205,9 +208,10 @@ class Trouble(Installed):
         question = f"Restart {self.unit} for that? Its users reconnect. [y/N] "
         dialogue = (
             ("links [https://127.0.0.1]: ", "\n"),
+            ("mails show [127.0.0.1]: ", "\n"),
             ("Go ahead? [y/N] ", "y\n"),
             (question, "\n"),
-            ("--qr\r\n", ""),
+            ("jeton admin-link\r\n", ""),
         )
         asking = self.machine.inside("jeton setup --no-acme")
         code, screen = converse(asking, ENVIRONMENT, dialogue)
@@ -235,7 +239,7 @@ class Trouble(Installed):
 
         self.refuse_to_start_with("^nothing")
         before = self.must(process)
-        code, screen = converse(asking, ENVIRONMENT, (dialogue[1], (question, "y\n"), dialogue[3]))
+        code, screen = converse(asking, ENVIRONMENT, (dialogue[2], (question, "y\n"), dialogue[4]))
         self.assertEqual(code, 0, screen)
         self.assertNotEqual(self.must(process), before)
         # The certificate is self-signed.

@@ -54,13 +54,15 @@ class Removal(Story):
         self.assertLessEqual(rows(plan), 22, plan)
         for named in "new CA", "pki/private/ca.key", "tls-crypt-v2.key", "TCP port 443", "jeton-grant":
             self.assertIn(named, plan)
-        self.must(SETUP)
+        short = self.must(SETUP)
         alice, bob = self.device("alice"), self.device("bob", host="[::1]")
         self.must("jeton user block alice")
         for name in self.changed_since(before):
             # The name of the file in this directory follows from the new CA.
             named = re.sub(r"^[0-9a-f]{8}\.0$", "jeton-cas", name)
             self.assertIn(re.sub(r".*\.jeton-.*", "*.jeton-*", named), plan)
+        for name in self.changed_since(before) & {path.name for path in before}:
+            self.assertIn(name, short)
 
         counts = "(?s)1 device can still connect.*1 revoked device can connect again"
         said = self.must("jeton setup --undo --yes --restart-openvpn 2>&1")

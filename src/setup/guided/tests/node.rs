@@ -4,13 +4,15 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::certificate_params;
+use jeton_service::base::net::tls::fault_of_file;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use rcgen::{BasicConstraints, IsCa, KeyPair};
 
 use crate::setup::guided::CertificateChoice::{Device, Pki};
 use crate::setup::guided::node::{NodePlan, NodeWork};
-use crate::setup::guided::{AcmeOptions, SetupRequest, conflicts};
+use crate::setup::guided::{AcmeOptions, SetupRequest, conflicts, parse_organization, plan_step};
 use crate::setup::layout::Layout;
 use crate::setup::tests::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
 
@@ -44,6 +46,7 @@ impl Run {
             vpn_port: None,
             acme: None,
             may_mint: true,
+            organization: None,
             passphrase: &self.passphrase,
         }
     }
@@ -100,7 +103,7 @@ fn takes_no_right_that_the_administrator_has_declined() {
         let plan = plan(&SetupRequest { may_mint, revokes_in_pki, ..run.request() }).unwrap();
         assert_eq!(plan.config.admin.signing_key.is_some(), may_mint);
         assert_eq!(plan.config.openvpn.revoke_in_pki, revokes_in_pki);
-        let steps = plan.steps.concat();
+        let steps = plan_step::items(&plan.steps, true).concat();
         assert_eq!(
             [steps.contains("minting key"), steps.contains("let root revoke")],
             [may_mint, revokes_in_pki]
@@ -172,8 +175,9 @@ fn appends_the_servers_only_to_a_file_that_lacks_them_and_is_not_managed() {
         run.machine.write("node/jeton.toml", &text);
         let before = run.machine.read("node/jeton.toml");
         let request = run.request();
-        let plan = NodePlan::existing(&request, &request.existing().unwrap().unwrap()).unwrap();
-        assert_eq!(matches!(plan.work, NodeWork::Complete(_)), is_completed, "{text}");
+        let plan =
+            NodePlan::existing(&request, None, &request.existing().unwrap().unwrap()).unwrap();
+        assert_eq!(matches!(plan.work, NodeWork::Complete(..)), is_completed, "{text}");
 
         plan.work.carry_out(&request).unwrap();
         let after = run.machine.read("node/jeton.toml");
@@ -224,17 +228,74 @@ fn refuses_an_option_that_the_existing_configuration_contradicts() {
         ),
     ] {
         let config = run.machine.config(&format!("public_url = 'https://vpn.test'\n{text}"));
-        let failure = conflicts::check(&request, config.public_url.as_ref(), &config).err();
+        let failure = conflicts::check(&request, &config).err();
         assert_eq!(failure.is_some(), words.is_some(), "{text} {words:?}");
         if let Some((failure, words)) = failure.zip(words) {
             assert_has(&failure.to_string(), words);
         }
     }
+}
 
-    let config = run.machine.config("public_url = 'https://vpn.test'");
-    conflicts::check(&default(), None, &config).unwrap();
-    conflicts::check(&default(), Some(&"https://other.test".parse().unwrap()), &config)
-        .unwrap_err();
+/// Plans a later run that wants the links at `url`.
+fn plan_again(request: &SetupRequest<'_>, url: &str) -> Result<NodePlan, Failure> {
+    NodePlan::existing(request, Some(&url.parse().unwrap()), &request.existing().unwrap().unwrap())
+}
+
+#[test]
+fn corrects_the_address_and_the_organization_and_keeps_the_key_of_the_certificate() {
+    let run = Run::new();
+    let named = |name: &str| SetupRequest { organization: Some(name.to_owned()), ..run.request() };
+    let first = named("Exampel");
+    let config = plan(&first).unwrap().work.carry_out(&first).unwrap();
+    assert_eq!(config.share.name.as_deref(), Some("Exampel"));
+    let key = run.machine.read("node/tls/key.pem");
+
+    let second = named("Example \"Ltd\"");
+    let plan = plan_again(&second, "https://192.0.2.7:10").unwrap();
+    let steps = plan_step::items(&plan.steps, false).concat();
+    assert_has(&steps, "from https://localhost:9 to https://192.0.2.7:10");
+    let config = plan.work.carry_out(&second).unwrap();
+    assert_eq!(config.public_url.unwrap().to_string(), "https://192.0.2.7:10");
+    assert_eq!(config.public.listen.to_string(), "0.0.0.0:10");
+    assert_eq!(config.share.name, second.organization);
+    let certificate = run.machine.path("node/tls/cert.pem");
+    assert_eq!(fault_of_file(&certificate, Some("192.0.2.7"), SystemClock.now()).unwrap(), None);
+    assert_eq!(run.machine.read("node/tls/key.pem"), key);
+    assert!(matches!(plan_again(&second, "https://192.0.2.7:10").unwrap().work, NodeWork::None));
+}
+
+#[test]
+fn moves_the_listener_with_the_address_only_if_jeton_has_the_port_itself() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let taken = listener.local_addr().unwrap().port();
+    let shared = "listen = '127.0.0.1:8443'\nport_share_dir = 'peers'";
+    for (public, port, expected) in [
+        ("listen = '127.0.0.1:9'", 10, Ok("127.0.0.1:10")),
+        ("listen = '127.0.0.2:9'", 10, Ok("127.0.0.2:10")),
+        ("listen = '127.0.0.1:8080'\nplain_http = true", 10, Ok("127.0.0.1:8080")),
+        (shared, 9, Ok("127.0.0.1:8443")),
+        (shared, 10, Err("OpenVPN passes the links on")),
+        ("listen = '127.0.0.1:9'", taken, Err("is in use")),
+        ("listen = '127.0.0.1:9'", 8444, Err("is in use")),
+        ("listen = '127.0.0.1:9'\n# Ansible managed", 9, Err("set `public_url` to")),
+    ] {
+        let run = Run::new();
+        let text = format!("public_url = 'https://localhost:9'\n{OPENVPN}[public]\n{public}\n");
+        run.machine.write("node/jeton.toml", &text);
+        let found = plan_again(&run.request(), &format!("https://127.0.0.1:{port}"))
+            .map(|plan| plan.config.public.listen.to_string())
+            .map_err(|failure| failure.to_string());
+        assert_eq!(found.is_ok(), expected.is_ok(), "{public} {port}: {found:?}");
+        assert_has(&found.unwrap_or_else(|text| text), expected.unwrap_or_else(|text| text));
+    }
+}
+
+#[test]
+fn an_organization_has_a_name_of_one_short_line() {
+    assert_eq!(parse_organization(" Example Ltd ").as_deref(), Ok("Example Ltd"));
+    for text in ["", " ", "a\nb", "a\u{7f}", "\u{202e}a", &"x".repeat(101)] {
+        assert!(parse_organization(text).is_err_and(|why| !why.is_empty()), "{text:?}");
+    }
 }
 
 #[test]

@@ -13,15 +13,28 @@ const LIFETIME: u64 = 365 * 24 * 60 * 60;
 /// The certificate is valid from one hour ago, for clients whose clocks are behind. In seconds.
 const BACKDATED: u64 = 60 * 60;
 
+/// The common name of the certificate.
+pub const NAME: &str = "jeton, self-signed";
+
 /// Returns a certificate for `host`, or for `localhost` and both loopback addresses if `host` is
 /// one of them, and its private key; both PEM.
 pub fn create(host: &str, now: UnixSeconds) -> Result<(String, Zeroizing<String>), rcgen::Error> {
+    let key = KeyPair::generate()?;
+    Ok((sign(host, &key, now)?, Zeroizing::new(key.serialize_pem())))
+}
+
+/// Returns a certificate as [`create`] does, for the existing private `key` in PEM.
+pub fn for_key(host: &str, key: &str, now: UnixSeconds) -> Result<String, rcgen::Error> {
+    let key = Zeroizing::new(KeyPair::from_pem(key)?);
+    sign(host, &key, now)
+}
+
+fn sign(host: &str, key: &KeyPair, now: UnixSeconds) -> Result<String, rcgen::Error> {
     let valid = now.minus(BACKDATED)..now.plus(LIFETIME);
-    let mut params = certificate_params("jeton, self-signed", IsCa::ExplicitNoCa, valid);
+    let mut params = certificate_params(NAME, IsCa::ExplicitNoCa, valid);
     params.subject_alt_names = names(host)?;
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-    let key = KeyPair::generate()?;
-    Ok((params.self_signed(&key)?.pem(), Zeroizing::new(key.serialize_pem())))
+    Ok(params.self_signed(key)?.pem())
 }
 
 fn names(host: &str) -> Result<Vec<SanType>, rcgen::Error> {

@@ -10,6 +10,7 @@
 mod acme;
 mod cluster;
 mod document;
+mod editing;
 mod error;
 #[doc(hidden)]
 pub mod fuzzing;
@@ -46,6 +47,7 @@ use setting::{HostNames, Switchable};
 
 pub use cluster::{ClusterAddresses, ClusterConfig};
 pub use document::Environment;
+pub use editing::with_setting;
 pub use error::{ConfigError, ConfigFault, Origin};
 pub use limits::Limits;
 pub use log::{LogConfig, LogFormat, LogLevel};
