@@ -5,6 +5,7 @@ only, and create no network device.
 """
 
 import argparse
+import csv
 import json
 import os
 import signal
@@ -29,6 +30,12 @@ SCENARIO = ROOT / "tests" / "e2e" / "browser" / "manual.mjs"
 PUBLIC_URL = "https://vpn.example.com"
 START_S = 60
 COLORS = 128
+USERS = 300
+FIRST_NAMES = ["anna", "ben", "carla", "david", "elif", "femi", "greta", "hugo", "ines", "jonas"]
+FIRST_NAMES += ["kenji", "lena", "mateo", "nadia", "omar"]
+LAST_NAMES = ["adler", "bauer", "costa", "diaz", "evans", "fischer", "garcia", "haddad", "ito"]
+LAST_NAMES += ["jensen", "kaya", "lopez", "meyer", "novak", "okafor", "petrov", "rossi", "silva"]
+LAST_NAMES += ["tanaka", "weber"]
 NO_DEVICE = ["--dev", "null", "--dev-type", "tun", "--ifconfig-noexec", "--route-noexec"]
 PHONE = "Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) Safari/604.1"
 LAPTOP = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) Firefox/140.0"
@@ -138,6 +145,17 @@ class Node:
         wait_until(f"{user} connects", is_connected)
 
 
+def add_company(node: Node) -> None:
+    """Invites people until there are USERS. Three of four download a profile."""
+    known = len(json.loads(node.run("user", "list", "--format", "json")))
+    names = [f"{first}.{last}" for last in LAST_NAMES for first in FIRST_NAMES][: USERS - known]
+    (node.directory / "staff.csv").write_text("\n".join(["user", *names, ""]))
+    links = node.run("mint", "--csv", "staff.csv", "--expires", "7d", "--record", "--format", "csv")
+    for number, link in enumerate(csv.DictReader(links.splitlines())):
+        if number % 4:
+            node.download(link["token"], PHONE if number % 2 else LAPTOP)
+
+
 def photograph(node: Node) -> None:
     """Gives the node some users, and has Chromium write PNG files into its directory."""
     token = node.mint("alice", "phone", uses=3)
@@ -161,6 +179,10 @@ def photograph(node: Node) -> None:
         "directory": str(node.directory),
     }
     subprocess.run(["node", SCENARIO], input=json.dumps(options), text=True, check=True)
+
+    add_company(node)
+    scenario = SCENARIO.with_name("manual_phone.mjs")
+    subprocess.run(["node", scenario], input=json.dumps(options), text=True, check=True)
 
 
 def photograph_account(node: Node, service: subprocess.Popen[bytes]) -> None:

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { devices } from 'playwright-core';
 import { launch, newContext } from './chromium.mjs';
-import { signIn } from './console.mjs';
+import { make, openDialog, signIn } from './console.mjs';
 
 const MARGIN = 16;
 const options = JSON.parse(readFileSync(0, 'utf8'));
@@ -32,6 +32,11 @@ try {
     await desktop.goto(`${options.adminUrl}/${name}`);
     await save(desktop, name, 'table');
   }
+
+  await desktop.goto(`${options.adminUrl}/users`);
+  const dialog = await openDialog(desktop, 'grace');
+  await make(dialog);
+  await dialog.screenshot({ path: join(options.directory, 'new-link.png') });
 
   const paper = await open({ viewport: { width: 794, height: 700 } });
   await paper.goto(options.sheet);
