@@ -76,7 +76,7 @@ pub use jeton_core::x509::{PkiDevice, PkiSerial, PkiSerialError};
 pub use machine_credential::MachineCredential;
 pub use membership::{
     ChangeUnavailable, MemberList, MemberRole, MemberStatus, Membership, MembershipError,
-    MembershipFuture,
+    MembershipFuture, StalledMember,
 };
 pub use node_id::{NodeId, NodeIdError};
 pub use note::{Note, NoteError};

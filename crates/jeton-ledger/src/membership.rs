@@ -32,6 +32,11 @@ pub trait Membership: fmt::Debug + Send + Sync {
     /// Describes what currently prevents this node and others from exchanging messages.
     fn peer_errors(&self) -> Vec<Problem>;
 
+    /// Returns the members that answer, but make no progress. Only the leader knows them.
+    fn stalled_members(&self) -> Vec<StalledMember> {
+        Vec::new()
+    }
+
     /// Returns how many spends this node has forwarded to the leader since its start. Each attempt
     /// counts.
     fn spends_forwarded(&self) -> u64;
@@ -104,6 +109,15 @@ pub struct MemberStatus {
     pub clock_offset: Option<i64>,
     /// The version of jeton that it runs.
     pub version: Option<String>,
+}
+
+/// A member that answers the leader, but takes none of the entries that it lacks.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct StalledMember {
+    /// Its id.
+    pub node_id: NodeId,
+    /// How long ago it last made progress.
+    pub seconds: u64,
 }
 
 /// What a member does.

@@ -21,11 +21,11 @@
 //! | `runs` | incarnations: the starts of this node, and what it knows of other nodes |
 //! | `joined` | an empty file: the node was made by joining and is not a member yet |
 //!
-//! # Rooms
+//! # Layers
 //!
-//! Each room imports only from those above it in this table.
+//! Each module imports only from those above it in this table.
 //!
-//! | room | what it holds |
+//! | module | what it holds |
 //! |---|---|
 //! | `runtime` | what a node runs on: tasks whose panics are noticed, the monotonic clock, threads for slow work |
 //! | `types` | the types with which openraft is configured |

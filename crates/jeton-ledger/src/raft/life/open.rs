@@ -46,7 +46,7 @@ pub(crate) const SNAPSHOT_EVERY: u64 = 1024 * 1024;
 /// batch, and can have some 200 KB.
 pub(crate) const KEPT_ENTRIES: u64 = 100;
 
-/// How many entries one message to a follower carries at most.
+/// How many entries one message to a follower carries at most. The log store limits their bytes.
 const APPEND_ENTRIES_MAX: u64 = 64;
 
 /// How a node takes part in its cluster.

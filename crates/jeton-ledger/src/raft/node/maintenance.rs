@@ -8,6 +8,7 @@
 //! - A node of which a task has panicked stops, so that another one leads.
 //! - The leader finishes a half-done change of the members.
 //! - The leader raises the state version once all members support a higher one.
+//! - The leader notes which members make no progress.
 //! - A node whose address has changed reports it.
 //! - A node that no other one reaches logs that once.
 //! - Voters that do not lead keep connections to each other open, which an election would need.
@@ -185,6 +186,7 @@ impl MaintenanceLoop {
         self.check_clock();
         self.check_candidacy();
         self.check_reachability();
+        self.node.peers.stalls.observe(&self.node.view);
         self.node.compactor.make_snapshot_if_due().await;
         // A leader asks, too: it may have a successor of which it has not heard.
         if let Some(request) = self.request_for_leader() {

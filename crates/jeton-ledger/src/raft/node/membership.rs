@@ -13,7 +13,7 @@ use crate::raft::runtime::{Instant, sleep, timeout};
 use crate::raft::types::Member;
 use crate::{
     ChangeUnavailable, MemberList, MemberRole, MemberStatus, MembershipError, NodeId,
-    OutcomeUnknown,
+    OutcomeUnknown, StalledMember,
 };
 
 /// How long a change may take, including all attempts.
@@ -159,6 +159,10 @@ impl Membership for RaftLedger {
                 .with_remedy("`jeton status` on that node, or its log, says more")
         });
         self.reachability.alarm().into_iter().chain(present).collect()
+    }
+
+    fn stalled_members(&self) -> Vec<StalledMember> {
+        self.peers.stalls.list()
     }
 
     fn add_learner(&self, node_id: NodeId, address: String) -> MembershipFuture<'_, ()> {

@@ -14,6 +14,7 @@
 //! | `pauses` | when a leader that is of no use is silent, so that another one can be elected |
 //! | `append_stream` | merges the announcement of a commit into the entries that follow it |
 //! | `snapshot_transfer` | a snapshot, sent in pieces |
+//! | `stalls` | which members answer, but make no progress |
 //! | `view` | [`View`]: leader, voters and progress, as openraft reports them |
 
 mod append_stream;
@@ -28,6 +29,7 @@ mod peer_errors;
 mod raft_network;
 mod reports;
 mod snapshot_transfer;
+mod stalls;
 mod transport;
 mod view;
 

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use futures_util::Stream;
 use futures_util::future::{Either, select};
+use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::StreamAppendResult;
-use openraft::{EntryPayload, OptionalSend};
 
 use super::append_stream::merge_commits;
 use super::exchange::{CallError, Peers};
@@ -25,23 +25,17 @@ use crate::raft::types::{
     AppendEntriesRequest, AppendEntriesResponse, Member, RaftEntry, SnapshotResponse,
     TransferLeaderRequest, TransferLeaderResponse, TypeConfig, Vote, VoteRequest, VoteResponse,
 };
-use crate::size::Size;
 
 /// How long to wait for a response before the same request is sent again, on another connection.
 /// TCP waits longer before it retransmits a lost packet.
 const RESEND_AFTER: Duration = Duration::from_millis(150);
 
-/// How many commands a message may have that is sent again. A larger one may be late because of its
-/// size.
-const RESEND_COMMANDS_MAX: usize = 256;
+/// How many bytes of entries a message may have that is sent again. A longer one may be late because
+/// of its length, and a copy would only slow it down.
+const RESEND_LEN_MAX: usize = 16 * 1024;
 
-/// How many commands one message carries at most, unless a single entry has more: with the longest
-/// names and notes this stays far below [`MESSAGE_LEN_MAX`](super::MESSAGE_LEN_MAX). Tests have few
-/// commands, and so a small limit.
-const APPEND_COMMANDS_MAX: Size = Size { shipped: 8_192, in_tests: 8 };
-
-/// The lowest rate at which a snapshot is expected to be sent and installed: 800 kbit/s.
-const SNAPSHOT_BYTES_PER_MS: u64 = 100;
+/// The lowest rate at which a node is expected to install a snapshot.
+const INSTALLED_BYTES_PER_MS: u64 = 100;
 
 /// How many syncs an installation waits for: of the file, of its name, and of the log.
 const SNAPSHOT_SYNCS: u32 = 3;
@@ -73,7 +67,8 @@ impl RaftNetworkFactory<TypeConfig> for RaftConnections {
 }
 
 impl RaftConnection {
-    /// Returns the time limit for entries. A heartbeat has less time: openraft's own limit.
+    /// Returns the time limit for entries, to which [`Peers::ask`] adds by their length. A heartbeat
+    /// has less time: openraft's own limit.
     fn append_within(&self) -> Duration {
         self.peers.election_timeout.append()
     }
@@ -128,15 +123,20 @@ impl RaftConnection {
         let read = move || snapshot.read(meta).map(|read| (crc32fast::hash(&read.1), read));
         let (crc, snapshot) = off_thread(read).await.map_err(Unreachable::from_string)?;
         // By the whole length, because the response to the last piece waits for the installation.
-        let transfer = Duration::from_millis(snapshot.1.len() as u64 / SNAPSHOT_BYTES_PER_MS);
-        let within = within_max.min(SNAPSHOT_SYNCS * self.append_within() + transfer);
+        let installation = Duration::from_millis(snapshot.1.len() as u64 / INSTALLED_BYTES_PER_MS);
+        let within = within_max.min(SNAPSHOT_SYNCS * self.append_within() + installation);
         let mut offset = 0;
         loop {
             let piece = SnapshotPiece::of(vote, &snapshot, crc, offset);
             let answer = self.ask(&Request::Snapshot(piece), within).await?;
             let Response::Snapshot(progress) = answer else { return Err(unexpected(answer)) };
             match progress {
-                SnapshotProgress::Next(next) => offset = next,
+                SnapshotProgress::Next(next) => {
+                    if offset < next {
+                        self.peers.stalls.note_piece(self.target.node_id);
+                    }
+                    offset = next;
+                }
                 SnapshotProgress::Installed(vote) => return Ok(vote),
             }
         }
@@ -148,13 +148,11 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
 
     async fn append_entries(
         &mut self,
-        mut rpc: AppendEntriesRequest,
+        rpc: AppendEntriesRequest,
         option: RPCOption,
     ) -> RpcResult<AppendEntriesResponse> {
         let within = if rpc.entries.is_empty() { option.hard_ttl() } else { self.append_within() };
-        let is_cut = cut(&mut rpc);
-        let last = rpc.entries.last().map(|entry| entry.log_id);
-        let is_short = commands(&rpc.entries) <= RESEND_COMMANDS_MAX;
+        let is_short = encoded_len(&rpc.entries) <= RESEND_LEN_MAX;
         let request = Request::Append(rpc);
         let answer = if is_short {
             self.ask_twice(&request, within).await?
@@ -162,9 +160,6 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             self.ask(&request, within).await?
         };
         let Response::Append(answer) = answer else { return Err(unexpected(answer)) };
-        if is_cut && answer.is_success() {
-            return Ok(AppendEntriesResponse::PartialSuccess(last));
-        }
         Ok(answer)
     }
 
@@ -210,27 +205,10 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
     }
 }
 
-/// Counts the commands in entries.
-fn commands(entries: &[RaftEntry]) -> usize {
-    let of = |entry: &RaftEntry| match &entry.payload {
-        EntryPayload::Normal(entry) => entry.commands.len(),
-        EntryPayload::Blank | EntryPayload::Membership(_) => 0,
-    };
-    entries.iter().map(of).sum()
-}
-
-/// Drops entries from the end until one message can carry the rest; at least one stays. Returns
-/// `true` if it dropped any.
-fn cut(rpc: &mut AppendEntriesRequest) -> bool {
-    let mut sum = 0_usize;
-    let fits = rpc.entries.iter().take_while(|entry| {
-        sum = sum.saturating_add(commands(std::slice::from_ref(entry)));
-        sum <= APPEND_COMMANDS_MAX.get()
-    });
-    let fitting = fits.count().max(1);
-    let is_cut = fitting < rpc.entries.len();
-    rpc.entries.truncate(fitting);
-    is_cut
+/// Returns how many bytes `entries` have in a message.
+fn encoded_len(entries: &[RaftEntry]) -> usize {
+    let counter = postcard::ser_flavors::Size::default();
+    postcard::serialize_with_flavor(entries, counter).unwrap_or(usize::MAX)
 }
 
 fn unexpected(answer: Response) -> RPCError<TypeConfig> {
@@ -239,36 +217,4 @@ fn unexpected(answer: Response) -> RPCError<TypeConfig> {
     } else {
         "the response does not belong to the request".to_owned()
     }))
-}
-
-#[cfg(test)]
-mod tests {
-    use jeton_core::token::UnixSeconds;
-    use openraft::vote::RaftLeaderId as _;
-
-    use super::*;
-    use crate::raft::types::LogId;
-    use crate::{Command, Entry};
-
-    #[test]
-    fn a_request_is_cut_to_what_one_message_carries() {
-        let max = APPEND_COMMANDS_MAX.get();
-        let vote = Vote::new(1, NodeId(1));
-        let entry = |commands: &usize| RaftEntry {
-            log_id: LogId::new(vote.leader_id.to_committed(), 1),
-            payload: EntryPayload::Normal(Entry {
-                timestamp: UnixSeconds::default(),
-                commands: vec![Command::SetTimeBack(UnixSeconds::default()); *commands],
-            }),
-        };
-        for (entries, fitting) in
-            [(&[1, 1][..], 2), (&[1, max - 1, 1], 2), (&[max, 1], 1), (&[max + 1, 1], 1)]
-        {
-            let entries: Vec<_> = entries.iter().map(entry).collect();
-            let is_cut = fitting < entries.len();
-            let mut rpc =
-                AppendEntriesRequest { vote, prev_log_id: None, entries, leader_commit: None };
-            assert_eq!((cut(&mut rpc), rpc.entries.len()), (is_cut, fitting));
-        }
-    }
 }

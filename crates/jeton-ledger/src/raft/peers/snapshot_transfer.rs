@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use crate::raft::types::{SnapshotMeta, Vote};
 use crate::size::Size;
 
-/// How many bytes of a snapshot one message carries.
-pub(crate) const PIECE_LEN: Size = Size { shipped: 4 * 1024 * 1024, in_tests: 1_024 };
+/// How many bytes of a snapshot one message carries: 8 s of the slowest line. Heartbeats wait
+/// behind a piece there, and a piece that breaks off is sent again whole.
+pub(crate) const PIECE_LEN: Size = Size { shipped: 256 * 1024, in_tests: 1_024 };
 
 /// The metadata of a snapshot, and its bytes.
 type WholeSnapshot = (SnapshotMeta, Vec<u8>);

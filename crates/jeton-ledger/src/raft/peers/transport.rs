@@ -12,6 +12,16 @@ use crate::NodeId;
 /// The length limit of a message and of an answer, in bytes. A transport may reject longer ones.
 pub const MESSAGE_LEN_MAX: usize = 16 * 1024 * 1024;
 
+/// The slowest line that nodes support carries so many bytes in [`STEP_TIME`]: 256 kbit/s.
+const STEP_LEN: usize = 8_000;
+const STEP_TIME: Duration = Duration::from_millis(250);
+
+/// Returns how long `len` bytes take on the slowest line, rounded down. So a short message, such as
+/// a heartbeat or a vote, keeps the time limit that Raft needs.
+pub(super) fn transfer_time(len: usize) -> Duration {
+    STEP_TIME.saturating_mul(u32::try_from(len / STEP_LEN).unwrap_or(u32::MAX))
+}
+
 /// The other node's answer.
 pub type Reply<'a> = Pin<Box<dyn Future<Output = Result<Vec<u8>, TransportError>> + Send + 'a>>;
 
@@ -56,5 +66,17 @@ impl Transport for Alone {
     fn call(&self, _to: &PeerAddress, _message: Vec<u8>, _within: Duration) -> Reply<'_> {
         let why = "this node was started without a cluster".to_owned();
         Box::pin(ready(Err(TransportError::NotDelivered(why))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_message_gets_more_time() {
+        for (len, millis) in [(0, 0), (7_999, 0), (8_000, 250), (1024 * 1024, 32_750)] {
+            assert_eq!(transfer_time(len), Duration::from_millis(millis), "{len}");
+        }
     }
 }

@@ -26,7 +26,13 @@ use super::steps::{EntrySummary, Step, report};
 use crate::log::{self, Record, Writer};
 use crate::raft::runtime::Instant;
 use crate::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
+use crate::size::Size;
 use crate::{Command, StateVersion};
+
+/// How many bytes of entries one message to a follower carries at most, unless a single entry has
+/// more: 8 s of the slowest line. Heartbeats wait behind a message there, and a message that breaks
+/// off is sent again whole.
+const APPEND_LEN_MAX: Size = Size { shipped: 256 * 1024, in_tests: 1_024 };
 
 /// How long the log may take to make anything durable before its disk counts as hung. A sync takes
 /// milliseconds, and on a bad disk some tenths of a second.
@@ -141,6 +147,16 @@ impl RaftLogReader<TypeConfig> for LogStore {
         bytes.iter().map(|bytes| decode(bytes)).collect()
     }
 
+    /// Returns the entries for one message to a follower.
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<RaftEntry>, io::Error> {
+        let bytes = first_message(self.writer.state().entries().range(start..end).map(|(_, e)| e));
+        bytes.iter().map(|bytes| decode(bytes)).collect()
+    }
+
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
         vote_of(&self.writer.state())
     }
@@ -235,6 +251,16 @@ fn summarize<'log>(entries: impl Iterator<Item = &'log Arc<[u8]>>) -> Vec<EntryS
     entries.filter_map(|bytes| Some(EntrySummary::new(&decode(bytes).ok()?, bytes))).collect()
 }
 
+/// Returns the first of `entries`, and as many further ones as fit into [`APPEND_LEN_MAX`] with it.
+fn first_message<'a>(entries: impl Iterator<Item = &'a Arc<[u8]>>) -> Vec<Arc<[u8]>> {
+    let mut len = 0;
+    let fitting = entries.enumerate().take_while(|(number, entry)| {
+        len += entry.len();
+        *number == 0 || len <= APPEND_LEN_MAX.get()
+    });
+    fitting.map(|(_, entry)| Arc::clone(entry)).collect()
+}
+
 fn vote_of(state: &log::LogState) -> io::Result<Option<Vote>> {
     state.head().vote.as_ref().map(|bytes| decode(bytes)).transpose()
 }
@@ -262,6 +288,21 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_message_has_the_entries_that_fit_and_at_least_one() {
+        let max = APPEND_LEN_MAX.get();
+        for (lens, fitting) in [
+            (&[][..], 0),
+            (&[1, 1], 2),
+            (&[1, max - 1, 1], 2),
+            (&[1, max, 1], 1),
+            (&[max + 1, 1], 1),
+        ] {
+            let entries: Vec<Arc<[u8]>> = lens.iter().map(|len| vec![0; *len].into()).collect();
+            assert_eq!(first_message(entries.iter()).len(), fitting, "{lens:?}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_wait_for_the_disk_begins_with_the_first_submission() {

@@ -30,6 +30,7 @@ mod seeds;
 )]
 mod sim_disk;
 mod simulation;
+mod slow_lines;
 mod slowness;
 mod sole_voter;
 mod story;

@@ -16,6 +16,9 @@ use crate::NodeId;
 /// they should send some 300 at most.
 const MESSAGES_MAX: u32 = 3_000;
 
+/// The most bytes of a request that fits into one packet.
+const PACKET_LEN: usize = 1_400;
+
 /// The links between the nodes.
 #[derive(Debug, Default)]
 pub(super) struct Network {
@@ -25,6 +28,10 @@ pub(super) struct Network {
     closed: BTreeSet<u64>,
     /// The nodes whose long requests are lost, as with a wrong MTU.
     narrow: BTreeSet<u64>,
+    /// The nodes that get no request that is longer than a packet.
+    short_only: BTreeSet<u64>,
+    /// By receiver, the bytes a second of its line, and when the line has carried all requests so far.
+    rates: BTreeMap<u64, (u64, Instant)>,
     /// By receiver, how long messages are under way in addition.
     slow: BTreeMap<u64, Duration>,
     faults: NetworkFaults,
@@ -44,7 +51,17 @@ impl Network {
         let has_entries =
             |request| matches!(request, Request::Append(rpc) if !rpc.entries.is_empty());
         self.closed.contains(&to)
+            || self.short_only.contains(&to) && message.len() > PACKET_LEN
             || self.narrow.contains(&from) && request_in(message).is_some_and(has_entries)
+    }
+
+    /// Returns when a request of `len` bytes has passed the line to `to`, if that is slow. A request
+    /// takes its time even if its sender has given up. A single packet passes the queue.
+    fn queue(&mut self, to: u64, len: usize) -> Option<Instant> {
+        let (rate, free_at) = self.rates.get_mut(&to).filter(|_| len > PACKET_LEN)?;
+        let time = Duration::from_micros(len as u64 * 1_000_000 / *rate);
+        *free_at = (*free_at).max(Instant::now()) + time;
+        Some(*free_at)
     }
 }
 
@@ -136,6 +153,18 @@ impl World {
         self.inner().network.narrow.insert(node);
     }
 
+    /// Loses all requests to `node` that are longer than a packet.
+    pub(super) fn lose_long_requests(&self, node: u64) {
+        note!("long requests to node {node} are lost");
+        self.inner().network.short_only.insert(node);
+    }
+
+    /// Lets the line to `node` carry `rate` bytes a second.
+    pub(super) fn limit_rate(&self, node: u64, rate: u64) {
+        note!("the line to node {node} carries {rate} bytes a second");
+        self.inner().network.rates.insert(node, (rate, Instant::now()));
+    }
+
     /// Restores all links from and to `node`.
     pub(super) fn reconnect(&self, node: u64) {
         note!("node {node} is reconnected");
@@ -157,6 +186,8 @@ impl World {
         network.cut.clear();
         network.closed.clear();
         network.narrow.clear();
+        network.short_only.clear();
+        network.rates.clear();
         network.slow.clear();
     }
 
@@ -187,6 +218,10 @@ impl World {
         self.count_message(from, target);
         if self.inner().network.loses(from, target, &message) {
             return Err(lose(within).await);
+        }
+        let passed_at = self.inner().network.queue(target, message.len());
+        if let Some(at) = passed_at {
+            tokio::time::sleep_until(at).await;
         }
         self.pass_link(from, target, within).await?;
         if is_further_piece(&message) {

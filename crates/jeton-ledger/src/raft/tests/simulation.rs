@@ -180,7 +180,7 @@ fn with_the_shipped_sizes_random_faults_add_no_use_and_lose_no_grant() {
     assert!(coverage.shut_out > 0);
 }
 
-/// Random runs are too small to reach these sizes. This one exceeds the commands of a message, a page
+/// Random runs are too small to reach these sizes. This one exceeds the bytes of a message, a page
 /// and a piece of a snapshot, and a segment of the log.
 #[test]
 fn with_the_shipped_sizes_nodes_catch_up_by_a_long_log_and_by_a_large_snapshot() {
@@ -214,7 +214,8 @@ fn with_the_shipped_sizes_nodes_catch_up_by_a_long_log_and_by_a_large_snapshot()
         world.set_network_faults(NetworkFaults { delay_max_ms: 20, ..NetworkFaults::default() });
         let watched = world.clone();
         tokio::spawn(async move {
-            while watched.pieces() < 5 {
+            // The snapshot has some 20 pieces.
+            while watched.pieces() < 60 {
                 sleep(Duration::from_millis(10)).await;
             }
             panic!("the snapshot is sent again and again");

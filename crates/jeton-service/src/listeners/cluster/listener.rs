@@ -52,8 +52,9 @@ const ACCOUNT_REQUEST_LEN_MAX: usize = 128 * 1024;
 /// The most bytes of a question from a node that is no member.
 const QUESTION_LEN_MAX: usize = 16 * 1024;
 
-/// How long a node may take to send the body of a message.
-const MESSAGE_TIME: Duration = Duration::from_secs(30);
+/// How long a node may take to send the body of a message. The longest entry, 1 MiB, takes 33 s on
+/// the slowest line that nodes support.
+const MESSAGE_TIME: Duration = Duration::from_secs(60);
 
 /// How long a new node may take to send its request to join.
 const JOIN_REQUEST_TIME: Duration = Duration::from_secs(5);

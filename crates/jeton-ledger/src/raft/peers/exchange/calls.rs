@@ -10,7 +10,7 @@ use crate::NodeId;
 use crate::raft::peers::message::{
     Envelope, PeerRefusal, Request, Response, decode_body, decode_head, encode,
 };
-use crate::raft::peers::transport::{PeerAddress, TransportError};
+use crate::raft::peers::transport::{PeerAddress, TransportError, transfer_time};
 use crate::raft::runtime::{Instant, timeout};
 use crate::raft::store::Verdict;
 
@@ -67,20 +67,21 @@ pub(crate) enum NoAnswer {
 
 impl Peers {
     /// Sends a request and returns the response. The nodes introduce themselves if either does not
-    /// know the other's incarnation.
+    /// know the other's incarnation. A long request gets its [`transfer_time`] beyond `within`.
     pub(crate) async fn ask(
         &self,
         to: &PeerAddress,
         request: &Request,
         within: Duration,
     ) -> Result<Response, CallError> {
-        let give_up = Instant::now() + within;
+        let mut give_up = Instant::now() + within;
         let mut introduction = None;
         for _ in 0..SENDS_MAX {
             let head = self.head(to.node_id, introduction.clone()).map_err(NotDone::Disk)?;
             let number = head.number;
             let sent = self.formats.of(to.node_id);
             let message = encode(sent, &head, request).map_err(NotDone::Encoding)?;
+            give_up += transfer_time(message.len());
             let left = give_up.saturating_duration_since(Instant::now());
             let answer = self.call(to, number, message, left).await.inspect_err(|error| {
                 // The transport logs its failures itself.

@@ -21,6 +21,7 @@ use super::message::PeerRefusal;
 use super::pauses::Pauses;
 use super::peer_errors::PeerErrors;
 use super::reports::PeerReports;
+use super::stalls::Stalls;
 use super::transport::{PeerAddress, Transport};
 use crate::NodeId;
 use crate::raft::runtime::Instant;
@@ -51,6 +52,7 @@ pub(crate) struct Peers {
     refused: Mutex<Option<PeerRefusal>>,
     pub(crate) errors: PeerErrors,
     pub(crate) pauses: Pauses,
+    pub(crate) stalls: Stalls,
     pub(crate) election_timeout: ElectionTimeout,
 }
 
@@ -81,6 +83,7 @@ impl Peers {
             refused: Mutex::default(),
             errors: PeerErrors::default(),
             pauses: Pauses::new(election_timeout),
+            stalls: Stalls::default(),
             election_timeout,
         }
     }
