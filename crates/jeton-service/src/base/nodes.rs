@@ -20,14 +20,20 @@ pub(crate) const NODE_QUESTION_LEN_MAX: usize = 1024 * 1024;
 pub enum NodeTopic {
     /// Whether users and devices are out, as far as the node can see.
     Access,
+    /// The problems with users who must be out, as far as the node can see.
+    AccessProblems,
+    /// The members that make no progress. Only the leader knows them.
+    Stalls,
 }
 
 impl NodeTopic {
-    const ALL: &[Self] = &[Self::Access];
+    const ALL: &[Self] = &[Self::Access, Self::AccessProblems, Self::Stalls];
 
     pub(crate) const fn path(self) -> &'static str {
         match self {
             Self::Access => "/access",
+            Self::AccessProblems => "/access-problems",
+            Self::Stalls => "/stalls",
         }
     }
 

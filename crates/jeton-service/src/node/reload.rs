@@ -38,6 +38,8 @@ impl Runner {
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let enforcing = Box::pin(self.enforce());
         let ending_access = Box::pin(self.service.enforce_last_days());
+        let following_blocks = Box::pin(service.follow_blocks());
+        let following_stalls = Box::pin(service.follow_stalls());
         let watching_intruders = Box::pin(self.service.watch_intruders(&config.ledger.dir));
         let watching_clients = with(config.gate_status.as_ref(), async |path| {
             let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
@@ -66,6 +68,8 @@ impl Runner {
             renewing,
             enforcing,
             ending_access,
+            following_blocks,
+            following_stalls,
             watching_clients,
             watching_intruders,
             watching_people,

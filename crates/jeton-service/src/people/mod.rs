@@ -13,6 +13,7 @@
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
 //! verdict          whether a user or a device is out
+//! node_verdict     the same from what several nodes find
 //! to_api           the rows as JSON
 //! findings         devices that expire or are outdated, and users who are revoked only in the PKI
 //! ways_in          how a user can still connect after a block
@@ -26,6 +27,7 @@ pub mod connections;
 mod device;
 mod evidence;
 pub(crate) mod findings;
+pub(crate) mod node_verdict;
 mod old_root;
 mod person;
 pub(crate) mod renewal;

@@ -5,6 +5,7 @@
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
 use jeton_openvpn::findings::ServerAdmission;
+use serde::{Deserialize, Serialize};
 
 use crate::base::api::connections::SocketState;
 use crate::base::api::revocations::NewRevocation;
@@ -20,7 +21,7 @@ pub(crate) const NO_SERVER: &str = "jeton knows no VPN server to check; name its
 const NAMES_MAX: usize = 8;
 
 /// What is judged.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub enum VerdictSubject {
     /// A user who is to be out, with all ways in.
     User(JudgedUser),
@@ -32,7 +33,7 @@ pub enum VerdictSubject {
     DevicesOf(String),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct JudgedUser {
     pub name: UserName,
     /// Whether the user's last day has taken effect, and there is no block.

@@ -14,6 +14,13 @@ pub enum ServiceError {
     Profiles(#[from] ProfileError),
 }
 
+impl ServiceError {
+    /// Returns the error of a node that lacks recent entries of the ledger.
+    pub(super) const fn behind() -> Self {
+        Self::Ledger(LedgerError::Unavailable(Unavailable::Busy))
+    }
+}
+
 /// Work on another thread fails only if it panics, or if the node is stopping.
 impl From<JoinError> for ServiceError {
     fn from(_: JoinError) -> Self {

@@ -18,10 +18,6 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// How long to pause if the ledger has not followed. Its time may be behind this node's clock.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
-/// For how many seconds a node that sees no PKI leaves a last day to the other nodes. Only a node
-/// beside the PKI knows which of its certificates to record.
-const DEFERRAL_S: u64 = 5;
-
 impl Service {
     /// Acts on each last day of access when it comes. Never returns.
     pub(crate) async fn enforce_last_days(&self) {
@@ -55,12 +51,6 @@ impl Service {
     async fn enforce_due(&self, due: &[(UserName, UnixSeconds)]) -> Result<(), ServiceError> {
         // Profiles that cannot be read must not keep jeton's own devices working.
         let people = self.people().await.ok();
-        let sees_pki = people.as_ref().is_some_and(|people| !people.pki_dirs.is_empty());
-        let is_alone = self.cluster.members_known_here().members.len() <= 1;
-        let deferral = if sees_pki || is_alone { 0 } else { DEFERRAL_S };
-        let now = self.now();
-        let due: Vec<_> = due.iter().filter(|(_, until)| until.plus(deferral) <= now).collect();
-
         let changes = due.iter().map(|(user, until)| RegistryChange::EnforceLastDay {
             user: user.clone(),
             until: *until,

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use super::health::survey::Surveys;
 use super::link_records::LinkRecords;
-use super::ways_in::sources::AccessSources;
+use super::ways_in::sources::{AccessSources, BlockCursor};
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
 use crate::base::nodes::NodeCalls;
@@ -45,6 +45,8 @@ pub struct Service {
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
     pub(crate) access_sources: Arc<AccessSources>,
+    /// Held while requests for the PKI are recorded.
+    pub(super) block_cursor: tokio::sync::Mutex<BlockCursor>,
     /// The connections of users who must be out.
     pub(super) intrusions: Mutex<Intrusions>,
     pub(super) started_at: UnixSeconds,
@@ -113,6 +115,7 @@ impl Service {
         }));
         Self {
             intrusions: Mutex::default(),
+            block_cursor: BlockCursor::at_start(&ledger.copy().state).into(),
             started_at: ledger.now(),
             redeemer,
             keys,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// Exactly one of these.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(untagged)]
 pub enum NewRevocation {
     Token(RevokeToken),
@@ -18,7 +18,7 @@ pub enum NewRevocation {
 }
 
 /// One token.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeToken {
     /// Its id.
@@ -33,7 +33,7 @@ pub struct RevokeToken {
 }
 
 /// All tokens of one mint run.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeBatch {
     pub batch: Batch,
@@ -44,7 +44,7 @@ pub struct RevokeBatch {
 }
 
 /// All profile tokens of a user that were issued until now.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeUser {
     pub user: UserName,
@@ -56,7 +56,7 @@ pub struct RevokeUser {
 
 /// All tokens of a key. Only an admin may do this, and not to the key of the token that the request
 /// is made with.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeKey {
     pub key: KeyId,
@@ -67,7 +67,7 @@ pub struct RevokeKey {
 }
 
 /// One device. Its link stays valid.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeDownload {
     pub download: DownloadName,

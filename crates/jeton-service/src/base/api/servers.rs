@@ -112,6 +112,19 @@ impl ServerState {
     }
 }
 
+impl ServerInfo {
+    /// Returns the node on whose machine the server runs.
+    pub(crate) fn node(&self) -> Option<NodeId> {
+        node_beside(&self.name)
+    }
+}
+
+/// Returns the node on whose machine the server with this `name` runs.
+pub(crate) fn node_beside(name: &str) -> Option<NodeId> {
+    let (machine, _file) = name.split_once('/')?;
+    machine.parse().ok().filter(|id: &NodeId| id.to_string() == machine)
+}
+
 impl ServerConfirmation {
     /// Returns the servers and the files.
     pub fn all(&self) -> impl Iterator<Item = &ServerInfo> {

@@ -7,13 +7,13 @@
 use std::collections::BTreeSet;
 
 use jeton_core::text::hex;
-use jeton_ledger::{MachineCredential, SERVERS_MAX, ServerName, State};
+use jeton_ledger::{MachineCredential, NodeId, SERVERS_MAX, ServerName, State};
 use zeroize::Zeroizing;
 
 use super::error::EnforcementError;
 use super::state::Coordinator;
 use crate::base::api::enforcement::CREDENTIAL_PREFIX;
-use crate::base::api::servers::MachineName;
+use crate::base::api::servers::{MachineName, node_beside};
 
 /// Returns the machine and the file in the name of a server. The name of a credential has no file.
 pub(super) fn machine_and_file(name: &ServerName) -> (&str, Option<&str>) {
@@ -102,6 +102,12 @@ impl Coordinator {
             }
         }
         names.iter().map(ToString::to_string).collect()
+    }
+
+    /// Returns the nodes beside which a server has reported.
+    pub(crate) fn nodes_with_servers(&self) -> BTreeSet<NodeId> {
+        let state = self.ledger.copy().state;
+        state.servers().keys().filter_map(|name| node_beside(name.as_str())).collect()
     }
 
     /// Returns the name of a server for people.

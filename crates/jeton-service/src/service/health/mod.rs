@@ -5,6 +5,7 @@
 //! survey        what takes long to find out: the ways in of users, and the room on the disks
 //! surveying     making a survey, on request and in the background
 //! node          the ledger, its members, and the audit log
+//! stalls        members that answer, but make no progress
 //! certificate   the certificate of the links
 //! test_device   a server that does not accept the valid test device
 //! disks         full file systems
@@ -13,6 +14,7 @@
 mod certificate;
 mod disks;
 mod node;
+mod stalls;
 pub(super) mod survey;
 mod surveying;
 mod test_device;
@@ -32,6 +34,7 @@ impl Service {
         let status = self.ledger.status();
         let state = self.ledger.copy().state;
         let mut problems = node::ledger_problems(&status, members);
+        problems.extend(self.stall_problems(members));
         problems.extend(node::set_back(state.access().loss()));
         problems.extend(self.cluster.peer_errors());
         problems.extend(self.coordinator.problems());

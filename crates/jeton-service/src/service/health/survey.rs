@@ -7,6 +7,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
+use jeton_ledger::StalledMember;
 use jeton_openvpn::findings::VpnFinding;
 use parking_lot::Mutex;
 
@@ -27,6 +28,8 @@ pub(crate) struct Surveys {
     pub(super) latest: ArcSwap<Survey>,
     /// The directories whose file systems must have room.
     pub(super) written_dirs: ArcSwap<Vec<PathBuf>>,
+    /// The last answer of the leader, if another node leads.
+    pub(super) leader_stalls: ArcSwap<Vec<StalledMember>>,
     /// By the name of the server.
     pub(super) device_connections: Mutex<BTreeMap<String, DeviceConnections>>,
 }

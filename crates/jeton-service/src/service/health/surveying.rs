@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::problem::Problem;
+use jeton_core::token::UserName;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
@@ -32,7 +33,8 @@ impl Service {
     ) -> Survey {
         let people_findings =
             Some(check_people(people, &self.people_sources.settings.load().ignore));
-        Survey { people_findings, provider_error, ..self.survey(people).await }
+        let faults = self.access_faults(people).await;
+        Survey { people_findings, provider_error, ..self.survey(people, faults).await }
     }
 
     /// Repeats the survey in the background. Never returns.
@@ -45,7 +47,8 @@ impl Service {
             if self.ledger.status().staleness.is_stale() {
                 self.surveys.latest.store(Arc::default());
             } else if let Ok(people) = self.people_within(ViewScope::Devices).await {
-                self.surveys.latest.store(Arc::new(self.survey(&people).await));
+                let faults = self.unasked_access_faults(&people).await;
+                self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
             }
 
             // A single slow survey causes no long pause.
@@ -56,10 +59,9 @@ impl Service {
         }
     }
 
-    async fn survey(&self, people: &People) -> Survey {
+    async fn survey(&self, people: &People, faults: Vec<(Option<UserName>, Problem)>) -> Survey {
         self.note_device_connections(people);
 
-        let faults = self.access_faults(people).await;
         let mut user_problems: Vec<_> = faults.into_iter().map(|(_, fault)| fault).collect();
         let remedy = "check `pki` in [openvpn], and run `jeton config grant` as root";
         for doubt in &people.pki_doubts {

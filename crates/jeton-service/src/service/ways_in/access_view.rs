@@ -1,16 +1,17 @@
 //! The users together with what the servers admit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
-use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, PkiSerial, UserSettings};
+use jeton_ledger::{DeviceId, DownloadRecord, NodeId, PkiDevice, PkiSerial, UserSettings};
 use tokio::task::spawn_blocking;
 
+use crate::base::api::servers::node_beside;
 use crate::base::api::ways_in::{UserAccess, WayIn};
 use crate::base::names::NameIndex;
-use crate::people::verdict::JudgedUser;
+use crate::people::verdict::{JudgedUser, NO_SERVER};
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People, Person};
 use crate::redeem::ProfileStore;
@@ -19,16 +20,21 @@ use crate::service::{Service, ServiceError};
 pub(crate) struct AccessView<'a> {
     pub(super) people: &'a People,
     pub(crate) facts: AccessFacts,
+    /// Whether this machine has no VPN server, and another node speaks for one. What this node
+    /// concludes from the lack of a server then does not count.
+    pub(super) is_relayed: bool,
     /// The profiles of the users who were asked for.
     pub(super) profiles: BTreeMap<UserName, HeldProfile>,
 }
 
 impl Service {
-    /// Reads what the servers admit, and the profiles of `users`.
+    /// Reads what the servers admit, and the profiles of `users`. The nodes in `covered` speak for
+    /// their own servers.
     pub(super) async fn access_view<'a>(
         &self,
         people: &'a People,
         users: Vec<UserName>,
+        covered: &BTreeSet<NodeId>,
     ) -> Result<AccessView<'a>, ServiceError> {
         let sources = Arc::clone(&self.access_sources);
         let store = Arc::clone(&self.profiles);
@@ -43,13 +49,18 @@ impl Service {
         facts.can_revoke_downloads = self.profiles.has_download_keys();
         facts.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
         facts.blind_spots.extend(people.pki_doubts.iter().cloned());
-        for name in self.coordinator.servers_elsewhere() {
+        if !self.known_witnesses().is_empty() {
+            facts.blind_spots.retain(|blind_spot| blind_spot != NO_SERVER);
+        }
+        let is_unseen = |name: &String| node_beside(name).is_none_or(|id| !covered.contains(&id));
+        for name in self.coordinator.servers_elsewhere().into_iter().filter(is_unseen) {
             facts.blind_spots.push(format!(
                 "{name} is on another machine, where jeton sees neither the PKI's CRL nor how \
                  clients log in"
             ));
         }
-        Ok(AccessView { people, facts, profiles })
+        let is_relayed = !covered.is_empty() && !self.access_sources.is_beside_server();
+        Ok(AccessView { people, facts, is_relayed, profiles })
     }
 }
 

@@ -1,8 +1,12 @@
 //! What the ledger and the files say about each subject of a verdict.
 
+use std::collections::BTreeSet;
+
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, DownloadRule, State};
+use jeton_ledger::{DeviceId, DownloadRule, NodeId, State};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
 use crate::base::api::revocations::NewRevocation;
@@ -11,7 +15,7 @@ use crate::people::verdict::{VerdictFacts, VerdictSubject};
 use crate::service::Service;
 
 /// What to judge.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum Judged {
     User(UserName),
     Device(UserName, DeviceId),
@@ -21,6 +25,26 @@ pub(crate) enum Judged {
 impl Judged {
     pub(super) const fn user(&self) -> Option<&UserName> {
         if let Self::User(user) = self { Some(user) } else { None }
+    }
+}
+
+/// A request for verdicts.
+pub(super) struct Inquiry<'a> {
+    pub(super) judged: &'a [Judged],
+    /// The position from which closed tunnels count.
+    pub(super) since: Option<u64>,
+    pub(super) deadline: Instant,
+    /// Whether the servers are asked for their tunnels.
+    pub(super) may_look: bool,
+    /// The nodes that speak for their own servers.
+    pub(super) covered: BTreeSet<NodeId>,
+}
+
+impl<'a> Inquiry<'a> {
+    /// Returns a request that looks at no tunnel if `deadline` has passed.
+    pub(super) fn new(judged: &'a [Judged], since: Option<u64>, deadline: Instant) -> Self {
+        let may_look = Instant::now() < deadline;
+        Self { judged, since, deadline, may_look, covered: BTreeSet::new() }
     }
 }
 

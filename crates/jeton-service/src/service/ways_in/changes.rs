@@ -111,11 +111,16 @@ impl Service {
         let position = self.recorded_position();
         let users: Vec<_> = blocks.iter().map(|info| Judged::User(info.user.clone())).collect();
         let since = blocks.first().and_then(|info| info.since);
-        let list = self.verdicts(&users, since, deadline).await?;
+        let (list, names) = self.verdicts_and_names(&users, since, deadline).await?;
 
-        for (info, judged) in blocks.iter_mut().zip(list.verdicts) {
+        for ((info, judged), elsewhere) in blocks.iter_mut().zip(list.verdicts).zip(names) {
+            if info.did_you_mean.is_none() && info.known == Some(false) {
+                info.did_you_mean = elsewhere.iter().find_map(|it| it.related.first()).cloned();
+            }
             // A fingerprint shows that the name is right, although no list has that user.
-            if judged.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint) {
+            let has_fingerprint =
+                judged.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
+            if has_fingerprint || elsewhere.iter().any(|it| it.is_known) {
                 (info.known, info.did_you_mean) = (Some(true), None);
             }
             (info.verdict, info.summary) = (Some(judged.verdict), Some(judged.summary));

@@ -6,14 +6,20 @@
 //! changes      blocks, the revocation of one device, and the confirmation of a last day
 //! cases        what the files say about each subject of a verdict
 //! verdicts     waits for the servers, looks at their tunnels, and has `people::verdict` decide
+//! witnesses    asks the nodes beside the VPN servers
+//! all_nodes    one verdict from those of all nodes
+//! pki_requests completes a block that another node has recorded
 //! net          closes each connection of a user who must be out
 //! review       the same facts as problems, for `jeton status` and the pages
 //! ```
 
 pub(crate) mod access_view;
+mod all_nodes;
 pub(crate) mod cases;
 pub(crate) mod changes;
 mod net;
+mod pki_requests;
 mod review;
 pub(crate) mod sources;
 pub(crate) mod verdicts;
+mod witnesses;

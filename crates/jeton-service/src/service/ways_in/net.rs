@@ -13,12 +13,12 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::access_view::AccessView;
-use super::cases::Judged;
+use super::cases::{Inquiry, Judged};
 use crate::base::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
-use crate::base::api::verdict::AccessVerdict;
 use crate::people::connections::{
     GATE_STATUS, Intrusions, ServerTunnels, TunnelClaim, TunnelSurvey,
 };
+use crate::people::node_verdict::NodeVerdict;
 use crate::people::{People, ViewScope, must_be_out};
 use crate::service::Service;
 
@@ -131,7 +131,7 @@ impl Service {
             if !waiting.is_empty() && (is_alert || judge_at <= began) {
                 judge_at = began + JUDGE_EVERY;
                 // A verdict notes the blocks that are in effect. After an error, the next round does.
-                let _ = self.verdicts(&waiting, None, began).await;
+                let _ = self.own_verdicts(&Inquiry::new(&waiting, None, began)).await;
             }
             let version =
                 Some((connections.version(), self.ledger.copy().state.access().position()));
@@ -175,13 +175,13 @@ impl Service {
     pub(super) fn note_blocks_in_effect(
         &self,
         judged: &[Judged],
-        verdicts: &[AccessVerdict],
+        verdicts: &[NodeVerdict],
         has_looked: bool,
     ) {
         let revoked_at = revocation_times(&self.ledger.copy().state);
         let now = self.now().plus(u64::from(!has_looked));
         let mut intrusions = self.intrusions.lock();
-        for (judged, verdict) in judged.iter().zip(verdicts) {
+        for (judged, NodeVerdict { verdict, .. }) in judged.iter().zip(verdicts) {
             let Some(user) = judged.user().filter(|_| !verdict.has_own_way()) else { continue };
             let assumed = revoked_at.get(user).map(|at| at.plus(IN_EFFECT_AFTER_S));
             let since = assumed.filter(|at| *at < self.started_at).unwrap_or(now);

@@ -1,27 +1,35 @@
 //! The ways in and the connections of users who must be out, as problems for `jeton status` and the
 //! pages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use jeton_core::problem::Problem;
+use jeton_core::problem::{Level, Problem};
+use jeton_core::text::plain_fields::plain;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::UserName;
-use jeton_ledger::{LastDay, LastDayState};
+use jeton_ledger::{LastDay, LastDayState, NodeId};
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
 use super::net::{is_recent, revocation_times};
+use super::witnesses::WitnessAnswers;
 use crate::base::api::connections::SocketState;
-use crate::base::api::ways_in::WayIn;
+use crate::base::api::ways_in::{WayIn, WayInKind};
+use crate::base::nodes::NodeTopic;
 use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
+use crate::people::node_verdict::at_node;
 use crate::people::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
 use crate::people::ways_in::NAME_IT;
-use crate::people::{Device, People, Person};
-use crate::service::Service;
+use crate::people::{Device, People, Person, ViewScope};
+use crate::service::{Service, ServiceError};
 
 /// How long a list of problems waits for the closing of a tunnel.
 const CLOSED_WITHIN: Duration = Duration::from_secs(2);
+
+/// How long it waits for the problems of another node.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
 
 /// The most warnings about blocks that could not be checked.
 const DOUBTS_MAX: usize = 20;
@@ -37,14 +45,91 @@ fn named(name: &'static str, problem: Problem, remedy: impl Into<String>) -> Pro
     Problem { name: Some(name), ..problem.with_remedy(remedy) }
 }
 
+/// A problem as another node sends it.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct NodeProblem {
+    user: Option<UserName>,
+    name: String,
+    is_fault: bool,
+    #[serde(deserialize_with = "plain")]
+    cause: String,
+    #[serde(deserialize_with = "plain")]
+    remedy: String,
+}
+
+impl NodeProblem {
+    fn new((user, problem): (Option<UserName>, Problem)) -> Self {
+        Self {
+            user,
+            name: problem.name.unwrap_or_default().to_owned(),
+            is_fault: problem.is_fault(),
+            cause: problem.cause,
+            remedy: problem.remedy.unwrap_or_default(),
+        }
+    }
+
+    /// Returns the problem of the node with this `address`; `None` if each node finds it by itself.
+    fn at(self, address: &str) -> Option<(Option<UserName>, Problem)> {
+        let name = [WAY_IN_OPEN, CONNECTED, UNCHECKED, NOT_NAMED]
+            .into_iter()
+            .find(|name| *name == self.name)?;
+        let level = if self.is_fault { Level::Fault } else { Level::Warning };
+        let problem = Problem::new(level, self.cause);
+        Some((self.user, named(name, problem, at_node(address, &self.remedy))))
+    }
+}
+
 impl Service {
     /// Returns what is wrong with the access of users who must be out and of revoked devices, each
     /// with its user, and the servers that no setting names. None of it affects downloads.
     pub(crate) async fn access_faults(&self, people: &People) -> Vec<(Option<UserName>, Problem)> {
+        let heard: WitnessAnswers<Vec<NodeProblem>> =
+            self.ask_witnesses(NodeTopic::AccessProblems, &(), ANSWERED_WITHIN).await;
+        let mut problems = self.own_access_faults(people, &heard.covered()).await;
+        let own: BTreeSet<_> = problems.iter().map(|(_, problem)| problem.cause.clone()).collect();
+        for (node, theirs) in heard.answers {
+            let others = theirs.into_iter().filter(|problem| !own.contains(&problem.cause));
+            problems.extend(others.filter_map(|problem| problem.at(&node.address)));
+        }
+        problems
+    }
+
+    /// Returns the same without asking another node. The nodes beside VPN servers have the rest in
+    /// their own metrics.
+    pub(crate) async fn unasked_access_faults(
+        &self,
+        people: &People,
+    ) -> Vec<(Option<UserName>, Problem)> {
+        let covered = self.known_witnesses().iter().map(|node| node.node_id).collect();
+        self.own_access_faults(people, &covered).await
+    }
+
+    /// Returns the problems by this machine; `None` if it has no VPN server.
+    pub(crate) async fn answer_about_problems(
+        &self,
+    ) -> Result<Option<Vec<NodeProblem>>, ServiceError> {
+        if !self.access_sources.is_beside_server() {
+            return Ok(None);
+        }
+        // The look closes the tunnels of blocked users, and a stale node may be wrong about them.
+        if self.ledger.status().staleness.is_stale() {
+            return Err(ServiceError::behind());
+        }
+        let people = self.people_within(ViewScope::Devices).await?;
+        let problems = self.own_access_faults(&people, &self.other_node_ids()).await;
+        Ok(Some(problems.into_iter().map(NodeProblem::new).collect()))
+    }
+
+    /// Returns the problems that this node finds. The nodes in `covered` speak for their own servers.
+    async fn own_access_faults(
+        &self,
+        people: &People,
+        covered: &BTreeSet<NodeId>,
+    ) -> Vec<(Option<UserName>, Problem)> {
         let shut_out: Vec<_> = people.users().filter(|person| person.must_be_out()).collect();
         let names = shut_out.iter().map(|person| person.name.clone()).collect();
         // This fails only if the node is stopping.
-        let Ok(view) = self.access_view(people, names).await else { return Vec::new() };
+        let Ok(view) = self.access_view(people, names, covered).await else { return Vec::new() };
 
         let mut lists = self.people_sources.connections.tunnels(None);
         if !shut_out.is_empty() && self.close_tunnels(people, &lists, None) > 0 {
@@ -95,6 +180,9 @@ impl Service {
         survey: &TunnelSurvey<'_>,
         shut_out: &[&Person],
     ) -> Vec<Problem> {
+        if view.is_relayed {
+            return Vec::new();
+        }
         let revoked_at = revocation_times(&self.ledger.copy().state);
         let names = OtherNames::new(view.people);
         let mut users_by_doubt = BTreeMap::<String, Vec<&UserName>>::new();
@@ -178,6 +266,7 @@ fn open_way_faults(view: &AccessView<'_>, person: &Person) -> Vec<Problem> {
         revoked_devices(person).flat_map(|device| view.judge_device(user, device.id)).collect()
     };
     ways.dedup();
+    ways.retain(|way| !view.is_relayed || way.kind == WayInKind::UnnamedServer);
 
     let fault = |way: WayIn| {
         let subject = if person.must_be_out() {

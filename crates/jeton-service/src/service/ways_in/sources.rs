@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::State;
+use jeton_ledger::{RevocationPosition, State};
 use jeton_openvpn::findings::{published_path, read_admission};
 use parking_lot::Mutex;
 
@@ -25,6 +25,27 @@ pub(crate) struct AccessSettings {
     pub(crate) revokes_in_pki: bool,
 }
 
+/// How far this node has looked for blocks and last days that concern its PKIs.
+#[derive(Debug)]
+pub(crate) struct BlockCursor {
+    pub(super) position: RevocationPosition,
+    /// Earlier revocations are left alone. A certificate that an administrator has issued since
+    /// then is a problem in `jeton status`, and only a new block revokes it.
+    pub(super) not_before: UnixSeconds,
+}
+
+impl BlockCursor {
+    /// For how many seconds before its stop a node may have left blocks unfinished, also as an older
+    /// jeton.
+    const UNFINISHED_S: u64 = 86_400;
+
+    /// Returns the cursor of a node that starts with `state`.
+    pub(crate) fn at_start(state: &State) -> Self {
+        let not_before = state.log_time().minus(Self::UNFINISHED_S);
+        Self { position: RevocationPosition::default(), not_before }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct AccessSources {
     settings: Mutex<AccessSettings>,
@@ -42,6 +63,12 @@ impl AccessSources {
     pub(crate) fn revokes_in_pki(&self) -> bool {
         let is_set = self.settings.lock().revokes_in_pki;
         is_set || self.obstacles.lock().as_ref().is_some_and(|(_, at)| at.elapsed() < SILENT_AFTER)
+    }
+
+    /// Returns `true` if a setting names a VPN server on this machine, or if root revokes here.
+    pub(crate) fn is_beside_server(&self) -> bool {
+        let has_server = !self.settings.lock().servers.is_empty();
+        has_server || self.revokes_in_pki()
     }
 
     /// Reads what the servers of this machine admit. This blocks.

@@ -1,20 +1,22 @@
-//! Collects all facts of a verdict, in the order in which they come true: the files, the servers'
-//! confirmation, and then the tunnels.
+//! Collects this node's facts of a verdict, in the order in which they come true: the files, the
+//! servers' confirmation, and then the tunnels.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::RevocationPosition;
+use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::access_view::AccessView;
-use super::cases::{Case, Judged};
-use super::net::{Sweep, is_recent, revocation_times};
+use super::cases::{Case, Inquiry, Judged};
+use super::net::{Sweep, revocation_times};
 use crate::base::api::servers::ServerConfirmation;
-use crate::base::api::verdict::{AccessVerdict, VerdictList};
-use crate::base::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
+use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
 use crate::people::connections::TunnelSurvey;
-use crate::people::verdict::{VerdictFacts, VerdictSubject, decide};
+use crate::people::node_verdict::NodeVerdict;
+use crate::people::verdict::{VerdictFacts, VerdictSubject};
 use crate::people::{People, ViewScope};
 use crate::service::{Service, ServiceError};
 
@@ -25,26 +27,32 @@ pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// How long the look at the tunnels may take even after the deadline.
-const TUNNELS_WITHIN: Duration = Duration::from_secs(3);
+pub(super) const TUNNELS_WITHIN: Duration = Duration::from_secs(3);
 
 fn is_closing(ways: &[WayIn]) -> bool {
     ways.iter().any(|way| way.closing)
 }
 
+/// What one node finds, in the order of the request.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct NodeVerdicts {
+    pub(super) verdicts: Vec<NodeVerdict>,
+    /// Whether waiting will close no further way in.
+    pub(super) is_settled: bool,
+}
+
 impl Service {
-    /// Returns the verdicts once waiting would not change them, or soon after `deadline`. If that has
-    /// passed, no server is asked for its tunnels. Closed tunnels count from the position `since` on.
-    pub(crate) async fn verdicts(
+    /// Returns what this node finds and what all servers have confirmed, once waiting would not
+    /// change that, or soon after the deadline.
+    pub(super) async fn own_verdicts(
         &self,
-        judged: &[Judged],
-        since: Option<u64>,
-        deadline: Instant,
-    ) -> Result<VerdictList, ServiceError> {
-        let may_look = Instant::now() < deadline;
+        inquiry: &Inquiry<'_>,
+    ) -> Result<(NodeVerdicts, ServerConfirmation), ServiceError> {
+        let Inquiry { judged, since, deadline, may_look, ref covered } = *inquiry;
         let users: Vec<_> = judged.iter().filter_map(Judged::user).cloned().collect();
         loop {
             let (people, unreadable) = self.people_to_judge(!users.is_empty()).await?;
-            let view = self.access_view(&people, users.clone()).await?;
+            let view = self.access_view(&people, users.clone(), covered).await?;
             let mut cases = self.cases(&view, judged).await;
             let is_settled = !cases.iter().any(|case| is_closing(&case.facts.open_ways));
             if !is_settled && Instant::now() < deadline {
@@ -58,19 +66,16 @@ impl Service {
                 case.facts.open_ways.extend(unreadable.clone());
             }
             let confirmation = self.confirmation_by(since, deadline).await;
+            let mut own = confirmation.clone();
+            own.servers.retain(|server| server.node().is_none_or(|id| !covered.contains(&id)));
             let look_until = may_look.then(|| deadline.max(Instant::now() + TUNNELS_WITHIN));
-            let verdicts = self.decide_all(&view, cases, &confirmation, look_until).await;
-            let mut list = VerdictList { verdicts, is_settled, confirmation };
-            list.is_settled &= list.confirmation.is_settled();
+            let verdicts = self.decide_all(&view, cases, &own, look_until).await;
 
-            // A fresh list of tunnels outweighs what a server remarked at the revocation.
-            if list.verdicts.iter().all(|verdict| verdict.tunnels_left.is_none()) {
-                list.confirmation.servers.iter_mut().for_each(|server| server.tunnels_left = None);
+            let is_settled = is_settled && confirmation.is_settled();
+            if is_settled {
+                self.note_blocks_in_effect(judged, &verdicts, may_look);
             }
-            if list.is_settled {
-                self.note_blocks_in_effect(judged, &list.verdicts, may_look);
-            }
-            return Ok(list);
+            return Ok((NodeVerdicts { verdicts, is_settled }, confirmation));
         }
     }
 
@@ -106,7 +111,7 @@ impl Service {
         cases: Vec<Case>,
         confirmation: &ServerConfirmation,
         look_until: Option<Instant>,
-    ) -> Vec<AccessVerdict> {
+    ) -> Vec<NodeVerdict> {
         let local = &view.facts.servers;
         let now = self.now();
         let mut sweep = cases.iter().find_map(|case| case.sweep(now));
@@ -120,7 +125,13 @@ impl Service {
         // The servers count the tunnels of all subjects together.
         let cut: u32 = confirmation.all().map(|server| server.tunnels_cut).sum();
         let cut = if cases.len() == 1 { cut as usize } else { 0 };
+        let has_servers = !view.is_relayed || confirmation.all().next().is_some();
         let decide_one = |Case { subject, mut facts, tunnels_of }| {
+            if view.is_relayed {
+                facts.open_ways.retain(|way| way.kind == WayInKind::UnnamedServer);
+                facts.doubts = view.facts.unnamed_doubts().collect();
+                facts.pki_certificate = None;
+            }
             let mut closed = 0;
             if let (VerdictSubject::User(_), Some(user)) = (&subject, &tunnels_of) {
                 let intrusions = self.intrusions.lock();
@@ -133,43 +144,14 @@ impl Service {
                 facts.tunnels = survey.checks(&sweep.user, |tunnel| sweep.covers(tunnel));
                 closed = sweep.closed.len();
             }
-            let (confirmation, connections_closed) = (Some(confirmation), closed.max(cut));
-            decide(&subject, VerdictFacts { confirmation, local, connections_closed, ..facts })
+            let (confirmation, connections_closed) =
+                (has_servers.then_some(confirmation), closed.max(cut));
+            NodeVerdict::new(
+                subject,
+                VerdictFacts { confirmation, local, connections_closed, ..facts },
+            )
         };
         cases.into_iter().map(decide_one).collect()
-    }
-
-    /// Returns the verdict about the device with this `name`, if `user` has such a device.
-    pub(crate) async fn own_device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
-        let deadline = Instant::now() + DEFAULT_WAIT;
-        let Ok(people) = self.people_within(ViewScope::Devices).await else {
-            return Some(Verdict::Unchecked);
-        };
-        let mut devices = people.user(user)?.devices.iter();
-        // A user revokes no certificate of the PKI.
-        let device = devices.find(|one| one.name() == name && one.pki_certificate().is_none())?;
-        let list = self.verdicts(&[Judged::Device(user.clone(), device.id)], None, deadline).await;
-        let verdict = list.ok().and_then(|list| Some(list.verdicts.first()?.verdict));
-        Some(verdict.unwrap_or(Verdict::Unchecked))
-    }
-
-    /// Returns those of the blocked `users` who have a way in, or whose recent block is unchecked.
-    pub(crate) async fn unfinished(
-        &self,
-        users: Vec<UserName>,
-    ) -> Result<Vec<UserName>, ServiceError> {
-        if users.is_empty() {
-            return Ok(users);
-        }
-        let judged: Vec<_> = users.iter().cloned().map(Judged::User).collect();
-        let list = self.verdicts(&judged, None, Instant::now() + TUNNELS_WITHIN).await?;
-        let revoked_at = revocation_times(&self.ledger.copy().state);
-        let is_unfinished = |(user, judged): &(UserName, AccessVerdict)| {
-            let is_recent = is_recent(revoked_at.get(user), self.now());
-            judged.has_own_way() || (judged.verdict == Verdict::Unchecked && is_recent)
-        };
-        let pairs = users.into_iter().zip(list.verdicts);
-        Ok(pairs.filter(is_unfinished).map(|(user, _)| user).collect())
     }
 
     /// Returns how `users` can connect besides their devices from jeton, once no way in is about to
@@ -181,7 +163,7 @@ impl Service {
     ) -> Result<Vec<UserAccess>, ServiceError> {
         loop {
             let people = self.people().await?;
-            let view = self.access_view(&people, users.to_vec()).await?;
+            let view = self.access_view(&people, users.to_vec(), &BTreeSet::new()).await?;
             let judged: Vec<_> = users.iter().map(|user| view.judge(user)).collect();
             if !judged.iter().any(|one| is_closing(&one.open_ways)) || Instant::now() >= deadline {
                 return Ok(judged);
