@@ -115,7 +115,7 @@ impl Service {
         }));
         Self {
             intrusions: Mutex::default(),
-            block_cursor: BlockCursor::at_start(&ledger.copy().state).into(),
+            block_cursor: BlockCursor::at_start(&ledger.copy().state, ledger.now()).into(),
             started_at: ledger.now(),
             redeemer,
             keys,

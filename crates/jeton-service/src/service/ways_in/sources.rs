@@ -29,9 +29,10 @@ pub(crate) struct AccessSettings {
 #[derive(Debug)]
 pub(crate) struct BlockCursor {
     pub(super) position: RevocationPosition,
-    /// Earlier revocations are left alone. A certificate that an administrator has issued since
-    /// then is a problem in `jeton status`, and only a new block revokes it.
+    /// Earlier revocations are left alone.
     pub(super) not_before: UnixSeconds,
+    /// The node may have dealt with a revocation from before this time in an earlier run.
+    pub(super) started_at: UnixSeconds,
 }
 
 impl BlockCursor {
@@ -39,10 +40,10 @@ impl BlockCursor {
     /// jeton.
     const UNFINISHED_S: u64 = 86_400;
 
-    /// Returns the cursor of a node that starts with `state`.
-    pub(crate) fn at_start(state: &State) -> Self {
+    /// Returns the cursor of a node that starts `now` with `state`.
+    pub(crate) fn at_start(state: &State, now: UnixSeconds) -> Self {
         let not_before = state.log_time().minus(Self::UNFINISHED_S);
-        Self { position: RevocationPosition::default(), not_before }
+        Self { position: RevocationPosition::default(), not_before, started_at: now }
     }
 }
 
