@@ -10,6 +10,7 @@ mod confirmation;
 mod error;
 mod follow;
 mod global;
+mod guesses;
 mod help;
 mod key_choice;
 mod minting;
@@ -57,8 +58,10 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<(), CliError
     let command_line = help::attach(Root::command(), &arguments, io::stdout().is_terminal());
     let matches = in_any_case(command_line).try_get_matches_from(&arguments);
     let root = matches.and_then(|mut matches| Root::from_arg_matches_mut(&mut matches));
-    let Root { global, command } =
-        root.map_err(|error| CliError::Usage(sacli::explain_usage(error, &arguments)))?;
+    let Root { global, command } = root.map_err(|error| {
+        let error = guesses::explain(error, &Root::command(), &arguments);
+        CliError::Usage(sacli::explain_usage(error, &arguments))
+    })?;
     Ok(command.run(&global, Root::command())?)
 }
 
