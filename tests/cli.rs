@@ -60,7 +60,8 @@ fn every_command_has_help_with_examples() {
     let terminal = Terminal::open();
     let mut waiting = vec![(Vec::new(), false)];
     while let Some((command, parent_has_examples)) = waiting.pop() {
-        let arguments = [command.as_slice(), &["--help".to_owned()]].concat();
+        let flag = if command.is_empty() { "help" } else { "--help" };
+        let arguments = [command.as_slice(), &[flag.to_owned()]].concat();
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
         let help = terminal.jeton(&arguments).assert().success().get_output().stdout.clone();
         let help = String::from_utf8(help).unwrap();
@@ -80,7 +81,9 @@ fn every_command_has_help_with_examples() {
 #[test]
 fn prints_the_summary_of_the_help_if_the_command_is_missing() {
     let terminal = Terminal::open();
-    terminal.jeton(&["-h"]).assert().success().stdout_eq(snapshot("help/summary.txt"));
+    for flag in ["-h", "--help"] {
+        terminal.jeton(&[flag]).assert().success().stdout_eq(snapshot("help/summary.txt"));
+    }
     terminal.jeton(&[]).assert().code(2).stdout_eq("").stderr_eq(snapshot("help/summary.txt"));
 }
 

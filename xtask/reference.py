@@ -87,8 +87,8 @@ def commands() -> str:
     parts = [
         head("Commands", f"{HELP}/"),
         "Each section is the `--help` of a command. All take the global options of `jeton`.\n"
-        "On a terminal, `jeton --help` prints a summary of one screen, as `jeton -h` always does.\n"
-        "`jeton help`, and `jeton --help` in a pipe, print the full list that is shown here.\n",
+        "`jeton --help` prints a summary of one screen. `jeton help` prints the full list that is\n"
+        "shown here.\n",
         table(["command", "purpose"], index),
         "## Exit codes\n",
         table(["code", "meaning"], [list(row) for row in codes]),

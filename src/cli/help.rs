@@ -12,7 +12,8 @@ pub(super) const EVERYDAY: &str = concat!(
     "  jeton setup                    run this once, as root on the VPN server\n",
     "  jeton mint --user alice --qr   create a link that imports her profile\n",
     "  jeton user block alice         revoke her links and devices, disconnect her\n",
-    "  jeton status                   see the users, the VPN servers, and problems",
+    "  jeton status                   see the users, the VPN servers, and problems\n",
+    "  jeton doctor                   test that a link gives a profile that connects",
 );
 
 /// A heading, and the names of the commands under it.
@@ -39,16 +40,11 @@ const RARE: &[CommandGroup] = &[
 const HEADING: Style = Style::new().bold().underline();
 const NAME: Style = Style::new().bold();
 
-/// Gives `root` the form of the help that `arguments`, which begin with the program, call for.
-///
-/// In a pipe, `--help` prints the full list, because scripts find commands and options there.
-pub(super) fn attach(root: Command, arguments: &[OsString], is_terminal: bool) -> Command {
-    let is_summary = match arguments {
-        [_] => true,
-        [_, flag] => flag == "-h" || (flag == "--help" && is_terminal),
-        _ => false,
-    };
-    let body = if is_summary { summary() } else { full_list(&root) };
+/// Gives `root` the form of the help that `arguments`, which begin with the program, call for. Only
+/// `jeton help` prints the full list.
+pub(super) fn attach(root: Command, arguments: &[OsString]) -> Command {
+    let is_full = arguments.iter().skip(1).any(|word| word == "help");
+    let body = if is_full { full_list(&root) } else { summary() };
     root.help_template(format!(
         "{{about}}\n\n{EVERYDAY}\n\n{{usage-heading}} {{usage}}\n\n\
          {HEADING}Commands:{HEADING:#}\n{body}\n\
@@ -66,7 +62,7 @@ fn summary() -> String {
     text + "\n`jeton help` describes all commands and options, including the rare ones."
 }
 
-/// Keeps the layout of clap, which scripts parse: the list has no empty line, and each line that
+/// Keeps the layout of clap, which `xtask/reference.py` parses: the list has no empty line, and each line that
 /// begins with two spaces and a lowercase letter names a command.
 fn full_list(root: &Command) -> String {
     let width = root.get_subcommands().map(|one| one.get_name().len()).max().unwrap_or_default();
@@ -90,9 +86,9 @@ mod tests {
     use super::*;
     use crate::cli::Root;
 
-    fn help(flag: &str, is_terminal: bool) -> String {
+    fn help(flag: &str) -> String {
         let arguments = ["jeton".into(), flag.into()];
-        let root = attach(Root::command().term_width(80), &arguments, is_terminal);
+        let root = attach(Root::command().term_width(80), &arguments);
         root.try_get_matches_from(arguments).unwrap_err().to_string()
     }
 
@@ -109,22 +105,21 @@ mod tests {
 
     #[test]
     fn the_summary_fits_a_screen_together_with_the_prompt() {
-        let summary = help("--help", true);
+        let summary = help("--help");
         assert!(summary.lines().count() < 24, "{summary}");
-        assert_eq!(summary, help("-h", false));
+        assert_eq!(summary, help("-h"));
     }
 
     #[test]
     fn no_line_is_wider_than_80_columns() {
-        for line in help("-h", true).lines().chain(help("help", true).lines()) {
+        for line in help("-h").lines().chain(help("help").lines()) {
             assert!(line.len() <= 80, "{line}");
         }
     }
 
     #[test]
-    fn a_pipe_gets_the_full_list() {
-        let piped = help("--help", false);
-        assert!(piped.contains("\n  healthcheck "), "{piped}");
-        assert_eq!(piped, help("help", true));
+    fn only_the_command_help_lists_the_rare_commands() {
+        assert!(help("help").contains("\n  healthcheck "));
+        assert!(!help("--help").contains("healthcheck"));
     }
 }

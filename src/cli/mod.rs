@@ -21,7 +21,6 @@ pub(crate) mod terminal;
 
 use std::any::TypeId;
 use std::ffi::OsString;
-use std::io::{self, IsTerminal as _};
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 use jeton_core::token::{Batch, KeyId};
@@ -55,7 +54,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<(), CliError
     if sacli::is_called(&arguments) {
         return sacli::run_called(&arguments);
     }
-    let command_line = help::attach(Root::command(), &arguments, io::stdout().is_terminal());
+    let command_line = help::attach(Root::command(), &arguments);
     let matches = in_any_case(command_line).try_get_matches_from(&arguments);
     let root = matches.and_then(|mut matches| Root::from_arg_matches_mut(&mut matches));
     let Root { global, command } = root.map_err(|error| {

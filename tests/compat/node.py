@@ -68,7 +68,7 @@ class Node:
 
     def issue_certificates(self) -> bool:
         """Switches the demo to a certificate for each download, if the program can do that."""
-        if "\n  ca " not in self.run("--help"):
+        if self.attempt("ca", "--help").returncode:
             return False
         self.run("ca", "new", "--parent", "openvpn/pki")
         file = self.home / "jeton.toml"

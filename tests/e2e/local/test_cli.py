@@ -146,11 +146,11 @@ class Codes(Case):
 
 
 class Help(Case):
-    def test_a_terminal_gets_the_summary(self):
+    def test_a_terminal_and_a_pipe_get_the_same_help(self):
         environment = ENVIRONMENT | {"NO_COLOR": "1"}
         code, screen = converse([JETON, "--help"], environment, [("with examples.\r\n", "")])
         self.assertEqual(code, 0)
-        self.assertEqual(screen.splitlines(), jeton("-h").stdout.splitlines())
+        self.assertEqual(screen.splitlines(), jeton("--help").stdout.splitlines())
 
 
 class Inspect(Case):
