@@ -437,7 +437,7 @@ fn the_healthcheck_fails_if_the_node_does_not_answer() {
         .code(1)
         .stderr_eq(snapbox::str![[r#"
 error: https://127.0.0.1:1/readyz does not answer: [..]
-hint: check that `jeton serve` runs with this configuration
+hint: start it: `systemctl start jeton`, or `jeton serve` without the package
 
 "#]]);
     terminal

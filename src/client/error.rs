@@ -2,12 +2,16 @@
 
 use std::io;
 
-use jeton_core::failure::Failure;
+use jeton_core::failure::{Failure, SUDO};
 use jeton_service::base::api::error::ErrorBody;
 use jeton_service::mint::MintError;
 use thiserror::Error;
 
 use super::endpoint::Endpoint;
+
+/// The hint for a service of this machine that does not run.
+pub(crate) const START_HINT: &str =
+    "start it: `systemctl start jeton`, or `jeton serve` without the package";
 
 /// Why a request to a node failed.
 #[derive(Debug, Error)]
@@ -34,17 +38,12 @@ pub(crate) enum ClientError {
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         let hint = match &error {
-            ClientError::Unreachable { at: Endpoint::Socket(_), .. } => {
-                "check that `jeton serve` runs with this configuration, and that it trusts an \
-                 admin key. `--node URL` asks the service on another machine"
-            }
+            ClientError::Unreachable { at: Endpoint::Socket(_), .. } => START_HINT,
             ClientError::Unreachable { at: Endpoint::Url(_), .. } => {
                 "check that the service and any tunnel to it are running, and that `listen` in \
                  [admin] of its configuration has this port"
             }
-            ClientError::Forbidden { .. } => {
-                "run this as root or as the user that runs the service"
-            }
+            ClientError::Forbidden { .. } => SUDO,
             ClientError::NoResponse { .. } => {
                 "the service may have carried out the request anyway. It is safe to try again; \
                  see also its log"

@@ -64,7 +64,7 @@ use ureq::{Agent, Body, RequestBuilder};
 use zeroize::Zeroizing;
 
 use endpoint::{Endpoint, NodeUrl};
-pub(crate) use error::ClientError;
+pub(crate) use error::{ClientError, START_HINT};
 use query::{DownloadFilter, TokenFilter};
 
 /// The lifetime of a request's admin token, in seconds.
@@ -337,6 +337,7 @@ fn own_node(config: &Config) -> Result<Endpoint, Failure> {
             Err(ClientError::Forbidden { at }.into())
         }
         Err(error) => {
+            config.check_access()?;
             let hint = "nothing was sent: another program may listen in place of the service";
             Err(Failure::new(&error, hint))
         }

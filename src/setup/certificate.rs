@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jeton_core::failure::Failure;
+use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::{durable, input};
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::PublicUrl;
@@ -35,13 +35,12 @@ pub(super) fn replace(
     url: &PublicUrl,
     now: UnixSeconds,
 ) -> Result<(), Failure> {
-    let hint = "run this with sudo";
-    let pem = input::secret(key, input::KEY_MAX).map_err(Failure::cannot("read", key, hint))?;
+    let pem = input::secret(key, input::KEY_MAX).map_err(Failure::cannot("read", key, SUDO))?;
     let certificate = self_signed::for_key(url.host(), &pem, now).map_err(|error| {
         Failure::new(
             &error,
             "nothing was changed; `jeton config check` checks the key of the links",
         )
     })?;
-    durable::rewrite(file, certificate.as_bytes()).map_err(Failure::cannot("write", file, hint))
+    durable::rewrite(file, certificate.as_bytes()).map_err(Failure::cannot("write", file, SUDO))
 }

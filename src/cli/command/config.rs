@@ -123,6 +123,10 @@ pub(crate) fn run(args: ConfigArgs, global: &Global) -> Result<(), Failure> {
 fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     let environment = Environment::from_variables(std::env::vars_os());
     let (config, faults) = Config::examine(global.config.as_deref(), &environment)?;
+    // JSON has a line for each file that this user cannot read.
+    if args.wanted == Use::Serve && args.format == CheckFormat::Text {
+        config.check_access()?;
+    }
     let problems = check::all_problems(&config, &faults, args.wanted, &SystemClock);
     let (faults, warnings): (Vec<_>, Vec<_>) = problems.into_iter().partition(Problem::is_fault);
 

@@ -85,6 +85,11 @@ fn checks(args: &DoctorArgs, global: &Global) -> Result<Vec<DoctorCheck>, Failur
             )]);
         }
     };
+    if args.profile.is_none()
+        && let Err(failure) = config.check_access()
+    {
+        return Ok(vec![DoctorCheck::from_failure(CheckResult::Fault, "configuration", &failure)]);
+    }
     for path in &args.openvpn {
         VpnServer::read(path)?;
         let is_same = |known: &PathBuf| known.canonicalize().ok() == path.canonicalize().ok();
@@ -111,6 +116,8 @@ pub(super) fn text(checks: &[DoctorCheck]) -> String {
             CheckResult::Fault => ("FAULT", AnsiColor::Red.on_default().bold()),
             CheckResult::NotTested => ("not tested", Style::new().dimmed()),
         };
+        // Programs know this check as `node`, a word that means nothing on one machine.
+        let name = if *name == "node" { "service" } else { *name };
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{style}{word:<10}{style:#}  {name}: {detail}");
         if let Some(hint) = hint {

@@ -19,6 +19,7 @@ use serde_json::json;
 use crate::cli::global::Global;
 use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
+use crate::client::START_HINT;
 use crate::client::health::{ProxyHeader, ask, local};
 use crate::setup::check::{is_self_signed, service, vpn};
 
@@ -32,6 +33,8 @@ Exit codes: 0 the service is ready; 1 it is not ready or does not answer, and st
 why.";
 
 /// Check that the service is ready, for containers and monitoring
+///
+/// To find a problem yourself, use `jeton status` and `jeton doctor`.
 ///
 /// This requests /readyz from the public listener in jeton.toml, on this machine. The certificate
 /// is not verified: it is for the public name and not for a local address, and neither the request
@@ -88,17 +91,18 @@ pub(crate) fn run(args: HealthcheckArgs, global: &Global) -> Result<(), Failure>
             format!("{url} answers {status}: {}", line.as_deref().unwrap_or("no message")),
             "see the log of the service, or run `jeton status`",
         )),
-        Err(error) => Err(Failure::say(
-            format!("{url} does not answer: {error}"),
-            "check that `jeton serve` runs with this configuration",
-        )),
+        Err(error) => Err(Failure::say(format!("{url} does not answer: {error}"), START_HINT)),
     }
 }
 
-/// Returns the problems of the service. If it cannot be asked, returns what its files show.
+/// Returns the problems of the service. If it cannot be asked, returns what its files show, if
+/// this user can read them.
 fn problems(config: &Config, is_running: bool) -> Vec<Problem> {
     if is_running && let Some(problems) = service::problems(config) {
         return problems.iter().map(ProblemInfo::to_problem).collect();
+    }
+    if config.check_access().is_err() {
+        return Vec::new();
     }
     let now = SystemClock.now();
     let mut problems = stored_certificate(config, now).problems();

@@ -17,6 +17,7 @@ use zeroize::Zeroizing;
 
 use super::check::CheckResult::{Fault, NotTested, Warning};
 use super::check::{CheckResult, DoctorCheck};
+use crate::client::START_HINT;
 use crate::client::health::{self, ProxyHeader};
 
 /// How long a name and a connection may take, each.
@@ -86,10 +87,9 @@ pub(super) fn node(config: &Config) -> DoctorCheck {
         }
         Ok((status, line)) => {
             fault(format!("{url} answers {status}: {}", line.as_deref().unwrap_or("no message")))
-                .hint("see jeton's log; in a cluster, also run `jeton cluster status`")
+                .hint("see the log of the service, or run `jeton status`")
         }
-        Err(error) => fault(format!("{url} does not answer: {error}"))
-            .hint("start it: `systemctl start jeton`, or `jeton serve` with this configuration"),
+        Err(error) => fault(format!("{url} does not answer: {error}")).hint(START_HINT),
     }
 }
 

@@ -108,7 +108,7 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
         client = Some(public.unwrap_or_else(|| LinkClient::local(config)));
     }
 
-    let down = || Failure::say("jeton is not ready", "see the check `node`");
+    let down = || Failure::say("jeton is not ready", "fix the fault above first");
     let signing = || match passphrase {
         Some(passphrase) if is_ready => Ok(passphrase),
         Some(_) => Err(down()),

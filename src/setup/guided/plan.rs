@@ -102,6 +102,7 @@ impl<'a> SetupPlan<'a> {
         url: Option<&PublicUrl>,
         config: &Config,
     ) -> Result<Self, Failure> {
+        config.check_access()?;
         conflicts::check(request, config)?;
         let mut node = NodePlan::existing(request, url, config)?;
         node.notes.extend(conflicts::unused(request, config));

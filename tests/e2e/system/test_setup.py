@@ -220,6 +220,10 @@ class Trouble(Installed):
         self.assertIn(f"systemctl restart {self.unit}", screen)
         self.assertIn("The restart can wait. Until then,", screen[: screen.index(question)])
 
+        for command in "status", "user block tom", "mint --user tom", "doctor", "config check":
+            said = self.must(f"cd /tmp; ! runuser -u nobody -- jeton {command} 2>&1")
+            self.assertEqual(re.findall("with sudo|chown|faults|warning", said), ["with sudo"], said)
+
         # The packaged service can read its minting key.
         request = """curl -sS -H @- --json '{"user": "dora"}' http://127.0.0.1:8444/api/v1/tokens"""
         self.assertIn("share_url", self.must(f"jeton admin-link --format header | {request}"))

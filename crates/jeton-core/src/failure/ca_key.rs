@@ -20,7 +20,7 @@ fn key_hint(error: &KeyringError) -> String {
         KeyringError::File { path, source } => return key_file_hint(path, source),
         KeyringError::Exposed(_) => "find out who could have read it",
         KeyringError::Io { source, .. } if source.kind() == ErrorKind::PermissionDenied => {
-            "run this as the owner of the key, or as root"
+            "run this with sudo, or as the owner of the key"
         }
         KeyringError::Io { .. }
         | KeyringError::NotAFile(_)

@@ -61,7 +61,7 @@ fn hint(error: &KeyringError) -> String {
             "is it the passphrase of another key? `--key ID` chooses a key, `jeton key list` lists all"
         }
         KeyringError::Io { source, .. } if source.kind() == ErrorKind::PermissionDenied => {
-            "run this as the user that owns the keys, or as root"
+            "run this with sudo, or as the user that owns the keys"
         }
         KeyringError::Io { source, .. } if source.kind() == ErrorKind::NotFound => {
             "`jeton init` creates the directories and first keys; for a node that joined, copy them \
@@ -95,7 +95,7 @@ impl From<ServerError> for Failure {
     fn from(error: ServerError) -> Self {
         let hint = match &error {
             ServerError::File(_) | ServerError::Include { .. } if error.is_permission_denied() => {
-                "run this as root, or as the user of the server"
+                "run this with sudo, or as the user of the server"
             }
             ServerError::File(_) | ServerError::NotAServer(_) => {
                 "name the file that the server is started with, such as \

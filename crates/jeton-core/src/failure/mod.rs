@@ -18,6 +18,9 @@ use crate::text::plain_text::{error_chain, one_line};
 pub const NEWER: &str =
     "install the version of jeton that wrote it, or a later one. Nothing was changed";
 
+/// The hint for a user who has no access to jeton's files.
+pub const SUDO: &str = "run this with sudo, or as the user that runs jeton";
+
 /// Why a command failed, in words for the user.
 #[derive(Debug)]
 pub struct Failure {

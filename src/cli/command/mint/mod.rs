@@ -324,6 +324,7 @@ impl MintArgs {
             Some(Err(ProfileError::Io { source, .. })) if source.kind() == PermissionDenied => {
                 check
             }
+            Some(Err(_)) if config.check_access().is_err() => check,
             Some(Err(error)) => {
                 output::warn(format!(
                     "cannot open the profiles, so the users are not checked: {}",

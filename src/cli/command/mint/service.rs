@@ -22,8 +22,8 @@ use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 
 use crate::cli::terminal::{output, progress};
-use crate::client::AdminClient;
 use crate::client::recording::Recorder;
+use crate::client::{AdminClient, ClientError, START_HINT};
 
 /// How long `mint` waits for the first answer of a service that it does not need.
 const FIRST_ANSWER_TIME: Duration = Duration::from_secs(1);
@@ -77,7 +77,13 @@ impl MintService {
     pub(super) fn nearby(config: &Config, passphrase: &PassphraseArgs) -> Result<Self, Failure> {
         let node =
             AdminClient::open_unattended(config, passphrase)?.with_timeout(FIRST_ANSWER_TIME);
-        let limits = node.access_limits()?;
+        let limits = node.access_limits().map_err(|error| {
+            if matches!(error, ClientError::Unreachable { .. }) {
+                // The remark has no line for a hint.
+                return Failure::say(format!("{error} ({START_HINT})"), START_HINT);
+            }
+            error.into()
+        })?;
         Ok(Self::new(Recorder::new(node.with_timeout(ANSWER_TIME), None), false, limits))
     }
 

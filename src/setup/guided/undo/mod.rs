@@ -97,6 +97,7 @@ impl UndoPlan {
             }
             loaded => loaded?,
         };
+        config.check_access()?;
 
         let mut plan = Self {
             units: running_units(layout),

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::{fmt, io};
 
-use jeton_core::failure::Failure;
+use jeton_core::failure::{Failure, SUDO};
 use jeton_core::os::file_access::OpenToOthers;
 use thiserror::Error;
 
@@ -56,6 +56,9 @@ impl From<ConfigError> for Failure {
             ConfigError::NotFound => {
                 "create one with `jeton setup` or `jeton init`, name one with --config FILE, or \
                  set JETON_PUBLIC_URL and all other settings as variables"
+            }
+            ConfigError::Io { source, .. } if source.kind() == io::ErrorKind::PermissionDenied => {
+                SUDO
             }
             ConfigError::Io { .. } => "name a readable file with --config FILE",
             ConfigError::OpenToOthers { .. } => {

@@ -7,6 +7,7 @@
 //! `keys.signing`. So a setting without a default is an `Option`, and each command rejects a
 //! configuration that lacks what it needs.
 
+mod access;
 mod acme;
 mod cluster;
 mod document;
@@ -210,6 +211,7 @@ impl Config {
     /// user's directory there. So only the owner and root may control the way to the ledger.
     pub fn service_user(&self) -> Result<u32, Failure> {
         let ledger = &self.ledger.dir;
+        self.check_access()?;
         let unknown = format!("cannot tell which user runs jeton from {}", ledger.display());
         let owner = fs::metadata(ledger).map(|data| data.uid()).map_err(|error| {
             Failure::say(
