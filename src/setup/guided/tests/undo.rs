@@ -116,6 +116,15 @@ fn saves_each_certificate_of_its_ca_and_says_how_to_revoke_it() {
 }
 
 #[test]
+fn warns_of_nothing_if_no_device_has_a_certificate() {
+    let machine = Machine::new();
+    machine.root_ca("node/ca", 20_000);
+    machine.write("vpn/server.conf", &format!("{BEGIN}\ncapath jeton-cas\n{END}\n{SERVER}"));
+    crate::setup::ledger::create(&machine.path("node/ledger"), NOW).unwrap();
+    assert_eq!(plan(&machine, &[ISSUE, OPENVPN].concat()).warnings, [""; 0]);
+}
+
+#[test]
 fn says_that_no_crl_can_list_a_root() {
     let machine = Machine::new();
     machine.root_ca("node/ca", 20_000);
@@ -156,8 +165,8 @@ fn names_the_users_whose_devices_only_the_gate_refuses() {
         let report = plan(&machine, &format!("{EASY_RSA}{OPENVPN}[log]\naudit = 'audit.jsonl'"))
             .warnings
             .concat();
-        assert_has(&report, &format!("log, {valid} device"));
-        assert_has(&report, &format!("and {} revoked device", 3 - valid));
+        assert_eq!(report.contains(&format!("log, {valid} device")), valid > 0, "{report}");
+        assert_eq!(report.contains(&format!(" {} revoked device", 3 - valid)), valid < 3);
         let commands = report.lines().filter(|line| line.contains("EASYRSA_BATCH"));
         let revoked: Vec<_> =
             commands.filter_map(|line| Some(line.split_once(" revoke ")?.1)).collect();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::text::counted;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::raft::LedgerCopy;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
@@ -28,6 +29,21 @@ pub(super) struct DeviceCount {
 }
 
 impl DeviceCount {
+    /// Says what the devices can do without jeton; revoked ones only on `condition`, which is empty
+    /// or begins with a blank. Returns an empty text if there are no devices.
+    pub(super) fn describe(self, condition: &str) -> String {
+        let Self { valid, revoked } = self;
+        let mut parts = Vec::new();
+        if valid > 0 {
+            parts.push(format!("{} can still connect without jeton", counted(valid, "device")));
+        }
+        if revoked > 0 {
+            let devices = counted(revoked, "revoked device");
+            parts.push(format!("{devices} can connect again{condition}"));
+        }
+        parts.join(", and ")
+    }
+
     fn add(&mut self, user: &UserName, revoked_at: Option<UnixSeconds>) {
         match revoked_at {
             _ if user.is_doctor() => {}
@@ -100,6 +116,14 @@ mod tests {
             count.add(user, revoked_at);
         }
         assert_eq!(count, DeviceCount { valid: 2, revoked: 1 });
+    }
+
+    #[test]
+    fn names_no_count_of_zero() {
+        let text = |valid, revoked| DeviceCount { valid, revoked }.describe(" if so");
+        assert_eq!(text(0, 0), "");
+        assert_eq!(text(2, 0), "2 devices can still connect without jeton");
+        assert_eq!(text(0, 1), "1 revoked device can connect again if so");
     }
 
     #[test]

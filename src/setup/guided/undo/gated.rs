@@ -17,6 +17,7 @@ use jeton_service::enforce::gate::{ROOT_RULES, read_rules};
 use jeton_service::node::config::{Config, ProfilesConfig};
 use serde::Deserialize;
 
+use super::device_count::DeviceCount;
 use crate::setup::guided::wording;
 
 /// The most bytes of the audit log that are read: about a million lines.
@@ -58,12 +59,12 @@ pub(super) fn report(config: &Config, servers: &[VpnServer]) -> Option<String> {
     devices.retain(|device| matters(&device.user));
 
     let revoked = count_revoked(&rules, &devices);
-    let counts = format!(
-        "By the current audit log, {} can still connect without jeton, and {} can connect again.\n\
-         Each device has its user's certificate, which you can revoke in the PKI.",
-        counted(devices.len() - revoked, "device"),
-        counted(revoked, "revoked device"),
-    );
+    let count = DeviceCount { valid: devices.len() - revoked, revoked };
+    let counts = if devices.is_empty() {
+        String::new()
+    } else {
+        format!("By the current audit log, {}.\n", count.describe(""))
+    } + "Each device has its user's certificate, which you can revoke in the PKI.";
     if users.is_empty() && unknown == 0 {
         return (!devices.is_empty()).then_some(counts);
     }

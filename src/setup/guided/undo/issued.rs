@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
-use jeton_core::text::counted;
 use jeton_openvpn::pki;
 use jeton_openvpn::pki::PkiCommands;
 use jeton_openvpn::server::VpnServer;
@@ -135,16 +134,12 @@ pub(super) fn report(
 }
 
 fn describe(count: Option<DeviceCount>) -> String {
-    const RETURN: &str = "can connect again if another program replaces the server's CRL";
-    let Some(DeviceCount { valid, revoked }) = count else {
+    const CONDITION: &str = " if another program replaces the server's CRL";
+    let Some(count) = count else {
         return format!(
             "jeton could not read its ledger to count the devices. They can still connect without \
-             jeton, and revoked devices {RETURN}."
+             jeton, and revoked devices can connect again{CONDITION}."
         );
     };
-    format!(
-        "{} can still connect without jeton. The PKI does not list the certificates from jeton.\n{} {RETURN}.",
-        counted(valid, "device"),
-        counted(revoked, "revoked device")
-    )
+    format!("{}.\nThe PKI does not list the certificates from jeton.", count.describe(CONDITION))
 }

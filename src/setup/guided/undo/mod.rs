@@ -17,6 +17,7 @@ use jeton_openvpn::server::VpnServer;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ConfigError, Environment, ProfilesConfig};
 
+use self::device_count::DeviceCount;
 use self::issued::{CaCertificate, entries};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
@@ -117,16 +118,34 @@ impl UndoPlan {
         }
 
         plan.ca_certificates = issued::ca_certificates(layout, &plan.config, &plan.servers);
-        if !plan.ca_certificates.is_empty() {
-            let count = device_count::read(&plan.config, passphrase);
-            plan.warnings.push(issued::report(count, &plan.ca_certificates, &plan.servers));
-        }
+        plan.warn_of_issued_devices(passphrase);
         if let Some(ProfilesConfig::EasyRsa { .. } | ProfilesConfig::Directory { .. }) =
             plan.config.profiles
         {
             plan.warnings.extend(gated::report(&plan.config, &plan.servers));
         }
         Ok(Some(plan))
+    }
+
+    /// Says what becomes of the devices with certificates of jeton's CA, unless there are none.
+    fn warn_of_issued_devices(&mut self, passphrase: &PassphraseArgs) {
+        let has_ca = !self.ca_certificates.is_empty();
+        let count = if has_ca { device_count::read(&self.config, passphrase) } else { None };
+        if count == Some(DeviceCount::default()) {
+            return;
+        }
+        for BlockRemoval { server, .. } in &self.blocks {
+            if ca_directory::own_directory(server).is_some() {
+                self.warnings.push(format!(
+                    "Without jeton's `capath` line in {}, apps such as Passepartout cannot connect \
+                     with profiles from jeton.",
+                    server.name()
+                ));
+            }
+        }
+        if has_ca {
+            self.warnings.push(issued::report(count, &self.ca_certificates, &self.servers));
+        }
     }
 
     fn add_server(&mut self, path: &Path) -> Result<(), Failure> {
@@ -141,13 +160,6 @@ impl UndoPlan {
                 "{} is managed by a tool. Take jeton's lines out of its template too, except for \
                  `crl-verify`.",
                 path.display()
-            ));
-        }
-        if ca_directory::own_directory(&server).is_some() {
-            self.warnings.push(format!(
-                "Without jeton's `capath` line in {}, apps such as Passepartout cannot connect with \
-                 profiles from jeton.",
-                server.name()
             ));
         }
         let has_pool = lines.iter().any(|line| config_block::sets_pool(line));
