@@ -3,6 +3,7 @@
 //! It needs the admin key and no network. The token is in the fragment of the link, which browsers
 //! never send.
 
+use std::io::{self, IsTerminal as _};
 use std::net::SocketAddr;
 
 use clap::ValueHint;
@@ -39,9 +40,8 @@ Examples:
   ssh -L 8444:127.0.0.1:8444 root@vpn.example.com
   jeton admin-link                           in that SSH session, which must stay open
 
-A viewer can read. An operator can also mint and revoke links. An admin can also allow
-autologin, revoke keys and change the cluster. Anyone who has the link has its role until it
-expires. To revoke it: `jeton revoke ID`, or `jeton revoke -` with the link on stdin.";
+Anyone who has the link has its role until it expires. To revoke it: `jeton revoke ID`, or
+`jeton revoke -` with the link on stdin.";
 
 /// The user name if the login name is not a valid one.
 const FALLBACK_NAME: &str = "admin";
@@ -69,6 +69,10 @@ pub(crate) struct AdminLinkArgs {
     #[arg(long, value_enum, default_value_t = LinkFormat::Text)]
     format: LinkFormat,
 
+    /// On a terminal, also say how to revoke the link
+    #[arg(long)]
+    verbose: bool,
+
     /// Signing key: an id from `jeton key list`, or a file [default: the newest admin key in the
     /// signing directory]
     #[arg(long, value_name = "KEYID|FILE", value_hint = ValueHint::FilePath)]
@@ -83,11 +87,10 @@ const ROLES: [AdminRole; 3] = [AdminRole::Viewer, AdminRole::Operator, AdminRole
 fn describe_role(role: AdminRole) -> PossibleValue {
     match role {
         AdminRole::Viewer => PossibleValue::new("viewer").help("Can read"),
-        AdminRole::Operator => {
-            PossibleValue::new("operator").help("Can also mint and revoke links")
-        }
+        AdminRole::Operator => PossibleValue::new("operator")
+            .help("Can also create and revoke links, and revoke devices from jeton"),
         AdminRole::Admin => PossibleValue::new("admin")
-            .help("Can also allow autologin, revoke keys and change the cluster"),
+            .help("Can do everything, such as block users and revoke keys"),
     }
 }
 
@@ -122,6 +125,12 @@ pub(crate) fn run(args: AdminLinkArgs, global: &Global) -> Result<(), Failure> {
     output::show(&sign_in.formatted(args.format, address.as_ref())?)?;
     if let (LinkFormat::Text, Some(address)) = (args.format, address) {
         output::remark(&sign_in.explanation(address.tunnel_to));
+        if args.verbose || !io::stdout().is_terminal() {
+            let id = sign_in.token.id().nonce;
+            output::remark(&format!(
+                "Anyone who has it can sign in. To revoke it: jeton revoke {id}"
+            ));
+        }
     }
     Ok(())
 }
@@ -183,19 +192,15 @@ impl SignIn {
         })
     }
 
-    /// Explains what the link allows, where it works, and how to end it.
+    /// Explains what the link allows, and where it works.
     fn explanation(&self, tunnel_to: Option<SocketAddr>) -> String {
-        let Self { token, role, user, expires_at, .. } = self;
+        let Self { role, user, expires_at, .. } = self;
         let place = tunnel_to.map_or_else(String::new, |at| {
             let tunnel = format!("ssh -L {}:{at} HOST", at.port());
-            format!("Open it in a browser on this machine. From another machine: {tunnel}\n")
+            format!("\nOpen it in a browser on this machine. From another machine: {tunnel}")
         });
-        format!(
-            "This link signs {user} in as {role} until {}.\n\
-             {place}Anyone who has it can sign in. To revoke it: jeton revoke {}",
-            local_time::both(*expires_at),
-            token.id().nonce,
-        )
+        let until = local_time::both(*expires_at);
+        format!("This link signs {user} in as {role} until {until}.{place}")
     }
 }
 

@@ -1,6 +1,6 @@
 //! `jeton demo`: a complete node on this machine, without any setup.
 
-use std::io::{self, IsTerminal as _};
+use std::io;
 use std::net::Ipv4Addr;
 use std::path::Path;
 
@@ -23,7 +23,7 @@ Examples:
   jeton demo                  on port 8443, or on a free one
   jeton demo --port 9443 --keep
                               keep the directory to look around
-  jeton demo --qr             with a QR code, even if stdout is not a terminal
+  jeton demo --qr             with a QR code of the link
 
 The demo creates a temporary directory with a small PKI in the layout of easy-rsa (the users
 alice and bob, and carol, whose certificate is revoked), a client template, a matching
@@ -42,7 +42,7 @@ pub(crate) struct DemoArgs {
     #[arg(long)]
     keep: bool,
 
-    /// Print a QR code even if stdout is not a terminal
+    /// Print a QR code of the link, as `jeton mint --qr` does
     #[arg(long)]
     qr: bool,
 }
@@ -70,7 +70,7 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
         let node = Node::open(config).await?;
         let minted = link_for_alice(&node, &keys.profile_key, plan.public_url).await?;
         // The QR code is first, because it is tall and would push the links off the screen.
-        if qr || io::stdout().is_terminal() {
+        if qr {
             output::show(&crate::cli::terminal::qr::draw(&minted.links.scan, &io::stdout())?)?;
         }
         output::show(&welcome(dir.path(), &minted))?;

@@ -5,7 +5,7 @@ use clap::ValueEnum;
 /// The formats of `mint`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum MintFormat {
-    /// Labeled lines for people
+    /// The share link on a terminal; labeled lines in a pipe, or with --verbose
     Text,
     /// One line per link, each a JSON object
     Json,

@@ -39,6 +39,16 @@ class MintingBesideTheService(unittest.TestCase):
         notes = sorted(link["note"] or "" for link in self.world.listed().values())
         self.assertEqual(notes, ["", "", "phone"])
 
+    def test_a_terminal_gets_the_share_link_and_verbose_the_rest(self) -> None:
+        self.world.serve()
+        command = [JETON, "mint", "--config", self.world.config, "--user", "alice"]
+        last = [("gets a trusted one.\r\n", "")]
+        _, screen = converse(command, ENVIRONMENT, last)
+        lines = r"The link for alice works once, and expires on .*\nhttps://\S+/t/\S+\r\n"
+        self.assertRegex(screen, rf"\A{lines}.*self-signed.*\n\Z")
+        _, screen = converse([*command, "--offline", "--verbose"], ENVIRONMENT, last)
+        self.assertIn("openvpn://import-profile/", screen)
+
     def test_a_stopped_or_frozen_service_costs_one_remark(self) -> None:
         self.assertEqual(said(self.mint("--user", "alice"), 0).count("Not recorded"), 1)
 

@@ -9,6 +9,7 @@ mod sheet_file;
 pub(super) mod show;
 
 use std::io::ErrorKind::PermissionDenied;
+use std::io::{self, IsTerminal as _};
 use std::iter;
 use std::path::PathBuf;
 
@@ -131,6 +132,10 @@ pub(crate) struct MintArgs {
     #[arg(long, value_enum)]
     format: Option<MintFormat>,
 
+    /// On a terminal, print all fields and all forms of each link, as a pipe gets them
+    #[arg(long)]
+    verbose: bool,
+
     /// Write a new HTML file to print, with a QR code and a link for each user
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     sheet: Option<PathBuf>,
@@ -228,8 +233,8 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         None => args.print(Box::new(parts), &orders, batch, service, global).map(|()| None)?,
     };
     // A resumed run keeps its earlier links, which have other dates.
-    let remarks: Vec<_> =
-        dates.filter(|_| resumed.is_none()).into_iter().chain(addresses).collect();
+    let dates = dates.filter(|_| resumed.is_none() && !args.is_brief());
+    let remarks: Vec<_> = dates.into_iter().chain(addresses).collect();
     if !remarks.is_empty() {
         output::remark(&remarks.join(" "));
     }
@@ -280,7 +285,7 @@ impl MintArgs {
         let shown = self.show(parts, orders.count, &orders.other_columns, service.is_some());
         let shown = shown.map_err(|failure| with_batch(&failure, batch))?;
 
-        if self.format().is_some_and(|format| format != MintFormat::Share) {
+        if !self.is_brief() && self.format().is_some_and(|format| format != MintFormat::Share) {
             output::remark(
                 "Anyone who has a link can use it. Send the share link, which `--format share` \
                  prints. If you send the import or download link, a mail scanner or a chat preview \
@@ -393,7 +398,9 @@ impl MintArgs {
         };
 
         let mut show = |part: MintedPart| -> Result<(), Failure> {
-            if let Some(format) = self.format() {
+            if self.is_brief() {
+                output::show(&show::brief(&part.links))?;
+            } else if let Some(format) = self.format() {
                 output::show(&show::formatted(&part, format, other_columns, is_first)?)?;
             }
             if self.qr {
@@ -449,6 +456,11 @@ impl MintArgs {
         };
         let language = self.language.unwrap_or_else(|| sender.languages.first());
         Ok(SheetDesign { sender, language, passwords: minting::passwords(global) })
+    }
+
+    /// Returns `true` if a person reads the links, and has not asked for details.
+    fn is_brief(&self) -> bool {
+        self.format() == Some(MintFormat::Text) && !self.verbose && io::stdout().is_terminal()
     }
 
     /// Returns the output format; `None` if the links go only to the sheet or by mail.

@@ -3,6 +3,8 @@
 use std::io::{self, IsTerminal as _};
 
 use jeton_core::failure::Failure;
+use jeton_core::text::counted;
+use jeton_core::token::ProfileKind;
 use jeton_service::base::humanize::local_time;
 use jeton_service::mint::Minted;
 use jeton_service::mint::bulk::MintedPart;
@@ -47,6 +49,25 @@ pub(in crate::cli) fn formatted(
             Ok(minted.iter().map(|minted| format!("{}\n", minted.links.share)).collect())
         }
     }
+}
+
+/// Returns two lines for each link: for whom it is and when it expires, and its share link.
+pub(super) fn brief(links: &[Minted]) -> String {
+    let lines = |Minted { kind, claims, links, .. }: &Minted| {
+        let kind = if *kind == ProfileKind::default() { String::new() } else { format!("{kind} ") };
+        let uses = match claims.uses.count() {
+            Some(1) => "once".to_owned(),
+            Some(count) => counted(count, "time"),
+            None => "any number of times".to_owned(),
+        };
+        let network = claims.network.map(|network| format!(" from {network}")).unwrap_or_default();
+        let expiry = local_time::on_paper(claims.expires_at());
+        format!(
+            "The {kind}link for {} works {uses}{network}, and expires on {expiry}:\n{}\n",
+            claims.user, links.share
+        )
+    };
+    links.iter().map(lines).collect()
 }
 
 /// Returns the lines of one link. On a terminal the share link leads, because it is the one to
@@ -101,7 +122,7 @@ mod tests {
     use std::num::NonZeroU32;
 
     use clap::ValueEnum as _;
-    use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
+    use jeton_core::token::{NewUserName, UnixSeconds, UseLimit};
     use jeton_service::mint::Order;
     use jeton_service::mint::bulk::{TableOptions, orders_csv};
     use jeton_service::mint::order_check::OrderCheck;
@@ -145,6 +166,27 @@ mod tests {
         };
         assert_eq!(labels(true), "share user import download id batch kind uses expires");
         assert_eq!(labels(false), "user import download share id batch kind uses expires");
+    }
+
+    #[test]
+    fn the_brief_form_has_the_share_link_and_only_what_is_unusual() {
+        let special = Order {
+            kind: ProfileKind::Autologin,
+            uses: UseLimit::Limited(NonZeroU32::new(3).unwrap()),
+            network: Some("192.0.2.0/24".parse().unwrap()),
+            ..order("bob")
+        };
+        let minted = mint(&[Order { uses: UseLimit::ONCE, ..order("alice") }, special], NOW);
+        let expiry = local_time::on_paper(UnixSeconds::new(NOW + 3_600));
+        let expected = [
+            format!("The link for alice works once, and expires on {expiry}:"),
+            minted[0].links.share.clone(),
+            format!(
+                "The autologin link for bob works 3 times from 192.0.2.0/24, and expires on {expiry}:"
+            ),
+            minted[1].links.share.clone(),
+        ];
+        assert_eq!(brief(&minted).lines().collect::<Vec<_>>(), expected);
     }
 
     #[test]
