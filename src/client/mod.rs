@@ -43,13 +43,13 @@ use jeton_core::os::file_access::{OpenToOthers, check_writers};
 use jeton_core::os::{input, random};
 use jeton_core::text::percent;
 use jeton_core::token::{
-    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, SigningKey, Token, UserName,
+    AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, SigningKey, Token, UserName,
 };
-use jeton_ledger::{Cursor, DownloadCursor, Note};
+use jeton_ledger::{Cursor, DownloadCursor, Note, StateFilter};
 use jeton_service::base::api::downloads::DownloadList;
 use jeton_service::base::api::inspection::{Forecast, Question};
 use jeton_service::base::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
-use jeton_service::base::api::tokens::{NewRecords, TokenList};
+use jeton_service::base::api::tokens::{NewRecords, TokenInfo, TokenList};
 use jeton_service::base::api::users::{BlockInfo, NewBlock, Permission, UserList};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
@@ -141,6 +141,23 @@ impl AdminClient {
     ) -> impl Iterator<Item = Result<TokenList, ClientError>> {
         let path = format!("tokens?limit={PAGE_LEN}{}", filter.to_text());
         self.pages(path, Cursor::gt)
+    }
+
+    /// Returns the link with the id `nonce`, if the node lists it.
+    pub(crate) fn token(&self, nonce: Nonce) -> Result<Option<TokenInfo>, ClientError> {
+        // The batch is part of the id and keeps the list short.
+        let query = TokenFilter {
+            batch: Some(nonce.batch()),
+            state: StateFilter::All,
+            ..TokenFilter::default()
+        };
+        for page in self.tokens(&query) {
+            let found = page?.tokens.into_iter().find(|token| token.id == nonce);
+            if found.is_some() {
+                return Ok(found);
+            }
+        }
+        Ok(None)
     }
 
     /// Requests all downloads that match `filter`, in the same way.
@@ -348,7 +365,7 @@ fn own_node(config: &Config) -> Result<Endpoint, Failure> {
 mod tests {
     use std::slice;
 
-    use jeton_core::token::{Batch, Nonce, Purpose, UnixSeconds, UntrustedToken};
+    use jeton_core::token::{Batch, Purpose, UnixSeconds, UntrustedToken};
     use jeton_ledger::TokenState;
     use serde_json::json;
 

@@ -26,7 +26,11 @@ pub(crate) fn unmatched_warning(target: &NewRevocation, info: &RevocationInfo) -
     let remedy = match target {
         // The expiry comes from a signed token, which cannot be mistyped.
         NewRevocation::Token(RevokeToken { expires_at: Some(_), .. }) => return None,
-        NewRevocation::Token(_) | NewRevocation::Batch(_) | NewRevocation::User(_) => {
+        NewRevocation::Token(_) => {
+            "it is revoked anyway. jeton lists no admin link, and another link only once it is \
+             recorded or used; `jeton list --state all --format csv` shows the known links"
+        }
+        NewRevocation::Batch(_) | NewRevocation::User(_) => {
             "it is revoked anyway. jeton knows a link only once it is recorded or used; `jeton list \
              --state all --format csv` shows the known links"
         }

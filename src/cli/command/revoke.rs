@@ -9,8 +9,13 @@ use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::profile::DownloadName;
-use jeton_core::token::{Batch, KeyId, Nonce, ProfileKind, UnixSeconds, UserName, verify};
-use jeton_service::base::api::revocations::{NewRevocation, RevocationInfo, RevokeUser};
+use jeton_core::text::shell;
+use jeton_core::token::{
+    Batch, KeyId, KeyPurpose, Nonce, ProfileKind, TrustedKeys as _, UnixSeconds, UserName, verify,
+};
+use jeton_service::base::api::revocations::{
+    NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
+};
 use jeton_service::base::api::verdict::VerdictQuery;
 use jeton_service::base::api::ways_in::WayIn;
 use jeton_service::node::config::ProfilesConfig;
@@ -119,7 +124,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     let revoked = targets.iter().try_for_each(|target| {
         let info = node.revoke(target)?;
         if format == ChangeFormat::Text && !downloads {
-            output::show(&format!("{}\n", describe(target, info.issued_until)))?;
+            output::show(&describe(target))?;
         }
         if let Some(issued_until) = info.issued_until {
             wait_out(issued_until, &SystemClock, thread::sleep);
@@ -150,16 +155,40 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         output::remark(&format!("To stop signing with it: jeton key retire {key}"));
     }
     let Some(judged) = judged else {
-        output::remark(
-            "A profile that was downloaded before keeps working. To revoke that device too, \
-             repeat this command with --downloads, or revoke its certificate.",
-        );
+        if may_have_devices(&done, &node, &config.keys.trusted) {
+            output::remark(&devices_remark(which.user.as_ref()));
+        }
         return Ok(());
     };
     if let Some(user) = &which.user {
         report_other_ways(&node, user);
     }
     judged.conclude()
+}
+
+/// Returns `false` if no revoked link can have given a profile: it is unused, unknown, or for the
+/// admin pages.
+fn may_have_devices(done: &[DoneRevocation<'_>], node: &AdminClient, trusted: &Path) -> bool {
+    if done.iter().all(|(_, info)| info.matched == Some(false)) {
+        return false;
+    }
+    match done {
+        [(NewRevocation::Token(RevokeToken { token, .. }), _)] => {
+            let link = node.token(*token).ok().flatten();
+            link.is_none_or(|link| link.used > 0 || link.uses.is_none())
+        }
+        [(NewRevocation::Key(RevokeKey { key, .. }), _)] => !Keyring::load(trusted)
+            .is_ok_and(|keys| keys.find(*key).is_some_and(|key| key.purpose == KeyPurpose::Admin)),
+        _ => true,
+    }
+}
+
+fn devices_remark(user: Option<&UserName>) -> String {
+    let remedy = match user {
+        Some(user) => format!("jeton user block {}", shell::operand(user.as_str())),
+        None => "repeat this with --downloads".to_owned(),
+    };
+    format!("Devices that have a profile still connect. To revoke them too: {remedy}")
 }
 
 fn recorded(done: &[DoneRevocation<'_>]) -> RecordedChanges {
@@ -201,9 +230,9 @@ fn show(
 ) -> Result<(), Failure> {
     let mut lines = done.iter().map(|(target, info)| for_programs(target, info));
     match (format, judged) {
-        (ChangeFormat::Text, None) if downloads => done.iter().try_for_each(|(target, info)| {
-            output::show(&format!("{}\n", describe(target, info.issued_until)))
-        }),
+        (ChangeFormat::Text, None) if downloads => {
+            done.iter().try_for_each(|(target, _)| output::show(&describe(target)))
+        }
         (ChangeFormat::Text, None) => Ok(()),
         (ChangeFormat::Text, Some(judged)) => output::show(&judged.text()),
         (ChangeFormat::Json, None) => {
@@ -270,7 +299,7 @@ pub(crate) fn token(
     if text.trim().len() <= ID_LIKE_LEN_MAX {
         return Err(Failure::say(
             format!("`{}` is not the id of a link, and too short for a link itself", text.trim()),
-            "`jeton list` shows the ids, which have 22 characters",
+            other_targets(text.trim()),
         ));
     }
     let keys = Keyring::load(trusted)?;
@@ -280,20 +309,40 @@ pub(crate) fn token(
     Ok((token.id().nonce, Some(token.claims().expires_at())))
 }
 
-fn describe(target: &NewRevocation, issued_until: Option<UnixSeconds>) -> String {
-    let (kind, id) = kind_and_id(target, ToString::to_string);
-    let too = if target.ends_downloads() { ", and its devices" } else { "" };
-    let which = match (target, issued_until) {
-        (NewRevocation::Token(_), _) => return format!("revoked {id}{too}"),
-        (NewRevocation::Download(_), _) => return format!("revoked the device {id}"),
-        (NewRevocation::Batch(_), _) => "every link of that batch".to_owned(),
-        (NewRevocation::User(_), Some(until)) => {
-            format!("every link minted until {until}; links minted later still work")
-        }
-        (NewRevocation::User(_), None) => "every link minted so far".to_owned(),
-        (NewRevocation::Key(_), _) => "every link that it signed or will sign".to_owned(),
+/// Returns the hint for a short `word` that is not an id: what revokes the thing that it may name.
+fn other_targets(word: &str) -> String {
+    let ids = "`jeton list` shows the ids of links, which have 22 characters";
+    let is_hex_id = |text: &str| text.to_ascii_lowercase().parse::<Batch>().is_ok();
+    let operand = shell::operand(word);
+    if is_hex_id(word) {
+        format!(
+            "for a batch: `jeton revoke --batch {word}`; for a key: `jeton revoke --key {word}`"
+        )
+    } else if word.rsplit_once('.').is_some_and(|(_, end)| is_hex_id(end)) {
+        format!("for a device: `jeton device revoke {operand}`")
+    } else if UserName::new(word).is_ok() {
+        format!(
+            "for a user who leaves: `jeton user block {operand}`; for only the user's links: \
+             `jeton revoke {}`. {ids}",
+            shell::option("--user", word)
+        )
+    } else {
+        ids.to_owned()
+    }
+}
+
+/// Returns the line that says what is revoked.
+fn describe(target: &NewRevocation) -> String {
+    let (_, id) = kind_and_id(target, ToString::to_string);
+    let what = match target {
+        NewRevocation::Download(_) => return format!("Revoked the device {id}.\n"),
+        NewRevocation::Token(_) => format!("the link {id}"),
+        NewRevocation::Batch(_) => format!("the links of the batch {id}"),
+        NewRevocation::User(_) => format!("the links of {id}"),
+        NewRevocation::Key(_) => format!("the links of the key {id}, later ones too"),
     };
-    format!("revoked {kind} {id}{too}: {which}")
+    let too = if target.ends_downloads() { ", with the devices" } else { "" };
+    format!("Revoked {what}{too}.\n")
 }
 
 /// Returns the fields of a line of JSON.
@@ -344,7 +393,7 @@ fn own_key(id: KeyId) -> Failure {
 mod tests {
     use jeton_core::keyring::write_new;
     use jeton_core::os::clock::ManualClock;
-    use jeton_core::token::{KeyPurpose, SigningKey};
+    use jeton_core::token::SigningKey;
 
     use super::*;
     use crate::samples::{mint, order};
@@ -412,13 +461,23 @@ mod tests {
     #[test]
     fn describes_what_is_revoked() {
         let user = NewRevocation::user(UserName::new("alice").unwrap());
-        assert_eq!(
-            describe(&user, Some(UnixSeconds::new(1_795_435_200))),
-            "revoked user alice: every link minted until 2026-11-23T12:00:00Z; links minted later \
-             still work"
-        );
+        assert_eq!(describe(&user), "Revoked the links of alice.\n");
         let nonce = Nonce::new(Batch([1; 4]), [2; 12]);
         let token = NewRevocation::token(nonce, None);
-        assert_eq!(describe(&token, None), "revoked AQEBAQICAgICAgICAgICAg");
+        assert_eq!(describe(&token), "Revoked the link AQEBAQICAgICAgICAgICAg.\n");
+    }
+
+    #[test]
+    fn names_the_command_for_a_word_that_is_not_an_id() {
+        for (word, command) in [
+            ("tom", "`jeton user block tom`"),
+            ("tom.smith", "`jeton revoke --user tom.smith`"),
+            ("tom.4f3c2a10", "`jeton device revoke tom.4f3c2a10`"),
+            ("0A1B2C3D", "`jeton revoke --batch 0A1B2C3D`"),
+            ("a/b", "`jeton list`"),
+        ] {
+            let failure = token(word, Path::new("")).unwrap_err();
+            assert!(failure.hint().contains(command), "{failure}");
+        }
     }
 }

@@ -70,7 +70,8 @@ class Revocation(Case):
 
     def test_revokes_a_users_tokens_issued_until_now(self):
         old, other = self.mint_used("alice"), self.mint_used("bob")
-        self.world.must("revoke", "--user", "alice")
+        done = self.world.jeton("revoke", "--user", "alice")
+        self.assertEqual((done.returncode, done.stdout), (0, "Revoked the links of alice.\n"), done)
         new = self.world.mint("alice", uses=9)
         self.assert_revoked(old)
         self.assert_profile(self.world.download(new.token), "alice")

@@ -8,14 +8,13 @@ use std::path::Path;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{Nonce, UnixSeconds};
-use jeton_ledger::{StateFilter, TokenState};
+use jeton_ledger::TokenState;
 use jeton_service::base::api::revocations::NewRevocation;
 use jeton_service::base::api::tokens::TokenInfo;
 
 use crate::cli::command::revoke;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
-use crate::client::query::TokenFilter;
 
 /// Revokes the token of `argument`, which is an id, a token or a link.
 pub(super) fn run(node: &AdminClient, argument: &str, trusted: &Path) -> Result<(), Failure> {
@@ -33,29 +32,13 @@ fn delete(
     if let Some(expires_at) = signed.filter(|expires_at| *expires_at <= now) {
         return Err(expired(nonce, expires_at));
     }
-    let expires_at = match listed(node, nonce)? {
+    let expires_at = match node.token(nonce)? {
         Some(token) => live(&token, now)?,
         // It was minted elsewhere and never used, and its signature is valid.
         None => signed.ok_or_else(|| unknown(nonce))?,
     };
     node.revoke(&NewRevocation::token(nonce, Some(expires_at)))?;
     Ok(nonce)
-}
-
-fn listed(node: &AdminClient, nonce: Nonce) -> Result<Option<TokenInfo>, Failure> {
-    // The batch is part of the id and keeps the list short.
-    let query = TokenFilter {
-        batch: Some(nonce.batch()),
-        state: StateFilter::All,
-        ..TokenFilter::default()
-    };
-    for page in node.tokens(&query) {
-        let found = page?.tokens.into_iter().find(|token| token.id == nonce);
-        if found.is_some() {
-            return Ok(found);
-        }
-    }
-    Ok(None)
 }
 
 /// Returns the expiry of a token that can still be used.
