@@ -94,9 +94,6 @@ users = ["group:users"]
 admins = ["group:admins"]
 """
 
-# A long option in a help text, and its description.
-OPTION = re.compile(r"(?m)^ {2,6}(?:-\w, )?(--[\w-]+)(.*(?:\n(?: {8,}.*|$))*)")
-
 
 def flags(case: str, name: str) -> Iterator[str]:
     """Yields the flags and their values in a command's case of the completions for bash."""
@@ -111,16 +108,20 @@ def commands(node: Node, completions: str, label: str = "jeton", *path: str) -> 
     """Yields a command, its options, and the same for the commands below it.
 
     They come from the completions, which also have what the help hides. Only the help has the
-    variables, and says that a value is optional.
+    variables, whose names end with those of their flags, and says that a value is optional.
     """
     name = " ".join(("jeton", *path))
     yield f"command {name}"
     for case in re.findall(rf"(?ms)^ +{label}\)\n( +opts=.*?^ +esac)", completions):
         yield from flags(case, name)
-    for flag, about in OPTION.findall(node.attempt("help", *path).stdout):
-        if about.startswith((" [<", "[=<")):
-            yield f"flag {name} {flag}"
-        yield from (f"variable {name} {flag} {v}" for v in re.findall(r"\[env: (\w+)", about))
+    text = node.attempt("help", *path).stdout
+    yield from (f"flag {name} {flag}" for flag in re.findall(r"(--[\w-]+)\s*\[=?<", text))
+    named = set(re.findall(r"--[\w-]+", text))
+    for variable in set(re.findall(r"env:\s+(JETON_\w+)", text)):
+        words = variable.lower().split("_")
+        endings = ("--" + "-".join(words[start:]) for start in range(len(words)))
+        flag = next((ending for ending in endings if ending in named), "")
+        yield f"variable {name} {flag} {variable}"
     for command, below in re.findall(rf'(?m)^ +{label},([\w-]+)\)\n +cmd="(\w+)"', completions):
         if command != "help":
             yield from commands(node, completions, below, *path, command)
