@@ -135,6 +135,9 @@ impl<'a> TypedLine<'a> {
             None if is_table && has_option("csv") => {
                 return Some(format!("write `jeton {path} {}`", shell::option("--csv", word)));
             }
+            None if has_option("user") && self.operands.len() > 1 => {
+                return Some(format!("each value needs its option, as in `--user {USER}`"));
+            }
             None if has_option("user") => format!("write `jeton {path} --user {USER}`"),
             None if ["user", "status"].contains(&path.as_str()) => {
                 format!("`jeton user show {USER}` shows a user")
@@ -177,6 +180,7 @@ mod tests {
         for (line, command) in [
             ("mint bob", "`jeton mint --user bob`"),
             ("mint --expires 7d bob --qr", "`jeton mint --user bob`"),
+            ("mint --user bob 7d", "`--user NAME`"),
             ("mint staff.CSV", "`jeton mint --csv staff.CSV`"),
             ("user add bob", "`jeton mint --user bob`"),
             ("user add", "`jeton mint --user NAME`"),

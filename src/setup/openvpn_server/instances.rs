@@ -213,7 +213,7 @@ pub(super) fn in_directory(dir: &Path) -> Result<(Vec<VpnServer>, Vec<ServerErro
 fn unreadable(path: &Path) -> impl Fn(io::Error) -> SearchError {
     move |error| {
         if error.kind() == io::ErrorKind::PermissionDenied {
-            let hint = "run this as root, or as the user of the server";
+            let hint = "run this with sudo, or as the user of the server";
             return SearchError::Other(Failure::cannot("read", path, hint)(error));
         }
         let hint = "name the server's configuration or its directory, such as /etc/openvpn/server";

@@ -9,7 +9,9 @@ from typing import Any
 from fixtures import World
 from mailbox_dir import Mailbox
 from operators import Operator
+from processes import ENVIRONMENT, JETON
 from sites import said
+from terminal import converse
 
 
 class MintingBesideTheService(unittest.TestCase):

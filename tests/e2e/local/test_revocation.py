@@ -58,6 +58,13 @@ class Revocation(Case):
         self.restart()
         self.assert_revoked(minted)
 
+    def test_names_devices_only_for_a_link_that_was_used(self):
+        unused = self.world.must("mint", "--user", "alice", "--format", "share")
+        admin = self.world.must("admin-link")
+        for link, has_devices in (self.mint_used().token, True), (unused, False), (admin, False):
+            done = self.world.jeton("revoke", "-", input=link)
+            self.assertEqual((done.returncode, "still connect" in done.stderr), (0, has_devices), done)
+
     def test_revokes_a_batch(self):
         batch = self.world.mint_each(["alice", "bob"], uses=9)
         other = self.mint_used()
