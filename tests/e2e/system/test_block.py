@@ -11,7 +11,7 @@ from typing import Any
 import installers
 from clocks import LIBRARY
 from processes import wait_until
-from sites import TEMPLATE, Process, Site, Word, each, said
+from sites import TEMPLATE, Done, Process, Site, Word, each, said
 from test_setup import Installed
 from tiers import long_story
 
@@ -150,6 +150,60 @@ def the_service_gets_ten_revocations_a_day(site: Site) -> None:
     run_as_printed(site, faults(site)[0]["remedy"])
     assert "noor" in revoked(site)
     assert_shut_out(site, "noor", profile)
+
+
+def second_node(site: Site) -> Path:
+    """Starts a node that sees neither the VPN server nor the PKI, and returns its configuration."""
+    home = site.dir / "second"
+    line = site.write("invitation", site.jeton("cluster", "invite").stdout, 0o600)
+    join = f"{site.program} cluster join - --dir {home} --listen 127.0.0.1:21502 < {line}"
+    said(site.run("sh", "-c", join), 0)
+    for name in "ca", "keys/signing":
+        shutil.copytree(site.config.parent / name, home / name, dirs_exist_ok=True)
+    config = home / "jeton.toml"
+    profiles = f"""
+[profiles]
+source = "issue"
+ca_cert = "ca/ca.crt"
+ca_key = "ca/ca.key"
+template = "{site.vpn}/client-common.txt"
+tls_crypt = "{site.vpn}/tc.key"
+passwords = "none"
+"""
+    config.write_text(config.read_text().replace("#signing =", "signing =") + profiles)
+    ports = ["JETON_PUBLIC_LISTEN=127.0.0.1:21452", "JETON_ADMIN_LISTEN=127.0.0.1:21462"]
+    site.start("second", "env", *ports, site.program, "serve", "--config", config)
+    wait_until("the second node", lambda: site.get("https://127.0.0.1:21452/readyz") == 200)
+    return config
+
+
+def a_block_at_another_node(site: Site) -> None:
+    site.add(f"management {site.dir}/management.sock unix")
+    site.start_vpn()
+    site.init("--issue")
+    site.edit(r"\[openvpn\]", "[openvpn]\nrevoke_in_pki = true", of=site.config)
+    site.add("[cluster]", 'listen = "127.0.0.1:21501"', to=site.config)
+    site.serve()
+    config = second_node(site)
+    profile = site.by_hand("mira")
+
+    def at_second(*words: Word) -> Done:
+        return site.run(site.program, *words, "--config", config)
+
+    # Nothing revokes in the PKI yet, and both nodes say so.
+    text = said(at_second("user", "block", "mira", "--wait", 5), 1)
+    assert text.startswith("mira can STILL connect"), text
+    assert "at the node 127.0.0.1:21501: as root, run" in text, text
+    assert "way-in-open" in said(at_second("status"), 1)
+
+    enforce(site)
+    for _ in range(3):
+        text = said(at_second("user", "block", "noor", "--wait", 60), 0)
+        if "was not seen to refuse" not in text:
+            break
+    assert text.startswith("noor is out: 1 device revoked"), text
+    assert sorted(revoked(site)) == ["mira", "noor"]
+    assert not site.connects(profile, wait_s=REFUSED_S)
 
 
 def root_revokes_no_certificate_of_a_server(site: Site) -> None:
@@ -348,6 +402,7 @@ class WaysIn(unittest.TestCase):
             the_remedy_for_the_installers_profile_works,
             root_revokes_a_renewed_certificate_too,
             the_service_gets_ten_revocations_a_day,
+            a_block_at_another_node,
             root_revokes_no_certificate_of_a_server,
             a_revocation_must_reach_the_server,
             a_directory_of_serial_numbers,
