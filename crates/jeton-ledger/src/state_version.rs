@@ -13,6 +13,10 @@
 //! | 4 | the commands `RevokeWithDownloads` and `ChangeAccess`, and what VPN servers need to know of revocations |
 //! | 5 | the commands `Register` and `SpendOnDevice`, the change `RevokeProbe`, and the registry of users, devices and machines; certificates stay in the index for 400 days after their expiry |
 //!
+//! Version 4 stores a machine's credential as the report of a server, and the upgrade moves it to the
+//! registry. While a member lacks version 5, a node refuses `Register`, and sends `Spend` or `Issue`
+//! for `SpendOnDevice`.
+//!
 //! `docs/reference/formats.md` says when a change needs a new version, and how to add one.
 
 use std::error::Error;

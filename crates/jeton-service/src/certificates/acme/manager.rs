@@ -2,7 +2,8 @@
 //!
 //! Of the nodes that reach each other, the node with the lowest id begins the orders. That needs no
 //! majority: if two nodes order at once, the ACME server only issues one more certificate. An open
-//! order stays with the node that began it.
+//! order stays with the node that began it. Let's Encrypt issues only five certificates a week for
+//! one host, so the nodes do not each order their own.
 
 mod ordering;
 

@@ -347,6 +347,7 @@ impl Issuing {
     }
 
     /// Answers another member of the ledger. The token in its question is verified with `keys`.
+    /// Any member can write a download, so its record counts only if it agrees with the claims.
     pub async fn answer(&self, question: IssuingQuestion, keys: &Keyring) -> IssuingAnswer {
         let token = question.token().and_then(|text| token::verify(text, keys).ok());
         let answer = match (question, token.as_ref()) {

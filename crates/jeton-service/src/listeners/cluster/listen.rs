@@ -1,8 +1,10 @@
-//! The listener of the cluster listener: TCP, TLS, HTTP, and their time limits.
+//! The socket of the cluster listener: TCP, TLS, HTTP, and their time limits.
 //!
 //! A node keeps its connection and sends any number of messages. A caller without a certificate
 //! gets one request, within seconds, and a slot of the [`ConnectionLimit`]. A node needs its slot
-//! for its handshake only, which takes milliseconds, so others cannot keep it out.
+//! for its handshake only, which takes milliseconds, so others cannot keep it out. To do so, an
+//! attacker must refill all slots from more subnets than there are slots, faster than a handshake
+//! takes, while no node has recently connected from that node's subnet.
 
 use std::future::Future;
 use std::io;

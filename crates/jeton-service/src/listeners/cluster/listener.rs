@@ -2,6 +2,8 @@
 //! of each [`NodeTopic`] from nodes with a certificate, and `POST /join` from invited nodes.
 //!
 //! The listener only authenticates the sender of a message. The ledger knows who is a member.
+//! So a removed node can still connect, and its requests are refused. One that lies can stop any node
+//! for good, as it can by impersonating a member.
 
 use std::convert::Infallible;
 use std::future::Future;

@@ -78,6 +78,9 @@ impl Peers {
     }
 
     /// Marks this node's directory as old if it lacks what the sender of `head` has recorded of it.
+    ///
+    /// The sender need not be a member, because an old log may lack those that can tell. But its
+    /// incarnation must be known, or a copy could stop this node.
     pub(super) fn check_own_record(&self, head: &Envelope) {
         let by = head.from;
         let recorded = head.known_receiver;
