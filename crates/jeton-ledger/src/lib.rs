@@ -86,15 +86,18 @@ pub use query::{
 };
 pub use readiness::{Staleness, Unready};
 pub use registry_change::{LinkDetails, RegistryChange, SignInLimits};
+pub use state::State;
 pub use state::access_state::{AccessState, CrlDate, Loss, RevokedDates};
 pub use state::accounts::BindingRefusal;
 pub use state::downloads::{
     DownloadCursor, DownloadId, DownloadIndex, DownloadPage, DownloadQuery, DownloadRecord,
     PublicKeyHash,
 };
+pub use state::mentions::Mention;
 pub use state::registry::Registry;
+pub use state::seen_parts::SeenParts;
+pub use state::standing::Standing;
 pub use state::verdicts::VERDICT_MEMORY;
-pub use state::{Standing, State};
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 pub use token_record::{TokenRecord, TokenUse};

@@ -153,7 +153,8 @@ impl State {
     /// Returns whether `token` is revoked, or how much of it is used.
     #[must_use]
     pub fn state_of(&self, token: &TokenUse) -> TokenState {
-        if self.is_revoked(&token.record) || self.renews_revoked_device(token.record.token) {
+        let details = self.link_details(token.record.token);
+        if self.is_revoked(&token.record) || self.renews_revoked_device(token, details) {
             TokenState::Revoked
         } else if token.uses_left() == Some(0) {
             TokenState::UsedUp

@@ -87,6 +87,12 @@ impl AccessState {
         later.map(|(user, (_, at))| (user, *at))
     }
 
+    /// Returns when devices of `user` were last revoked.
+    #[must_use]
+    pub fn revoked_at(&self, user: &UserName) -> Option<UnixSeconds> {
+        self.users.get(user).map(|(_, at)| *at)
+    }
+
     /// Returns `true` if a revocation after `position` may cover a user whom the ledger does not know.
     #[must_use]
     pub fn has_unknown_since(&self, position: RevocationPosition) -> bool {

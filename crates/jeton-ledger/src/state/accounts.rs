@@ -32,8 +32,7 @@ impl State {
         user: &UserName,
         may_adopt: bool,
     ) -> Result<(), BindingRefusal> {
-        let lower_case = user.as_str().to_lowercase();
-        let is_same = |other: &UserName| other.as_str().to_lowercase() == lower_case;
+        let is_same = in_any_case(user);
         let registry = self.registry();
 
         if user.is_doctor() || self.is_name_blocked(user) {
@@ -89,7 +88,7 @@ impl State {
     /// Returns the users that any part of the state has, some of them several times.
     pub fn known_users(&self) -> impl Iterator<Item = UserName> {
         let registry = self.registry();
-        (registry.users.keys())
+        (registry.users().map(|(user, _)| user))
             .chain(self.autologin_users())
             .chain(self.access().blocked())
             .chain(self.parts.revoked.users.keys())
@@ -125,7 +124,15 @@ impl State {
     /// Returns `true` if `user` is blocked in any letter case.
     #[must_use]
     pub fn is_name_blocked(&self, user: &UserName) -> bool {
-        let lower_case = user.as_str().to_lowercase();
-        self.access().blocked().iter().any(|name| name.as_str().to_lowercase() == lower_case)
+        self.access().blocked().iter().any(in_any_case(user))
+    }
+}
+
+/// Returns a test of whether a name is `user` in any letter case.
+fn in_any_case(user: &UserName) -> impl Fn(&UserName) -> bool + use<> {
+    let lower_case = user.as_str().to_lowercase();
+    move |other| match other.as_str() {
+        ascii if ascii.is_ascii() => ascii.eq_ignore_ascii_case(&lower_case),
+        other => other.to_lowercase() == lower_case,
     }
 }

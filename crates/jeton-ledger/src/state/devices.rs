@@ -80,7 +80,7 @@ impl State {
         if self.replaced_device(link.token).as_ref().is_some_and(is_valid) {
             return false;
         }
-        self.downloads.iter().filter(is_valid).count() >= limits.devices as usize
+        self.downloads.of_user(&link.user).filter(is_valid).count() >= limits.devices as usize
     }
 
     /// Revokes the device that a signed-in user has replaced with the link `token`. The entry that
@@ -133,7 +133,7 @@ impl State {
         }
     }
 
-    pub(super) fn link_details(&self, token: TokenId) -> LinkDetails {
+    pub(crate) fn link_details(&self, token: TokenId) -> LinkDetails {
         self.registry().link(token).copied().unwrap_or_default()
     }
 

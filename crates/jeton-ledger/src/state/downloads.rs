@@ -92,11 +92,19 @@ impl DownloadRecord {
 /// All downloads with certificates that have not expired long ago. A clone is cheap.
 #[derive(Clone, Debug, Default)]
 pub struct DownloadIndex {
-    records: SharedMap<DownloadId, DownloadRecord>,
+    pub(super) records: SharedMap<DownloadId, DownloadRecord>,
     /// By the expiry of their certificates. Derived from `records`.
     list: SharedMap<DownloadCursor>,
     /// Those of the list that were ended.
     ended: SharedMap<DownloadCursor>,
+    /// By the [`name_hash`] of their users. Derived from `records`.
+    by_user: SharedMap<(u32, DownloadId)>,
+}
+
+/// Returns the FNV-1a hash of a name, which takes less memory in an index than the name.
+fn name_hash(user: &UserName) -> u32 {
+    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    user.as_str().bytes().fold(0x811c_9dc5, step)
 }
 
 /// A position in the list of downloads, which is sorted by the expiry of the certificates, the
@@ -184,6 +192,16 @@ impl DownloadIndex {
         self.records.iter().map(|(_, record)| record)
     }
 
+    /// Returns the downloads of `user`, in the order of [`Self::iter`]. Looks at no others, unless
+    /// their users have the same hash.
+    pub fn of_user(&self, user: &UserName) -> impl Iterator<Item = &DownloadRecord> {
+        let hash = name_hash(user);
+        let token = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
+        let keys = self.by_user.range_from((hash, DownloadId { token, number: 0 }));
+        let ids = keys.map_while(move |((other, id), ())| (*other == hash).then_some(*id));
+        ids.filter_map(move |id| self.get(id)).filter(move |record| record.user == *user)
+    }
+
     /// Lists the downloads that match `query` and whose certificates have not expired at `now`.
     #[must_use]
     pub fn page(&self, query: &DownloadQuery, now: UnixSeconds) -> DownloadPage {
@@ -225,7 +243,16 @@ impl DownloadIndex {
         if record.ended_at.is_some() {
             self.ended.insert(DownloadCursor::of(&record), ());
         }
+        self.by_user.insert((name_hash(&record.user), record.id), ());
         self.records.insert(record.id, record);
+    }
+
+    /// Removes a download from `records` and `by_user`.
+    fn remove_record(&mut self, id: DownloadId) {
+        if let Some(record) = self.records.get(&id) {
+            self.by_user.remove(&(name_hash(&record.user), id));
+        }
+        self.records.remove(&id);
     }
 
     /// Returns the downloads that `rule` names, ended or not.
@@ -235,14 +262,18 @@ impl DownloadIndex {
             let DownloadId { token, number } = record.id;
             rules.cover(token, number, &record.user, record.made_at)
         };
-        let (first, last) = match rule {
-            DownloadRule::Token(token) | DownloadRule::Download { token, .. } => (*token, *token),
-            DownloadRule::Batch(batch) => {
-                (Nonce::new(*batch, [0; 12]), Nonce::new(*batch, [0xff; 12]))
+        let (nonces, user) = match rule {
+            DownloadRule::Token(token) | DownloadRule::Download { token, .. } => {
+                (Some((*token, *token)), None)
             }
-            DownloadRule::User { .. } | DownloadRule::Key(_) => (Nonce([0; 16]), Nonce([0xff; 16])),
+            DownloadRule::Batch(batch) => {
+                (Some((Nonce::new(*batch, [0; 12]), Nonce::new(*batch, [0xff; 12]))), None)
+            }
+            DownloadRule::Key(_) => (Some((Nonce([0; 16]), Nonce([0xff; 16]))), None),
+            DownloadRule::User { user, .. } => (None, Some(user)),
         };
-        self.of_nonces(first, last).filter(is_named)
+        let by_nonce = nonces.into_iter().flat_map(move |(from, to)| self.of_nonces(from, to));
+        by_nonce.chain(user.into_iter().flat_map(move |user| self.of_user(user))).filter(is_named)
     }
 
     /// Ends the downloads that `rule` names, unless they have ended before. Returns the users of all.
@@ -288,7 +319,7 @@ impl DownloadIndex {
         for entry in found.collect::<Vec<_>>() {
             self.list.remove(&entry);
             self.ended.remove(&entry);
-            self.records.remove(&entry.id);
+            self.remove_record(entry.id);
         }
     }
 
@@ -296,7 +327,7 @@ impl DownloadIndex {
     pub(super) fn forget(&mut self, is_past: impl Fn(UnixSeconds) -> bool) {
         let past = self.list.take_while(|entry| is_past(entry.not_after));
         self.ended.take_while(|entry| is_past(entry.not_after));
-        past.iter().for_each(|entry| self.records.remove(&entry.id));
+        past.iter().for_each(|entry| self.remove_record(entry.id));
     }
 }
 
@@ -307,7 +338,9 @@ impl FromIterator<DownloadRecord> for DownloadIndex {
         let entry = |(_, record): &(_, _)| (DownloadCursor::of(record), ());
         let ended = records.iter().filter(|(_, record)| record.ended_at.is_some());
         let (list, ended) = (records.iter().map(entry).collect(), ended.map(entry).collect());
-        Self { records, list, ended }
+        let by_user = records.iter().map(|(id, record)| ((name_hash(&record.user), *id), ()));
+        let by_user = by_user.collect();
+        Self { records, list, ended, by_user }
     }
 }
 
@@ -467,6 +500,31 @@ mod tests {
                 "{rule:?}"
             );
         }
+    }
+
+    #[test]
+    fn finds_the_downloads_of_a_user_after_each_kind_of_change() {
+        // These two names have the same hash.
+        let users = ["costarring", "liquid", "bob"].map(|name| UserName::new(name).unwrap());
+        assert_eq!(name_hash(&users[0]), name_hash(&users[1]));
+        let check = |index: &DownloadIndex| {
+            for user in &users {
+                assert!(index.of_user(user).eq(index.iter().filter(|one| one.user == *user)));
+            }
+            assert_eq!(index.by_user.len(), index.records.len());
+        };
+        let of = |number: u32| DownloadRecord {
+            user: users[number as usize % 3].clone(),
+            ..record(number)
+        };
+
+        let mut index: DownloadIndex = (0..100).map(of).collect();
+        check(&index);
+        (100..250).map(of).for_each(|record| index.insert(record));
+        check(&index);
+        index.forget(|at| at <= NOW.plus(20));
+        index.remove_where(|record| record.id.number.is_multiple_of(7));
+        check(&index);
     }
 
     #[test]

@@ -11,11 +11,14 @@ mod devices;
 pub(super) mod downloads;
 mod forgetting;
 mod machines;
+pub(super) mod mentions;
 mod registering;
 pub(super) mod registry;
 mod renewals;
 mod revoking;
+pub(super) mod seen_parts;
 mod shared_map;
+pub(super) mod standing;
 #[cfg(test)]
 mod tests;
 pub(super) mod token_table;
@@ -26,7 +29,7 @@ use std::sync::Arc;
 
 use jeton_core::token::{
     Batch, CLOCK_ALLOWANCE, Claims, KeyId, Nonce, ProfileKind, Purpose, TokenId, UnixSeconds,
-    UseLimit, UserName,
+    UserName,
 };
 use serde::{Deserialize, Serialize};
 
@@ -35,8 +38,6 @@ use self::registry::Registry;
 use self::shared_map::SharedMap;
 use self::token_table::TokenTable;
 use self::verdicts::Verdicts;
-use super::registry_change::SignInLimits;
-use super::token_record::left_of;
 use super::{
     Command, DownloadId, DownloadIndex, DownloadRecord, DownloadRules, Entry, Issuance, Note,
     Outcome, RequestId, Revocation, SpendRefusal, StateVersion, TokenRecord, TokenUse,
@@ -103,32 +104,6 @@ pub(crate) struct SettledTime {
     next: UnixSeconds,
 }
 
-/// What the ledger knows of a token, as far as this node has applied the log.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Standing {
-    /// It was issued before this ledger began to count.
-    pub before_ledger: bool,
-    /// It, its batch, its user, its key or the device that it renews is revoked, or its user is
-    /// blocked.
-    pub revoked: bool,
-    /// Its user may have `autologin` profiles.
-    pub autologin_permitted: bool,
-    /// How often it was used.
-    pub used: u32,
-    /// The first second at which its user gets no profile.
-    pub access_until: Option<UnixSeconds>,
-    /// The limits of a link that its user got by signing in.
-    pub limits: Option<SignInLimits>,
-}
-
-impl Standing {
-    /// Returns how many of `uses` are left; `None` if they are unlimited.
-    #[must_use]
-    pub fn uses_left(self, uses: UseLimit) -> Option<u32> {
-        left_of(uses, self.used)
-    }
-}
-
 impl State {
     /// Returns an empty state that counts tokens issued at or after `born_at`.
     #[must_use]
@@ -189,21 +164,6 @@ impl State {
     #[must_use]
     pub fn reached(&self) -> UnixSeconds {
         self.log_time().max(self.born_at().minus(CLOCK_ALLOWANCE.into()))
-    }
-
-    /// Returns the standing of a token with these claims.
-    #[must_use]
-    pub fn standing(&self, token: TokenId, claims: &Claims) -> Standing {
-        Standing {
-            before_ledger: claims.issued_at < self.born_at(),
-            revoked: self.parts.revoked.covers_claims(token, claims)
-                || matches!(claims.purpose, Purpose::Profile(_)) && self.is_blocked(&claims.user)
-                || self.renews_revoked_device(token),
-            autologin_permitted: self.parts.autologin.contains(&claims.user),
-            used: self.token(token).map_or(0, |token| token.used),
-            access_until: self.registry().access_until(&claims.user),
-            limits: self.link_details(token).limits,
-        }
     }
 
     /// Returns the record and uses of `token`, if it is known.

@@ -19,7 +19,7 @@ pub(super) const DAY: u64 = 24 * 60 * 60;
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Registry {
     /// No entry has only default values.
-    pub(super) users: Arc<BTreeMap<UserName, UserSettings>>,
+    pub(super) users: SharedMap<UserName, UserSettings>,
     /// Each device is also in the index of certificates.
     pub(super) devices: SharedMap<DownloadId, DeviceDetails>,
     pub(super) pki: SharedMap<PkiSerial, PkiRecord>,
@@ -39,7 +39,7 @@ impl Registry {
 
     /// Returns the users who have settings, sorted by name.
     pub fn users(&self) -> impl Iterator<Item = (&UserName, &UserSettings)> {
-        self.users.iter()
+        self.users.iter().map(|(user, settings)| (user, settings))
     }
 
     /// Returns the first second at which `user` has no access.
@@ -119,20 +119,17 @@ impl Registry {
             return;
         }
 
-        let users = Arc::make_mut(&mut self.users);
         if new == empty {
-            users.remove(user);
+            self.users.remove(user);
         } else {
-            users.insert(user.clone(), new);
+            self.users.insert(user.clone(), new);
         }
     }
 
     /// Changes the settings of all users.
     pub(super) fn edit_users(&mut self, edit: impl Fn(&mut UserSettings)) {
-        Arc::make_mut(&mut self.users).retain(|_, settings| {
-            edit(settings);
-            *settings != UserSettings::default()
-        });
+        self.users.values_mut().for_each(edit);
+        self.users.remove_where(|_, settings| *settings == UserSettings::default());
     }
 
     /// Adds a certificate of the PKI, unless it is known. A new PKI may give a serial number to

@@ -1,19 +1,21 @@
 //! What follows from the records of renewal links. [`State::apply`] reads none of it. Pure.
 
-use jeton_core::token::{TokenId, UnixSeconds};
+use jeton_core::token::UnixSeconds;
 
 use super::State;
 use crate::{DeviceId, DeviceRef, LinkDetails, RevocationCause, TokenRecord, TokenState, TokenUse};
 
 impl State {
-    /// Returns the unused renewal links that are valid at `now`, each with the device that it renews.
-    pub fn live_renewals(&self, now: UnixSeconds) -> impl Iterator<Item = (TokenUse, DeviceId)> {
-        self.registry().links.iter().filter_map(move |(token, details)| {
-            let device = details.renews?;
-            let link = self.token(*token)?;
-            let is_live =
-                now < link.record.expires_at && self.state_of(&link) == TokenState::Unused;
-            is_live.then_some((link, device))
+    /// Returns the unused links that renew `device` and are valid at `now`.
+    pub fn live_renewals(
+        &self,
+        device: DeviceId,
+        now: UnixSeconds,
+    ) -> impl Iterator<Item = TokenUse> {
+        let links = self.registry().links.iter();
+        let renewals = links.filter(move |(_, details)| details.renews == Some(device));
+        renewals.filter_map(move |(token, _)| self.token(*token)).filter(move |link| {
+            now < link.record.expires_at && self.state_of(link) == TokenState::Unused
         })
     }
 
@@ -25,11 +27,8 @@ impl State {
         device: &DeviceRef,
         now: UnixSeconds,
     ) -> bool {
-        let is_rival = |(other, renewed): (TokenUse, DeviceId)| {
-            renewed == device.id()
-                && other.record.user == link.user
-                && other.record.token != link.token
-        };
+        let is_rival =
+            |other: TokenUse| other.record.user == link.user && other.record.token != link.token;
         let details = self.registry().device(device.id());
         let is_replaced = self.is_own_device(device.id(), link)
             && details.is_some_and(|details| details.replaced_at.is_some());
@@ -37,7 +36,7 @@ impl State {
             || self.has_access_ended(&link.user, now)
             || self.is_device_revoked(device.id(), link)
             || is_replaced;
-        !is_needless && !self.live_renewals(now).any(is_rival)
+        !is_needless && !self.live_renewals(device.id(), now).any(is_rival)
     }
 
     /// Returns `true` if `device`, of the user of `link`, is revoked for good.
@@ -59,15 +58,10 @@ impl State {
         self.registry().pki_device(serial).is_some_and(|it| it.certificate.user == link.user)
     }
 
-    /// Returns `true` if `token` has uses left and renews a revoked device, which revokes the link:
+    /// Returns `true` if `link` has uses left and renews a revoked device, which revokes the link:
     /// a lost device may have the mail. A link that its user got by signing in was never mailed.
-    pub(crate) fn renews_revoked_device(&self, token: TokenId) -> bool {
-        let LinkDetails { renews: Some(device), limits: None, .. } = self.link_details(token)
-        else {
-            return false;
-        };
-        self.token(token).is_some_and(|link| {
-            link.uses_left() != Some(0) && self.is_device_revoked(device, &link.record)
-        })
+    pub(crate) fn renews_revoked_device(&self, link: &TokenUse, details: LinkDetails) -> bool {
+        let LinkDetails { renews: Some(device), limits: None, .. } = details else { return false };
+        link.uses_left() != Some(0) && self.is_device_revoked(device, &link.record)
     }
 }

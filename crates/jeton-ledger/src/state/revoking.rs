@@ -8,8 +8,8 @@ use jeton_core::token::{Nonce, TokenId, UnixSeconds, UserName};
 use super::State;
 use super::access_state::{AccessState, CrlDate, Loss, RevokedDates};
 use crate::{
-    AccessChange, DownloadId, DownloadRecord, DownloadRule, DownloadSerial, IndexGap, Outcome,
-    RequestId, Revocation, RevocationPosition, ServerName, ServerReport, StateVersion,
+    AccessChange, DownloadId, DownloadRule, DownloadSerial, IndexGap, Outcome, RequestId,
+    Revocation, RevocationPosition, ServerName, ServerReport, StateVersion,
 };
 
 /// How many positions a second of the log's time has. Positions stay below 2^53, so that programs
@@ -154,8 +154,8 @@ impl State {
     /// Revokes the devices of `user` that a rule by date has missed. A node whose clock is ahead
     /// dates its downloads after the rule.
     pub(super) fn revoke_remaining_devices(&mut self, user: &UserName) {
-        let is_left = |one: &&DownloadRecord| one.user == *user && one.ended_at.is_none();
-        let left: Vec<_> = self.downloads.iter().filter(is_left).map(|one| one.id).collect();
+        let left = self.downloads.of_user(user).filter(|one| one.ended_at.is_none());
+        let left: Vec<_> = left.map(|one| one.id).collect();
         for DownloadId { token, number } in left {
             self.end(&DownloadRule::Download { token: token.nonce, number });
         }

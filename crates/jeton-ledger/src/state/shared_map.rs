@@ -8,16 +8,18 @@ use serde::de::{SeqAccess, Visitor};
 use serde::ser::SerializeSeq as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The bytes of a full chunk. After a clone, a change copies one chunk.
+use super::seen_parts::SeenParts;
+
+/// The bytes of a full chunk. After a clone, a change copies one chunk, and the list of chunks.
 const CHUNK_BYTES: usize = 8 * 1024;
 
-/// A sorted map, or a set if `V` is `()`. A clone copies the addresses of its chunks, and no entry.
+/// A sorted map, or a set if `V` is `()`. A clone copies one address.
 ///
 /// It is serialized as a list of its entries, which postcard writes like a map.
 #[derive(Clone, Debug)]
 pub(crate) struct SharedMap<K, V = ()> {
     /// In their order. None is empty.
-    chunks: Vec<Chunk<K, V>>,
+    chunks: Arc<Vec<Chunk<K, V>>>,
 }
 
 #[derive(Clone, Debug)]
@@ -27,7 +29,7 @@ struct Chunk<K, V> {
     entries: Arc<Vec<(K, V)>>,
 }
 
-impl<K: Copy + Ord, V> SharedMap<K, V> {
+impl<K: Clone + Ord, V> SharedMap<K, V> {
     /// The most entries of a chunk.
     const LEN_MAX: usize = {
         let fitting = CHUNK_BYTES / size_of::<(K, V)>();
@@ -44,6 +46,26 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
     /// Returns all entries.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &(K, V)> {
         self.chunks.iter().flat_map(|chunk| chunk.entries.iter())
+    }
+
+    /// Returns the entries of the chunks that `seen` lacks, and adds these chunks to it.
+    pub(crate) fn unseen(&self, seen: &mut SeenParts) -> impl Iterator<Item = &(K, V)>
+    where
+        K: Send + Sync + 'static,
+        V: Send + Sync + 'static,
+    {
+        let chunks = if self.is_unseen(seen) { self.chunks.as_slice() } else { &[] };
+        let unseen = chunks.iter().filter(move |chunk| seen.insert(&chunk.entries));
+        unseen.flat_map(|chunk| chunk.entries.iter())
+    }
+
+    /// Returns `true` if `seen` lacks this version of the map, and adds it.
+    pub(crate) fn is_unseen(&self, seen: &mut SeenParts) -> bool
+    where
+        K: Send + Sync + 'static,
+        V: Send + Sync + 'static,
+    {
+        seen.insert(&self.chunks)
     }
 
     /// Returns the number of entries.
@@ -87,13 +109,14 @@ impl<K: Copy + Ord, V> SharedMap<K, V> {
     }
 }
 
-impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
+impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
     /// Returns the value of `key`, to change it.
     pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         // Looked up first, so that a missing key copies no shared chunk.
         self.get(key)?;
         let at = self.chunk_of(key);
-        let entries = Arc::make_mut(&mut self.chunks.get_mut(at)?.entries);
+        let chunk = Arc::make_mut(&mut self.chunks).get_mut(at)?;
+        let entries = Arc::make_mut(&mut chunk.entries);
         let at = entries.binary_search_by(|(other, _)| other.cmp(key)).ok()?;
         entries.get_mut(at).map(|(_, value)| value)
     }
@@ -101,11 +124,14 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
     /// Adds or replaces a value.
     pub(crate) fn insert(&mut self, key: K, value: V) {
         let number = self.chunk_of(&key);
-        let Some(chunk) = self.chunks.get_mut(number) else {
-            self.chunks.push(Chunk { start: key, entries: Arc::new(vec![(key, value)]) });
+        let chunks = Arc::make_mut(&mut self.chunks);
+        let Some(chunk) = chunks.get_mut(number) else {
+            chunks.extend(Chunk::of(vec![(key, value)]));
             return;
         };
-        chunk.start = chunk.start.min(key);
+        if key < chunk.start {
+            chunk.start.clone_from(&key);
+        }
         let entries = Arc::make_mut(&mut chunk.entries);
         let at = match entries.binary_search_by(|(other, _)| other.cmp(&key)) {
             Err(at) => at,
@@ -127,7 +153,7 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
         } else {
             add(&mut upper, at - kept, (key, value));
         }
-        self.chunks.splice(number + 1..=number, Chunk::of(upper));
+        chunks.splice(number + 1..=number, Chunk::of(upper));
     }
 
     /// Removes `key`.
@@ -139,8 +165,8 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
 
     /// Returns all values, to change them. Copies each shared chunk.
     pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
-        let entries = self.chunks.iter_mut().flat_map(|chunk| Arc::make_mut(&mut chunk.entries));
-        entries.map(|(_, value)| value)
+        let chunks = Arc::make_mut(&mut self.chunks).iter_mut();
+        chunks.flat_map(|chunk| Arc::make_mut(&mut chunk.entries)).map(|(_, value)| value)
     }
 
     /// Removes the entries that match. Copies only the shared chunks that change.
@@ -169,41 +195,39 @@ impl<K: Copy + Ord, V: Clone> SharedMap<K, V> {
 
     /// Removes the entries of one chunk that are not `kept`.
     fn retain(&mut self, chunk: usize, kept: impl Fn(&K, &V) -> bool) {
-        let Some(Chunk { start, entries }) = self.chunks.get_mut(chunk) else { return };
+        let chunks = Arc::make_mut(&mut self.chunks);
+        let Some(Chunk { start, entries }) = chunks.get_mut(chunk) else { return };
         let entries = Arc::make_mut(entries);
         entries.retain(|(key, value)| kept(key, value));
         entries.shrink_to_fit();
         match entries.first() {
-            Some((first, _)) => *start = *first,
-            None => drop(self.chunks.remove(chunk)),
+            Some((first, _)) => start.clone_from(first),
+            None => drop(chunks.remove(chunk)),
         }
     }
 
     /// Removes and returns the first keys, as long as `is_taken` holds.
     pub(crate) fn take_while(&mut self, is_taken: impl Fn(&K) -> bool) -> Vec<K> {
         let begun = self.chunks.partition_point(|chunk| is_taken(&chunk.start));
+        let Some(last) = begun.checked_sub(1) else { return Vec::new() };
         // The keys of a chunk are before the start of the next one.
-        let whole = self.chunks.drain(..begun.saturating_sub(1));
+        let whole = Arc::make_mut(&mut self.chunks).drain(..last);
         let mut taken: Vec<K> = whole.flat_map(|chunk| chunk.keys().collect::<Vec<_>>()).collect();
-        if begun > 0 {
-            taken.extend(
-                self.chunks.first().iter().flat_map(|chunk| chunk.keys()).take_while(&is_taken),
-            );
-            self.retain(0, |key, _| !is_taken(key));
-        }
+        taken.extend(self.chunks.first().into_iter().flat_map(Chunk::keys).take_while(&is_taken));
+        self.retain(0, |key, _| !is_taken(key));
         taken
     }
 }
 
-impl<K: Copy, V> Chunk<K, V> {
+impl<K: Clone, V> Chunk<K, V> {
     /// Returns a chunk with these sorted entries, if there are any.
     fn of(entries: Vec<(K, V)>) -> Option<Self> {
-        let (start, _) = *entries.first()?;
+        let start = entries.first()?.0.clone();
         Some(Self { start, entries: Arc::new(entries) })
     }
 
     fn keys(&self) -> impl Iterator<Item = K> {
-        self.entries.iter().map(|(key, _)| *key)
+        self.entries.iter().map(|(key, _)| key.clone())
     }
 }
 
@@ -218,13 +242,13 @@ fn add<T>(entries: &mut Vec<T>, at: usize, entry: T) {
 
 impl<K, V> Default for SharedMap<K, V> {
     fn default() -> Self {
-        Self { chunks: Vec::new() }
+        Self { chunks: Arc::default() }
     }
 }
 
 /// Sorts entries. Of two values for a key, the later one stays.
-fn sorted<K: Copy + Ord, V>(mut entries: Vec<(K, V)>) -> Vec<(K, V)> {
-    entries.sort_by_key(|(key, _)| *key);
+fn sorted<K: Clone + Ord, V>(mut entries: Vec<(K, V)>) -> Vec<(K, V)> {
+    entries.sort_by(|(left, _), (right, _)| left.cmp(right));
     entries.dedup_by(|later, kept| {
         let is_same = later.0 == kept.0;
         if is_same {
@@ -237,7 +261,7 @@ fn sorted<K: Copy + Ord, V>(mut entries: Vec<(K, V)>) -> Vec<(K, V)> {
 
 /// Of two values for a key, the later one stays. Entries with ascending keys become chunks as they
 /// come, without a list of all of them.
-impl<K: Copy + Ord, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
+impl<K: Clone + Ord, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
         let (mut map, mut entries) = (Self::default(), entries.into_iter().peekable());
         while entries.peek().is_some() {
@@ -252,21 +276,21 @@ impl<K: Copy + Ord, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
                 let all = map.iter().cloned().chain(part).chain(entries);
                 return Self::from_iter(sorted(all.collect()));
             }
-            map.chunks.extend(Chunk::of(part));
+            Arc::make_mut(&mut map.chunks).extend(Chunk::of(part));
         }
         map
     }
 }
 
-impl<K: Copy + Ord, V: PartialEq> PartialEq for SharedMap<K, V> {
+impl<K: Clone + Ord, V: PartialEq> PartialEq for SharedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
         self.iter().eq(other.iter())
     }
 }
 
-impl<K: Copy + Ord, V: Eq> Eq for SharedMap<K, V> {}
+impl<K: Clone + Ord, V: Eq> Eq for SharedMap<K, V> {}
 
-impl<K: Copy + Ord + Serialize, V: Serialize> Serialize for SharedMap<K, V> {
+impl<K: Clone + Ord + Serialize, V: Serialize> Serialize for SharedMap<K, V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.len()))?;
         self.iter().try_for_each(|entry| list.serialize_element(entry))?;
@@ -276,7 +300,7 @@ impl<K: Copy + Ord + Serialize, V: Serialize> Serialize for SharedMap<K, V> {
 
 impl<'de, K, V> Deserialize<'de> for SharedMap<K, V>
 where
-    K: Copy + Ord + Deserialize<'de>,
+    K: Clone + Ord + Deserialize<'de>,
     V: Clone + Deserialize<'de>,
 {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {

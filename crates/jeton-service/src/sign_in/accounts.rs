@@ -277,7 +277,8 @@ impl Accounts {
         let session = text.verify(&*self.sources.keys.keyring());
         let session = session.ok_or(SignInRefusal::SessionEnded)?;
         let is_new = self.now() < session.opened_at.plus(NEW_SESSION_S);
-        if is_new && self.state()?.registry().user_with_account(session.account).is_none() {
+        let bound = self.state()?.registry().user(&session.user).and_then(|user| user.account);
+        if is_new && bound != Some(session.account) {
             // Another node may just have bound the account.
             self.sources.ledger.change_access(AccessChange::Barrier).await?;
         }

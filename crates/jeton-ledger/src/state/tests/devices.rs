@@ -18,8 +18,8 @@ fn a_renewal_replaces_the_device_and_keeps_its_label() {
 
     for (number, old) in [(2, own), (3, installers)] {
         ledger.record(link(number), "", Some(old.clone()));
-        let renewed: Vec<_> = ledger.state.live_renewals(START).map(|(_, id)| id).collect();
-        assert_eq!(renewed, [old.id()]);
+        let live = ledger.state.live_renewals(old.id(), START).map(|link| link.record);
+        assert_eq!(Vec::from_iter(live), [link(number)]);
         assert_eq!(ledger.details(old.id()).replaced_at, None);
 
         let new = DeviceId::Jeton(ledger.download(link(number)).unwrap());
@@ -36,11 +36,12 @@ fn an_expired_or_revoked_link_or_that_of_another_user_is_no_live_renewal() {
     let device = Some(DeviceRef::Pki(pki_device(1)));
     ledger.record(TokenRecord { user: name("bob"), ..link(1) }, "", device.clone());
     ledger.record(link(2), "", device);
-    assert_eq!(ledger.state.live_renewals(day(29)).count(), 1);
-    assert_eq!(ledger.state.live_renewals(day(30)).count(), 0);
+    let id = DeviceId::Pki(pki_device(1).serial);
+    assert_eq!(ledger.state.live_renewals(id, day(29)).count(), 1);
+    assert_eq!(ledger.state.live_renewals(id, day(30)).count(), 0);
 
     ledger.apply(Command::Revoke(Revocation::Batch(link(2).token.nonce.batch())));
-    assert_eq!(ledger.state.live_renewals(START).count(), 0);
+    assert_eq!(ledger.state.live_renewals(id, START).count(), 0);
 }
 
 #[test]

@@ -24,6 +24,7 @@ use jeton_core::token::{ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use serde::Serialize;
 
 use self::key::{Key, PREFIX_LEN, Place};
+use super::seen_parts::SeenParts;
 use super::shared_map::SharedMap;
 use crate::{Note, TokenRecord, TokenUse};
 
@@ -40,7 +41,7 @@ const RECORD_LEN_USUAL: usize = 128;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TokenTable {
     /// In their order. None is empty.
-    chunks: Vec<Chunk>,
+    chunks: Arc<Vec<Chunk>>,
     /// The number of tokens.
     len: usize,
     /// Where each token is.
@@ -94,9 +95,10 @@ impl TokenTable {
             self.places.insert(Place::of(&key), ());
         }
         let number = self.chunk_of(&key);
-        let Some(chunk) = self.chunks.get_mut(number) else {
+        let chunks = Arc::make_mut(&mut self.chunks);
+        let Some(chunk) = chunks.get_mut(number) else {
             self.len += 1;
-            self.chunks.extend(Chunk::of(&[new]));
+            chunks.extend(Chunk::of(&[new]));
             return;
         };
         let (place, old) = chunk.find(&key);
@@ -106,7 +108,7 @@ impl TokenTable {
         if !chunk.replace(place, new) {
             match chunk.repacked_with(new) {
                 [Some(whole), None] => chunk.overwrite(&whole),
-                halves => drop(self.chunks.splice(number..=number, halves.into_iter().flatten())),
+                halves => drop(chunks.splice(number..=number, halves.into_iter().flatten())),
             }
         }
     }
@@ -119,6 +121,12 @@ impl TokenTable {
     /// Returns all tokens, by expiry.
     pub(crate) fn iter(&self) -> impl Iterator<Item = TokenUse> {
         self.chunks.iter().flat_map(Chunk::tokens).map(PackedToken::unpack)
+    }
+
+    /// Returns the tokens of the chunks that `seen` lacks, and adds these chunks to it.
+    pub(crate) fn unseen(&self, seen: &mut SeenParts) -> impl Iterator<Item = PackedToken<'_>> {
+        let chunks = if seen.insert(&self.chunks) { self.chunks.as_slice() } else { &[] };
+        chunks.iter().filter(move |chunk| seen.insert(&chunk.records)).flat_map(Chunk::tokens)
     }
 
     /// Returns the tokens after the place of one that expires at `expires_at`, by expiry.
@@ -135,20 +143,20 @@ impl TokenTable {
     /// Removes the tokens whose expiry `is_past`. It must be `true` only for the first ones.
     pub(crate) fn forget(&mut self, is_past: impl Fn(UnixSeconds) -> bool) {
         let begun = self.chunks.partition_point(|chunk| is_past(chunk.start.expires_at()));
-        // The tokens of a chunk are before the start of the next one.
-        let whole = self.chunks.drain(..begun.saturating_sub(1));
-        let mut gone = whole.map(|chunk| chunk.tokens().count()).sum::<usize>();
-        if begun > 0
-            && let Some(first) = self.chunks.first()
-        {
-            let (past, rest): (Vec<_>, Vec<_>) =
-                first.tokens().partition(|token| is_past(token.expires_at()));
-            gone += past.len();
-            let rest = Chunk::of(&rest);
-            self.chunks.splice(..1, rest);
+        if let Some(last) = begun.checked_sub(1) {
+            let chunks = Arc::make_mut(&mut self.chunks);
+            // The tokens of a chunk are before the start of the next one.
+            let mut gone = chunks.drain(..last).map(|chunk| chunk.tokens().count()).sum::<usize>();
+            if let Some(first) = chunks.first() {
+                let (past, rest): (Vec<_>, Vec<_>) =
+                    first.tokens().partition(|token| is_past(token.expires_at()));
+                gone += past.len();
+                let rest = Chunk::of(&rest);
+                chunks.splice(..1, rest);
+            }
+            self.len -= gone;
+            self.stale += gone;
         }
-        self.len -= gone;
-        self.stale += gone;
         // Removing the places of many tokens at once would delay the next spend.
         if self.stale > 0 {
             self.sweeps = self.sweeps.wrapping_add(1);
@@ -159,7 +167,7 @@ impl TokenTable {
 
     /// Returns all that a snapshot needs of the table.
     pub(crate) fn into_records(self) -> Records {
-        Records(self.chunks)
+        Records(Arc::unwrap_or_clone(self.chunks))
     }
 
     /// Returns the table with these parts, or `None` if they are not what [`Records::write`]
@@ -179,8 +187,8 @@ impl TokenTable {
         // Two tokens may have the same place.
         places.dedup();
         let places = places.into_iter().map(|place| (place, ())).collect();
-        let chunks = parts.into_iter().map(Chunk::of_part).collect::<Option<_>>()?;
-        Some(Self { chunks, len, places, stale: 0, sweeps: 0 })
+        let chunks = parts.into_iter().map(Chunk::of_part).collect::<Option<Vec<_>>>()?;
+        Some(Self { chunks: Arc::new(chunks), len, places, stale: 0, sweeps: 0 })
     }
 
     /// Returns the number of the chunk that has `key`, if any has it.
@@ -312,7 +320,7 @@ impl Chunk {
     }
 }
 
-impl PackedToken<'_> {
+impl<'a> PackedToken<'a> {
     pub(crate) fn expires_at(self) -> UnixSeconds {
         self.key.expires_at()
     }
@@ -321,9 +329,13 @@ impl PackedToken<'_> {
         self.key.token()
     }
 
-    pub(crate) fn is_of(self, user: &UserName) -> bool {
+    pub(crate) fn user(self) -> &'a str {
         let start = postcard::take_from_bytes::<(u64, ProfileKind, UseLimit, u32, &str)>(self.rest);
-        start.is_ok_and(|((.., name), _)| name == user.as_str())
+        start.map_or("", |((.., name), _)| name)
+    }
+
+    pub(crate) fn is_of(self, user: &UserName) -> bool {
+        self.user() == user.as_str()
     }
 
     pub(crate) fn unpack(self) -> TokenUse {
