@@ -9,10 +9,14 @@ use std::path::Path;
 #[cfg(feature = "program")]
 use std::path::PathBuf;
 #[cfg(feature = "program")]
+use std::sync::{Arc, Mutex, PoisonError};
+#[cfg(feature = "program")]
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+#[cfg(feature = "program")]
+use super::clock::{Clock as _, SystemClock};
 use super::{copies, platform};
 #[cfg(feature = "program")]
 use crate::token::UnixSeconds;
@@ -101,6 +105,48 @@ impl FileWatch {
     }
 }
 
+/// After how many seconds a file's time shows each further change. File systems round that time.
+#[cfg(feature = "program")]
+const SETTLED_AFTER_S: u64 = 2;
+
+/// What was made from one large file, kept until that file changes or another file is asked for.
+#[cfg(feature = "program")]
+#[derive(Debug)]
+pub struct FileMemo<T>(Mutex<Option<(FileStamp, Arc<T>)>>);
+
+#[cfg(feature = "program")]
+impl<T> FileMemo<T> {
+    /// Returns a memo of no file.
+    pub const fn empty() -> Self {
+        Self(Mutex::new(None))
+    }
+
+    /// Returns what `read` makes from the file or directory at `path` as it is now.
+    pub fn get(&self, path: &Path, read: impl FnOnce() -> Option<T>) -> Option<Arc<T>> {
+        self.get_at(path, SystemClock.now(), read)
+    }
+
+    fn get_at(
+        &self,
+        path: &Path,
+        now: UnixSeconds,
+        read: impl FnOnce() -> Option<T>,
+    ) -> Option<Arc<T>> {
+        let kept = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let stamp = FileStamp::new(path);
+        if let Some((known, value)) = &*kept()
+            && *known == stamp
+        {
+            return Some(Arc::clone(value));
+        }
+
+        let value = Arc::new(read()?);
+        let is_settled = stamp.changed_at().is_some_and(|at| at.plus(SETTLED_AFTER_S) <= now);
+        *kept() = is_settled.then(|| (stamp, Arc::clone(&value)));
+        Some(value)
+    }
+}
+
 #[cfg(all(test, feature = "program"))]
 mod tests {
     use super::*;
@@ -123,6 +169,21 @@ mod tests {
             change();
             assert!(watch.is_due(Duration::MAX), "{name}");
         }
+    }
+
+    #[test]
+    fn a_memo_keeps_only_what_was_read_from_a_settled_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let memo = FileMemo::empty();
+        let get = |age, read: Option<u8>| {
+            let now = FileStamp::new(file.path()).changed_at().unwrap().plus(age);
+            memo.get_at(file.path(), now, || read).map(|value| *value)
+        };
+        let seen = [get(1, Some(1)), get(2, None), get(2, Some(2)), get(2, Some(3))];
+        assert_eq!(seen, [Some(1), None, Some(2), Some(2)]);
+
+        fs::write(file.path(), "changed").unwrap();
+        assert_eq!(get(2, Some(4)), Some(4));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use super::file::file_stems;
 use super::lint::{Subject, lint_document, linted_profile};
 use super::render::render;
 use super::revoked::RevokedFile;
-use super::{Passwords, Profile, ProfileError, ProfileSource, file};
+use super::{Fingerprint, Passwords, Profile, ProfileError, ProfileSource, file};
 use crate::os::copies::locate_entry;
 use crate::token::{ProfileKind, UnixSeconds, UserName};
 
@@ -64,6 +64,14 @@ impl Directory {
 
     fn for_all_kinds(&self, user: &UserName) -> PathBuf {
         self.root.join(format!("{}{SUFFIX}", user.as_str()))
+    }
+
+    fn has_file_for_a_kind(&self, user: &UserName) -> bool {
+        ProfileKind::ALL.iter().any(|kind| locate_entry(&self.for_kind(user, *kind)).is_file())
+    }
+
+    fn has_file_for_all_kinds(&self, user: &UserName) -> bool {
+        locate_entry(&self.for_all_kinds(user)).is_file()
     }
 
     /// Validates the certificate in a profile and returns the first moment at which it is no longer
@@ -117,18 +125,21 @@ impl Directory {
 impl ProfileSource for Directory {
     fn users(&self) -> Result<Vec<UserName>, ProfileError> {
         let mut users = file_stems(&self.root, SUFFIX)?;
-        users.retain(|user| locate_entry(&self.for_all_kinds(user)).is_file());
-        for user in file_stems(&self.root, "")? {
-            if ProfileKind::ALL
-                .iter()
-                .any(|kind| locate_entry(&self.for_kind(&user, *kind)).is_file())
-            {
-                users.push(user);
-            }
-        }
+        users.retain(|user| self.has_file_for_all_kinds(user));
+        let directories = file_stems(&self.root, "")?.into_iter();
+        users.extend(directories.filter(|user| self.has_file_for_a_kind(user)));
         users.sort();
         users.dedup();
         Ok(users)
+    }
+
+    fn lists_user(&self, user: &UserName) -> Result<bool, ProfileError> {
+        Ok(file::is_listable(user)
+            && (self.has_file_for_all_kinds(user) || self.has_file_for_a_kind(user)))
+    }
+
+    fn possible_users(&self, listed: &mut Fingerprint) -> Result<Vec<UserName>, ProfileError> {
+        file::changed_stems(&self.root, &[SUFFIX, ""], listed)
     }
 
     fn warnings(&self, _now: UnixSeconds) -> Vec<ProfileError> {

@@ -300,6 +300,16 @@ impl ProfileSource for EasyRsa {
         Ok(users)
     }
 
+    fn lists_user(&self, user: &UserName) -> Result<bool, ProfileError> {
+        let certificate = self.certificate(user, ProfileKind::UserLocked, &*self.clients()?);
+        Ok(file::is_listable(user) && certificate.is_ok())
+    }
+
+    fn possible_users(&self, listed: &mut Fingerprint) -> Result<Vec<UserName>, ProfileError> {
+        self.clients()?;
+        file::changed_stems(&self.files.pki.join("issued"), &[".crt"], listed)
+    }
+
     fn warnings(&self, now: UnixSeconds) -> Vec<ProfileError> {
         let Ok(clients) = self.clients() else { return Vec::new() };
         let users = file::file_stems(&self.files.pki.join("issued"), ".crt").unwrap_or_default();

@@ -86,17 +86,39 @@ pub(super) fn fingerprint(paths: &[PathBuf]) -> Fingerprint {
 }
 
 /// Returns the user names that, with `suffix`, are names in `directory`. Names that no token can
-/// contain are left out, and so are the files in which macOS keeps the attributes of others.
+/// contain are left out, and so are those that [`is_listable`] refuses.
 pub(super) fn file_stems(directory: &Path, suffix: &str) -> Result<Vec<UserName>, ProfileError> {
     let io = |source| ProfileError::Io { path: directory.to_owned(), source };
     let mut users = Vec::new();
     for entry in fs::read_dir(copies::locate_entry(directory)).map_err(io)? {
         let name = entry.map_err(io)?.file_name();
         let stem = name.to_str().and_then(|name| name.strip_suffix(suffix));
-        let stem = stem.filter(|stem| !stem.starts_with("._"));
-        users.extend(stem.and_then(|stem| UserName::new(stem).ok()));
+        users.extend(stem.and_then(|stem| UserName::new(stem).ok()).filter(is_listable));
     }
     Ok(users)
+}
+
+/// Returns `false` for the name of a file in which macOS keeps the attributes of another.
+pub(super) fn is_listable(user: &UserName) -> bool {
+    !user.as_str().starts_with("._")
+}
+
+/// Returns the [`file_stems`] for each of `suffixes`, or none if `directory` is unchanged since the
+/// call that has set `listed`.
+pub(super) fn changed_stems(
+    directory: &Path,
+    suffixes: &[&str],
+    listed: &mut Fingerprint,
+) -> Result<Vec<UserName>, ProfileError> {
+    let current = fingerprint(&[copies::locate_entry(directory).into_owned()]);
+    let mut stems = Vec::new();
+    if current != *listed {
+        for suffix in suffixes {
+            stems.extend(file_stems(directory, suffix)?);
+        }
+        *listed = current;
+    }
+    Ok(stems)
 }
 
 fn read_up_to(path: &Path, len_max: usize) -> Result<Zeroizing<Vec<u8>>, ProfileError> {
@@ -122,6 +144,21 @@ mod tests {
         assert_eq!(normalize(b"").unwrap().as_str(), "");
         assert!(normalize(b"\xff\xfe").is_err());
         assert_eq!(*normalize(b"# \xfc\r<ca>\r </ca> \r").unwrap(), "# ?\n<ca>\n</ca>\n");
+    }
+
+    #[test]
+    fn lists_a_directory_again_only_after_a_change() {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().join("profiles");
+        let mut listed = Fingerprint::default();
+        let mut stems = || changed_stems(&root, &[".ovpn"], &mut listed).map(|all| all.len()).ok();
+        assert_eq!([stems(), stems()], [None, None]);
+
+        fs::create_dir(&root).unwrap();
+        for name in ["ann.ovpn", "._ann.ovpn", "notes.txt"] {
+            fs::write(root.join(name), "").unwrap();
+        }
+        assert_eq!([stems(), stems()], [Some(1), Some(0)]);
     }
 
     #[test]

@@ -100,6 +100,27 @@ pub trait ProfileSource: fmt::Debug + Send + Sync {
     /// [`ProfileError`] if the source cannot be read.
     fn users(&self) -> Result<Vec<UserName>, ProfileError>;
 
+    /// Returns `true` if [`users`](Self::users) would return `user`.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if the source cannot be read.
+    #[doc(hidden)]
+    fn lists_user(&self, user: &UserName) -> Result<bool, ProfileError> {
+        Ok(self.users()?.contains(user))
+    }
+
+    /// Returns all names that [`users`](Self::users) may return, without opening a profile. May return
+    /// none if they are the same as at the call that has set `listed`.
+    ///
+    /// # Errors
+    ///
+    /// [`ProfileError`] if the source cannot be read.
+    #[doc(hidden)]
+    fn possible_users(&self, _listed: &mut Fingerprint) -> Result<Vec<UserName>, ProfileError> {
+        self.users()
+    }
+
     /// Returns `true` if every user can have a profile, also those that [`users`](Self::users) does
     /// not return.
     fn serves_any_user(&self) -> bool {

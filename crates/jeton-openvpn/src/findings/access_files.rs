@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
+use jeton_core::os::file_version::FileMemo;
 use jeton_core::os::input;
 use jeton_core::x509::{Crl, is_jeton_crl};
 use serde::{Deserialize, Serialize};
@@ -30,7 +32,7 @@ pub struct EasyRsaRecipe {
     /// Makes the CRL, and gives it to the server.
     pub finish: Vec<String>,
     /// The names that `easyrsa revoke` accepts.
-    pub issued: BTreeSet<String>,
+    pub issued: Arc<BTreeSet<String>>,
 }
 
 impl AccessFiles {
@@ -94,13 +96,23 @@ fn read_recipe(server: &VpnServer, pki: &Path) -> Option<EasyRsaRecipe> {
 
     let crls = input::regular(&crl_file, input::LIST_MAX).ok()?;
     let own_crls = Crl::parse_pem(&crls).flatten().filter(is_jeton_crl).count();
-    let name = |file: &Path| Some(file.file_stem()?.to_str()?.to_owned());
     Some(EasyRsaRecipe {
         enter: commands.enter(),
         call: commands.call().to_owned(),
         finish: vec![commands.make_crl(), commands.install_crl(&crl_file, own_crls)],
-        issued: pki::issued_files(pki).filter_map(|file| name(&file)).collect(),
+        issued: issued_names(pki),
     })
+}
+
+fn issued_names(pki: &Path) -> Arc<BTreeSet<String>> {
+    static LAST: FileMemo<BTreeSet<String>> = FileMemo::empty();
+    let name = |file: &Path| Some(file.file_stem()?.to_str()?.to_owned());
+    let read = || {
+        let names: BTreeSet<_> = pki::issued_files(pki).filter_map(|file| name(&file)).collect();
+        // An empty list may come from a failure, which is not to be kept.
+        (!names.is_empty()).then_some(names)
+    };
+    LAST.get(&pki.join("issued"), read).unwrap_or_default()
 }
 
 /// Returns what replaces a user's fingerprint. The line has to stay: OpenVPN does not start without

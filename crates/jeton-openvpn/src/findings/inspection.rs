@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use jeton_core::os::account::Account;
 use jeton_core::os::acl::{ENTER, READ};
-use jeton_core::os::file_version::FileStamp;
+use jeton_core::os::file_version::{FileMemo, FileStamp};
 use jeton_core::os::input;
 use jeton_core::profile::{RevokedEntry, revoked_certificates, revoked_users};
 use jeton_core::token::UnixSeconds;
@@ -378,18 +378,30 @@ impl ServerInspection {
 
         let index = dir.join("index.txt");
         self.stamps.push(FileStamp::new(&index));
-        let text = input::text(&index, input::LIST_MAX).unwrap_or_default();
-        self.revoked_users = revoked_users(&text);
+        let (users, certificates) = revocations_in(&index);
+        self.revoked_users = users;
 
         let pem = input::bytes(&pki::ca_certificate_file(dir), input::KEY_MAX).unwrap_or_default();
         self.pki_ca = certificates_in(&pem).into_iter().next();
-        let certificates = revoked_certificates(&text);
         if !certificates.is_empty()
             && let Some(ca) = self.pki_ca.clone()
         {
             self.pki_revocations = Some(PkiRevocations { ca, certificates });
         }
     }
+}
+
+/// The users without a valid certificate, and the revoked certificates.
+type IndexRevocations = (BTreeSet<String>, Vec<RevokedEntry>);
+
+/// Returns what `index` lists as revoked. Each verdict and each check of a server asks.
+fn revocations_in(index: &Path) -> IndexRevocations {
+    static LAST: FileMemo<IndexRevocations> = FileMemo::empty();
+    let read = || {
+        let text = input::text(index, input::LIST_MAX).ok()?;
+        Some((revoked_users(&text), revoked_certificates(&text)))
+    };
+    LAST.get(index, read).as_deref().cloned().unwrap_or_default()
 }
 
 fn says_disable(client_file: &Path) -> bool {

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::os::account::Account;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_core::os::file_version::{FileStamp, FileWatch};
+use jeton_core::os::file_version::{FileMemo, FileStamp, FileWatch};
 use jeton_core::os::{durable, input};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::UnixSeconds;
@@ -55,16 +55,19 @@ struct Publication {
 }
 
 impl Publication {
-    fn read(path: &Path) -> Option<Self> {
-        let all: Self =
-            serde_json::from_slice(&input::regular(path, input::LIST_MAX).ok()?).ok()?;
-        (all.version == VERSION).then_some(all)
+    fn read(path: &Path) -> Option<Arc<Self>> {
+        static LAST: FileMemo<Publication> = FileMemo::empty();
+        LAST.get(path, || {
+            let all: Self =
+                serde_json::from_slice(&input::regular(path, input::LIST_MAX).ok()?).ok()?;
+            (all.version == VERSION).then_some(all)
+        })
     }
 }
 
 /// Returns the running servers that no setting names, if root has published any file at `path`.
 pub(super) fn unnamed_servers(path: &Path) -> Option<Vec<UnnamedServer>> {
-    Some(Publication::read(path)?.unnamed)
+    Some(Publication::read(path)?.unnamed.clone())
 }
 
 /// Returns the file that is published for the configuration `config`: `jeton.openvpn.json` beside
@@ -222,22 +225,24 @@ impl Publisher {
 /// The PKIs that root has published, kept until the file changes.
 #[derive(Debug, Default)]
 pub struct PublishedPkis {
-    stamp: Option<FileStamp>,
-    pkis: Vec<PkiIndex>,
+    /// The file as it was last read, and whether root had stopped updating it.
+    read: Option<(FileStamp, bool)>,
+    pkis: Arc<[PkiIndex]>,
 }
 
 impl PublishedPkis {
     /// Returns the PKIs in the file at `path`. Each has a doubt if root no longer updates the file.
-    pub fn read(&mut self, path: &Path) -> Vec<PkiIndex> {
-        if !self.stamp.as_ref().is_some_and(|stamp| stamp.path == path && stamp.is_current()) {
-            self.stamp = Some(FileStamp::new(path));
-            self.pkis = Publication::read(path).map(|all| all.pkis).unwrap_or_default();
+    /// The result is the same `Arc` while they are unchanged.
+    pub fn read(&mut self, path: &Path) -> Arc<[PkiIndex]> {
+        let stamp = FileStamp::new(path);
+        let stopped_at = stamp.changed_at().filter(|at| at.plus(TRUSTED_S) < SystemClock.now());
+        let current = Some((stamp, stopped_at.is_some()));
+        if self.read == current {
+            return Arc::clone(&self.pkis);
         }
 
-        let mut pkis = self.pkis.clone();
-        if let Some(published_at) = self.stamp.as_ref().and_then(FileStamp::changed_at)
-            && published_at.plus(TRUSTED_S) < SystemClock.now()
-        {
+        let mut pkis = Publication::read(path).map(|all| all.pkis.clone()).unwrap_or_default();
+        if let Some(published_at) = stopped_at {
             for pki in &mut pkis {
                 pki.doubt.get_or_insert_with(|| format!(
                     "the users of the PKI {} are as of {published_at}, because neither `jeton enforce` \
@@ -246,7 +251,11 @@ impl PublishedPkis {
                 ));
             }
         }
-        pkis
+        self.read = current;
+        if *self.pkis != *pkis {
+            self.pkis = pkis.into();
+        }
+        Arc::clone(&self.pkis)
     }
 }
 
@@ -264,7 +273,7 @@ impl PublishedInspection {
     pub(super) fn read(path: &Path, server: &Path, now: UnixSeconds) -> Option<Self> {
         let all = Publication::read(path)?;
         let wanted = key(server);
-        let (_, inspection) = all.servers.into_iter().find(|(file, _)| *file == wanted)?;
+        let inspection = all.servers.iter().find(|(file, _)| *file == wanted)?.1.clone();
         let is_recent =
             FileStamp::new(path).changed_at().is_some_and(|at| now <= at.plus(TRUSTED_S));
 

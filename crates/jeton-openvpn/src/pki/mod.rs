@@ -2,6 +2,7 @@
 //!
 //! `jeton setup`, the findings and `jeton user block` all use this search, so they see the same PKI.
 
+mod by_user;
 mod commands;
 mod copies;
 mod index;
@@ -18,6 +19,7 @@ use std::{fs, io};
 
 use jeton_core::os::input;
 
+pub use self::by_user::PkiByUser;
 pub use self::commands::PkiCommands;
 pub(crate) use self::commands::{PkiOwner, as_owner};
 pub use self::copies::PkiCopies;

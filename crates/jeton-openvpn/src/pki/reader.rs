@@ -59,7 +59,7 @@ pub struct PkiReader {
 }
 
 impl PkiReader {
-    /// Returns the index of each PKI. The result is the same `Arc` while nothing was read again.
+    /// Returns the index of each PKI. The result is the same `Arc` while they are unchanged.
     pub fn read(&mut self, places: &PkiPlaces) -> Arc<[PkiIndex]> {
         if self.places == *places && !self.watch.is_due(REFRESH) {
             return Arc::clone(&self.indexes);
@@ -91,7 +91,9 @@ impl PkiReader {
 
         self.places = places.clone();
         self.watch = FileWatch::from_stamps(stamps);
-        self.indexes = indexes.into();
+        if *self.indexes != *indexes {
+            self.indexes = indexes.into();
+        }
         Arc::clone(&self.indexes)
     }
 

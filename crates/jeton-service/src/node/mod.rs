@@ -366,7 +366,7 @@ impl Runner {
         let activity = Arc::clone(&service.activity);
         if config.gate_status.is_some() {
             let clients = service.people_sources.connections.names();
-            activity.last_seen.add_missed(clients.last_listed);
+            activity.last_seen.add_missed(clients.last_listed.clone());
             crate::people::connections::gate_status::save(&activity, &*ledger, &config.ledger.dir)
                 .await;
         }

@@ -1,5 +1,5 @@
-//! Looks at the users and devices regularly: for the findings, for the metrics, and to record who
-//! was connected.
+//! Looks at the users and devices after each change: for the findings, for the metrics, and to record
+//! who was connected.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use tokio_util::sync::CancellationToken;
 use super::Runner;
 use crate::base::api::people::DeviceState;
 use crate::enforce::instance_names;
-use crate::people::ViewScope;
 use crate::people::connections::{ConnectionReporter, GATE_STATUS};
 use crate::people::findings::check_people;
-use crate::people::sources::{PeopleSources, PeopleSummary};
+use crate::people::sources::{PeopleSources, PeopleSummary, ViewWatch};
+use crate::people::{ViewOf, ViewScope};
 
 const LOG_TARGET: &str = "jeton::node::people_watch";
 
@@ -47,18 +47,28 @@ impl Runner {
         }
 
         let mut took_before = Duration::ZERO;
+        let mut watch = ViewWatch::default();
         loop {
             let begun = Instant::now();
             let sources = Arc::clone(&self.service.people_sources);
             let ledger = Arc::clone(&self.service.ledger);
-            let sightings =
-                spawn_blocking(move || look(&sources, &*ledger)).await.unwrap_or_default();
+            let look_if_changed = move || {
+                let sightings = sources.has_changed(&mut watch).then(|| look(&sources, &*ledger));
+                (sightings, watch)
+            };
+            let (sightings, next_watch) = spawn_blocking(look_if_changed).await.unwrap_or_default();
+            watch = next_watch;
+            let Some(sightings) = sightings else {
+                sleep(PAUSE_MIN).await;
+                continue;
+            };
             let took = begun.elapsed();
 
             if !sightings.is_empty()
                 && let Err(error) = self.service.ledger.register(sightings).await
             {
                 tracing::debug!(target: LOG_TARGET, %error, "cannot record who was connected");
+                watch = ViewWatch::default();
             }
 
             // A single slow look, such as the first reading of the PKI, causes no long pause.
@@ -85,7 +95,7 @@ impl Runner {
 
 /// Updates the summary, and returns the connections that the ledger lacks.
 fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
-    let Ok(people) = sources.view(ViewScope::Devices) else { return Vec::new() };
+    let Ok(people) = sources.view(ViewScope::Devices, &ViewOf::All) else { return Vec::new() };
     let count = |state| people.devices().filter(|device| device.state == state).count();
     sources.summary.store(Arc::new(PeopleSummary {
         findings: check_people(&people, &sources.settings.load().ignore),

@@ -26,7 +26,7 @@ impl People {
         let watched_since = sightings::watched_since(evidence);
         let mut persons: Vec<_> = by_name.0.into_values().collect();
         persons.sort_unstable_by(|left, right| left.name.cmp(&right.name));
-        let other_logins = sightings::other_logins(&persons, evidence.clients);
+        let other_logins = sightings::other_logins(&persons, evidence.listed_names());
         for person in &mut persons {
             person.has_profile |= evidence.serves_any_user && !person.is_former();
             judge_devices(person, evidence);
@@ -38,6 +38,8 @@ impl People {
         let read = pkis.iter().filter(|pki| pki.doubt.is_none());
         Self {
             now: evidence.now,
+            scope: evidence.scope,
+            has_all_users: evidence.selection.is_none(),
             knows_connections: evidence.clients.connected.is_some(),
             watched_since,
             pki_dirs: read.map(|pki| pki.dir.clone()).collect(),
@@ -64,13 +66,13 @@ impl PersonsByName {
         for name in evidence.profile_users {
             self.person(name).has_profile = true;
         }
-        for name in state.autologin_users() {
+        for name in evidence.among(state.autologin_users()) {
             self.person(name).may_autologin = true;
         }
-        for name in state.access().blocked() {
+        for name in evidence.among(state.access().blocked()) {
             self.person(name).is_blocked = true;
         }
-        for (name, settings) in state.registry().users() {
+        for (name, settings) in evidence.settings() {
             self.person(name).settings = settings.clone();
         }
     }
@@ -81,7 +83,7 @@ impl PersonsByName {
         let is_current = |token: &TokenUse| {
             state.born_at() <= token.record.issued_at && evidence.now < token.record.expires_at
         };
-        for token in state.links().filter(is_current) {
+        for token in evidence.links().filter(is_current) {
             let details = state.registry().link(token.record.token);
             self.person(&token.record.user).links.push(UserLink {
                 state: state.state_of(&token),
@@ -94,7 +96,7 @@ impl PersonsByName {
 
     fn add_devices(&mut self, evidence: &Evidence<'_>) {
         let state = evidence.state;
-        let issued = state.downloads().iter().map(|record| issued_device(record, state));
+        let issued = evidence.downloads().map(|record| issued_device(record, state));
         for device in issued.chain(pki_devices(evidence)) {
             if device.is_listed(evidence.now) {
                 self.person(&device.user).devices.push(device);
@@ -135,7 +137,7 @@ fn pki_devices(evidence: &Evidence<'_>) -> Vec<Device> {
         old_root::mark(&mut devices, pki, evidence.now);
     }
 
-    for record in evidence.state.registry().pki_devices() {
+    for record in evidence.pki_records() {
         if !known.contains(&(record.certificate.serial, &record.certificate.user)) {
             devices.push(pki_device(&record.certificate, evidence.state));
         }

@@ -1,16 +1,23 @@
 //! What the view is built from.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
-use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceOrigin, DownloadRecord, ProfileChange, State};
+use jeton_core::profile::DownloadName;
+use jeton_core::token::{TokenId, UnixSeconds, UserName};
+use jeton_ledger::{
+    DeviceOrigin, DownloadRecord, PkiRecord, PkiSerial, ProfileChange, State, TokenUse,
+    UserSettings,
+};
 use jeton_openvpn::pki::PkiIndex;
 
 /// Everything that jeton knows about users at one moment.
 pub struct Evidence<'a> {
     pub now: UnixSeconds,
     pub scope: ViewScope,
+    /// The users to build the view of; `None` for all.
+    pub(crate) selection: Option<&'a SelectedUsers>,
     pub state: &'a State,
+    /// With a selection, these have only its users, and so has `profile_users`.
     pub(crate) pkis: &'a [PkiIndex],
     pub clients: &'a ClientNames,
     /// The users that the source of profiles lists.
@@ -21,8 +28,8 @@ pub struct Evidence<'a> {
     pub(crate) has_plain_names: bool,
     /// Returns why the profile of a user's device no longer fits the servers.
     pub(crate) profile_change: &'a dyn Fn(&UserName, &DeviceOrigin) -> Option<ProfileChange>,
-    /// Returns the last connection that the node has saved from `gate.status`.
-    pub(crate) saved_sighting: &'a dyn Fn(&DownloadRecord) -> Option<UnixSeconds>,
+    /// Returns the last connection that the node has saved from `gate.status`, by a device's name.
+    pub(crate) saved_sighting: &'a dyn Fn(&str) -> Option<UnixSeconds>,
 }
 
 /// How much of the view to build.
@@ -33,6 +40,89 @@ pub enum ViewScope {
     Everything,
 }
 
+/// Whom a view has to cover.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum ViewOf {
+    All,
+    /// The users who have these names, or devices of these names, and the users with related names.
+    /// Only the latter may lack a connection under a login that is not their name.
+    Names(Vec<String>),
+}
+
+impl ViewOf {
+    pub(crate) fn users<'a>(users: impl IntoIterator<Item = &'a UserName>) -> Self {
+        Self::Names(users.into_iter().map(|user| user.as_str().to_owned()).collect())
+    }
+
+    /// Covers the devices that `text` may name. A serial number or a download shows no user.
+    pub(crate) fn device(text: &str) -> Self {
+        if text.parse::<PkiSerial>().is_ok() || text.parse::<DownloadName>().is_ok() {
+            return Self::All;
+        }
+        Self::Names(vec![text.to_owned()])
+    }
+}
+
+/// Some users, with all that the sources do not find by a user's name. It may have more: what is
+/// gone, or is now another user's.
+#[derive(Debug, Default)]
+pub(crate) struct SelectedUsers {
+    pub(super) users: BTreeSet<UserName>,
+    pub(super) links: BTreeSet<TokenId>,
+    pub(super) certificates: BTreeSet<PkiSerial>,
+    /// The names in the servers' lists that may be logins of the users who were asked for.
+    pub(super) logins: BTreeSet<String>,
+}
+
+/// The rows of one source that a view is built from.
+type SourceRows<'a, T> = Box<dyn Iterator<Item = T> + 'a>;
+
+impl<'a> Evidence<'a> {
+    /// Returns those of `users` whom the view covers.
+    pub(super) fn among(&self, users: &'a BTreeSet<UserName>) -> SourceRows<'a, &'a UserName> {
+        match self.selection {
+            None => Box::new(users.iter()),
+            Some(some) => Box::new(some.users.iter().filter(move |user| users.contains(*user))),
+        }
+    }
+
+    pub(super) fn settings(&self) -> SourceRows<'a, (&'a UserName, &'a UserSettings)> {
+        let registry = self.state.registry();
+        let Some(some) = self.selection else { return Box::new(registry.users()) };
+        Box::new(some.users.iter().filter_map(move |user| Some((user, registry.user(user)?))))
+    }
+
+    pub(super) fn downloads(&self) -> SourceRows<'a, &'a DownloadRecord> {
+        let downloads = self.state.downloads();
+        let Some(some) = self.selection else { return Box::new(downloads.iter()) };
+        Box::new(some.users.iter().flat_map(move |user| downloads.of_user(user)))
+    }
+
+    pub(super) fn pki_records(&self) -> SourceRows<'a, &'a PkiRecord> {
+        let registry = self.state.registry();
+        let Some(some) = self.selection else { return Box::new(registry.pki_devices()) };
+        let records = some.certificates.iter().filter_map(move |one| registry.pki_device(*one));
+        Box::new(records.filter(move |record| some.users.contains(&record.certificate.user)))
+    }
+
+    /// Returns the links, by expiry.
+    pub(super) fn links(&self) -> SourceRows<'a, TokenUse> {
+        let state = self.state;
+        let Some(some) = self.selection else { return Box::new(state.links()) };
+        let mut links: Vec<_> = some.links.iter().filter_map(|id| state.token(*id)).collect();
+        links.retain(|link| some.users.contains(&link.record.user));
+        links.sort_by_key(|link| (link.record.expires_at, link.record.token));
+        Box::new(links.into_iter())
+    }
+
+    /// Returns the names that the servers list or have listed.
+    pub(super) fn listed_names(&self) -> SourceRows<'a, &'a str> {
+        let clients = self.clients;
+        let Some(some) = self.selection else { return Box::new(clients.all()) };
+        Box::new(some.logins.iter().map(String::as_str))
+    }
+}
+
 /// The names of clients, as the VPN servers list them.
 #[derive(Clone, Debug, Default)]
 pub struct ClientNames {
@@ -40,4 +130,11 @@ pub struct ClientNames {
     pub connected: Option<HashSet<String>>,
     /// When each name was last listed since this node started.
     pub(crate) last_listed: HashMap<String, UnixSeconds>,
+}
+
+impl ClientNames {
+    /// Returns all names. Some occur twice.
+    pub(super) fn all(&self) -> impl Iterator<Item = &str> {
+        self.last_listed.keys().chain(self.connected.iter().flatten()).map(String::as_str)
+    }
 }

@@ -8,6 +8,7 @@
 //! sources          collects the evidence, for the running service
 //! connections      who is connected to the VPN servers
 //! evidence         what the view is built from
+//! index            finds the evidence about a few users, for a view of only them
 //! build            builds the view
 //! sightings        when a user or a device was last connected
 //! person, device   the rows of the view
@@ -27,6 +28,7 @@ pub mod connections;
 mod device;
 mod evidence;
 pub(crate) mod findings;
+mod index;
 pub(crate) mod node_verdict;
 mod old_root;
 mod person;
@@ -42,7 +44,7 @@ mod view;
 pub mod ways_in;
 
 pub(crate) use device::{Device, Sighting};
-pub(crate) use evidence::{ClientNames, Evidence, ViewScope};
+pub(crate) use evidence::{ClientNames, Evidence, ViewOf, ViewScope};
 pub(crate) use person::{Person, must_be_out};
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};

@@ -25,17 +25,18 @@ const REPORT_LAG_S: u64 = 150;
 /// that a user is idle, and the result is `None`.
 pub(super) fn watched_since(evidence: &Evidence<'_>) -> Option<UnixSeconds> {
     let registry = evidence.state.registry();
+    let since = registry.watched_since()?;
     let mut times = registry.users().filter_map(|(_, settings)| settings.last_seen);
     let is_watching = evidence.clients.connected.is_some()
         || times.any(|seen_at| evidence.now < seen_at.plus(STILL_WATCHED_S));
-    if is_watching { registry.watched_since() } else { None }
+    is_watching.then_some(since)
 }
 
-/// Returns the listed names that name no user and no device, under the only user whom each fits.
+/// Returns the `listed` names that name no user and no device, under the only user whom each fits.
 /// `persons` are sorted by name.
 pub(super) fn other_logins<'a>(
     persons: &[Person],
-    clients: &'a ClientNames,
+    listed: impl Iterator<Item = &'a str>,
 ) -> HashMap<UserName, Vec<&'a str>> {
     let find = |name: &str| {
         persons.get(persons.binary_search_by(|person| person.name.as_str().cmp(name)).ok()?)
@@ -45,8 +46,7 @@ pub(super) fn other_logins<'a>(
         find(name).is_some()
             || owner.is_some_and(|owner| owner.devices.iter().any(|device| device.name() == name))
     };
-    let listed = clients.last_listed.keys().chain(clients.connected.iter().flatten());
-    let unknown: HashSet<_> = listed.map(String::as_str).filter(|name| !is_known(name)).collect();
+    let unknown: HashSet<_> = listed.filter(|name| !is_known(name)).collect();
 
     let mut logins = HashMap::<_, Vec<_>>::new();
     if unknown.is_empty() {
@@ -78,9 +78,9 @@ pub(super) fn add(
     let mut user_time = listed_at.max(person.settings.last_seen);
 
     for device in &mut person.devices {
-        let DeviceId::Jeton(id) = device.id else { continue };
+        let DeviceId::Jeton(_) = device.id else { continue };
         let name = device.name();
-        let saved = evidence.state.downloads().get(id).and_then(evidence.saved_sighting);
+        let saved = (evidence.saved_sighting)(&name);
         let mut time = clients.last_listed.get(&name).copied().max(device.details.last_seen);
         if !evidence.has_plain_names {
             time = time.max(saved);

@@ -6,17 +6,19 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use jeton_core::profile::ProfileError;
-use jeton_core::token::UserName;
-use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange};
+use jeton_core::profile::{Fingerprint, ProfileError};
+use jeton_core::token::{ProfileKind, UserName};
+use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, StateVersion};
 use jeton_openvpn::findings::{PublishedPkis, ServerNames, VpnFinding};
 use jeton_openvpn::pki::PkiIndex;
 use jeton_openvpn::pki::reader::{PkiPlaces, PkiReader};
 use parking_lot::Mutex;
 
 use super::connections::ConnectionTable;
+use super::evidence::SelectedUsers;
+use super::index::{IndexedSources, UserIndex};
 use crate::base::activity::Activity;
-use crate::people::{Evidence, People, ViewScope};
+use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 use crate::redeem::ProfileStore;
 
 /// The sources of the view of users and devices.
@@ -25,12 +27,32 @@ pub struct PeopleSources {
     profiles: Arc<ProfileStore>,
     ledger: Arc<dyn Ledger>,
     activity: Arc<Activity>,
-    pki_reader: Mutex<PkiReader>,
-    published: Mutex<PublishedPkis>,
+    pki_readers: Mutex<PkiReaders>,
+    index: Mutex<UserIndex>,
     pub settings: ArcSwap<PeopleSettings>,
     pub connections: ConnectionTable,
     /// The result of the node's last periodic look at the view.
     pub summary: ArcSwap<PeopleSummary>,
+}
+
+/// The PKIs as this node reads them, as root publishes them, and both together.
+#[derive(Debug, Default)]
+struct PkiReaders {
+    own: PkiReader,
+    published: PublishedPkis,
+    merged: Arc<[PkiIndex]>,
+    merged_from: [Arc<[PkiIndex]>; 2],
+}
+
+/// The sources as [`PeopleSources::has_changed`] last saw them. The default has seen none.
+#[derive(Debug, Default)]
+pub(crate) struct ViewWatch {
+    state: SeenParts,
+    settings: Arc<PeopleSettings>,
+    pkis: Arc<[PkiIndex]>,
+    clients: Arc<ClientNames>,
+    /// The minute, the version of the state, and the files that all profiles share.
+    values: Option<(u64, StateVersion, Fingerprint)>,
 }
 
 /// What the view needs of the configuration and of the servers.
@@ -67,8 +89,8 @@ impl PeopleSources {
             profiles,
             ledger,
             activity,
-            pki_reader: Mutex::default(),
-            published: Mutex::default(),
+            pki_readers: Mutex::default(),
+            index: Mutex::default(),
             settings: ArcSwap::default(),
             connections: ConnectionTable::default(),
             summary: ArcSwap::default(),
@@ -77,11 +99,23 @@ impl PeopleSources {
 
     /// Builds the view. Reads files, so it must not run on an asynchronous task.
     ///
-    /// Only [`ViewScope::Everything`] lists the source of profiles, and so can fail.
-    pub(crate) fn view(&self, scope: ViewScope) -> Result<People, ProfileError> {
+    /// Only [`ViewScope::Everything`] looks into the source of profiles, and so can fail.
+    pub(crate) fn view(&self, scope: ViewScope, of: &ViewOf) -> Result<People, ProfileError> {
         let settings = self.settings.load_full();
+        let sources = IndexedSources {
+            pkis: &self.pkis(&settings),
+            now: self.ledger.now(),
+            scope,
+            state: &self.ledger.copy().state,
+            clients: &self.connections.names(),
+        };
+        let selected = self.select(of, sources)?;
+        let (selection, pkis) = match &selected {
+            Some((selection, pkis)) => (Some(selection), pkis.as_slice()),
+            None => (None, &**sources.pkis),
+        };
         let profile_users = match scope {
-            ViewScope::Everything => self.profiles.users()?,
+            ViewScope::Everything => self.profile_users(selection)?,
             ViewScope::Devices => Vec::new(),
         };
 
@@ -101,17 +135,72 @@ impl PeopleSources {
         };
 
         Ok(People::new(&Evidence {
-            pkis: &self.pkis(&settings),
-            now: self.ledger.now(),
+            now: sources.now,
             scope,
-            state: &self.ledger.copy().state,
-            clients: &self.connections.names(),
+            selection,
+            state: sources.state,
+            pkis,
+            clients: sources.clients,
             profile_users: &profile_users,
             serves_any_user: self.profiles.serves_any_user(),
             has_plain_names: settings.has_plain_names,
             profile_change: &profile_change,
-            saved_sighting: &|record| self.activity.last_seen.get(record),
+            saved_sighting: &|name| self.activity.last_seen.of_name(name),
         }))
+    }
+
+    /// Returns the users whom a view covers, with their part of the PKIs; `None` for all users. A view
+    /// of all updates the index, too, so that the next question about one user has little to add.
+    fn select(
+        &self,
+        of: &ViewOf,
+        sources: IndexedSources<'_>,
+    ) -> Result<Option<(SelectedUsers, Vec<PkiIndex>)>, ProfileError> {
+        let mut index = self.index.lock();
+        index.follow(sources);
+        if sources.scope == ViewScope::Everything {
+            let seen = &mut index.seen_profiles;
+            let users = self.profiles.with_source(|source| source.possible_users(seen))?;
+            index.add_users(&users);
+        }
+        Ok(match of {
+            ViewOf::All => None,
+            ViewOf::Names(names) => Some(index.select(names, sources)),
+        })
+    }
+
+    fn profile_users(&self, some: Option<&SelectedUsers>) -> Result<Vec<UserName>, ProfileError> {
+        let Some(some) = some else { return self.profiles.users() };
+        let mut users = Vec::new();
+        for user in &some.users {
+            if self.profiles.with_source(|source| source.lists_user(user))? {
+                users.push(user.clone());
+            }
+        }
+        Ok(users)
+    }
+
+    /// Returns `true` if the view of devices may differ from that at the last call with `watch`. Time
+    /// alone counts once a minute. Reads only the metadata of files, unless one has changed.
+    pub(crate) fn has_changed(&self, watch: &mut ViewWatch) -> bool {
+        let state = self.ledger.copy().state;
+        let settings = self.settings.load_full();
+        let (pkis, clients) = (self.pkis(&settings), self.connections.names());
+        // The files of a user without a profile are those that all users share.
+        let shared_files = self
+            .profiles
+            .with_source(|source| source.fingerprint(&UserName::doctor(), ProfileKind::UserLocked));
+        let values = Some((self.ledger.now().get() / 60, state.version(), shared_files));
+
+        let has_changed = state.have_users_changed(&mut watch.state)
+            || settings.has_profile_files
+            || values != watch.values
+            || !Arc::ptr_eq(&settings, &watch.settings)
+            || !Arc::ptr_eq(&pkis, &watch.pkis)
+            || !Arc::ptr_eq(&clients, &watch.clients);
+        (watch.values, watch.settings, watch.pkis, watch.clients) =
+            (values, settings, pkis, clients);
+        has_changed
     }
 
     /// Returns the names that the servers of this machine know. Reads files, as `view` does.
@@ -122,11 +211,22 @@ impl PeopleSources {
         ServerNames::read(&settings.pki_places.servers, published, &self.pkis(&settings), now)
     }
 
+    /// Returns the same `Arc` while the PKIs are unchanged.
     fn pkis(&self, settings: &PeopleSettings) -> Arc<[PkiIndex]> {
-        let own = self.pki_reader.lock().read(&settings.pki_places);
+        let mut readers = self.pki_readers.lock();
+        let own = readers.own.read(&settings.pki_places);
         let Some(file) = &settings.published else { return own };
-        let published = self.published.lock().read(file);
-        if published.is_empty() { own } else { merge(&own, published).into() }
+        let published = readers.published.read(file);
+        if published.is_empty() {
+            return own;
+        }
+
+        let [last_own, last_published] = &readers.merged_from;
+        if !Arc::ptr_eq(last_own, &own) || !Arc::ptr_eq(last_published, &published) {
+            readers.merged = merge(&own, published.to_vec()).into();
+            readers.merged_from = [own, published];
+        }
+        Arc::clone(&readers.merged)
     }
 }
 

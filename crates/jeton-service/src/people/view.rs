@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::PkiSerial;
+use jeton_ledger::{PkiSerial, UserSettings};
 use jeton_openvpn::pki::UnindexedCertificate;
 use thiserror::Error;
 
 use super::binding::AdoptionError;
 use super::device::Device;
+use super::evidence::ViewScope;
 use super::person::Person;
 use crate::base::api::people::DeviceSource;
 use crate::base::names::NameIndex;
@@ -17,10 +18,12 @@ use crate::base::names::NameIndex;
 /// The most names that an error suggests.
 const SUGGESTIONS_MAX: usize = 8;
 
-/// All users and their devices at one moment.
+/// Users and their devices at one moment: all users, or those whom a question is about.
 #[derive(Clone, Debug)]
 pub struct People {
     pub now: UnixSeconds,
+    pub(crate) scope: ViewScope,
+    pub(crate) has_all_users: bool,
     /// Whether a server reports to this node who is connected.
     pub(crate) knows_connections: bool,
     /// Since when connections are recorded; `None` if they are not, or no longer.
@@ -97,7 +100,29 @@ impl People {
         self.persons.get(index)
     }
 
-    /// Returns the index of the users' names and mail addresses. Looks at all users.
+    /// Returns `true` if jeton knows more of `user` than a block.
+    pub(crate) fn knows(&self, user: &UserName) -> bool {
+        let is_known = |person: &Person| {
+            self.has_own_profile(person)
+                || person.may_autologin
+                || !person.devices.is_empty()
+                || !person.links.is_empty()
+                || person.settings != UserSettings::default()
+        };
+        self.has_unindexed_file(user) || self.user(user).is_some_and(is_known)
+    }
+
+    /// Returns `true` if a PKI has a certificate of `user` that its index lacks.
+    pub(crate) fn has_unindexed_file(&self, user: &UserName) -> bool {
+        self.unindexed.iter().any(|file| file.certificate.user == *user)
+    }
+
+    /// Returns `true` if the source of profiles has files of `person`.
+    pub(crate) const fn has_own_profile(&self, person: &Person) -> bool {
+        person.has_profile && !self.serves_any_user
+    }
+
+    /// Returns the index of the names and mail addresses of the users in this view.
     pub(crate) fn name_index(&self) -> NameIndex {
         NameIndex::new(self.users().map(|person| (&person.name, person.settings.email.as_ref())))
     }
@@ -115,7 +140,7 @@ impl People {
         })
     }
 
-    /// Returns the other users whose login `name` may be. Looks at all users.
+    /// Returns the other users whose login `name` may be.
     pub fn namesakes(&self, name: &UserName) -> Vec<&Person> {
         self.name_index().namesakes(name.as_str()).filter_map(|user| self.user(user)).collect()
     }

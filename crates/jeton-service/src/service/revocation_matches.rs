@@ -80,7 +80,7 @@ impl Service {
             // Without an index, the devices of a user outlive all that the ledger knows of them.
             NewRevocation::User(RevokeUser { user, .. }) => {
                 finds_link(TokenQuery { user: Some(user.clone()), ..any }).await
-                    || (!has_index && self.known_users().await.contains(user))
+                    || (!has_index && self.lists_user(user).await)
             }
             NewRevocation::Key(RevokeKey { key, .. }) => self.keys.keyring().find(*key).is_some(),
         }
@@ -126,6 +126,11 @@ impl Service {
             .iter()
             .find_map(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }));
         link.map(|link| link.record.user)
+    }
+
+    async fn lists_user(&self, user: &UserName) -> bool {
+        let people = self.people_around(std::slice::from_ref(user)).await;
+        people.is_ok_and(|people| people.users().any(|person| person.name == *user))
     }
 
     async fn known_users(&self) -> BTreeSet<UserName> {

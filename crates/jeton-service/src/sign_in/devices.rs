@@ -13,7 +13,7 @@ use super::accounts::Accounts;
 use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
 use crate::mint::{Minted, Order};
-use crate::people::{Device, ViewScope};
+use crate::people::{Device, ViewOf, ViewScope};
 
 /// How long the link for a new device is valid, in seconds.
 const LINK_LIFETIME_S: u32 = 10 * 60;
@@ -116,7 +116,8 @@ impl Accounts {
     /// Returns the devices of `user` that work, or that have just expired.
     async fn devices(&self, user: &UserName) -> Result<Vec<Device>, SignInRefusal> {
         let sources = Arc::clone(&self.sources.people);
-        let people = spawn_blocking(move || sources.view(ViewScope::Devices))
+        let of = ViewOf::users([user]);
+        let people = spawn_blocking(move || sources.view(ViewScope::Devices, &of))
             .await
             .map_err(SignInRefusal::unavailable)?
             .map_err(SignInRefusal::unavailable)?;

@@ -17,7 +17,12 @@ impl LastSeen {
     /// Returns when the download was last connected, if that is known.
     #[must_use]
     pub fn get(&self, download: &DownloadRecord) -> Option<UnixSeconds> {
-        self.0.lock().get(&download.common_name()).copied()
+        self.of_name(&download.common_name())
+    }
+
+    /// Does the same for the download whose certificate has this common name.
+    pub(crate) fn of_name(&self, name: &str) -> Option<UnixSeconds> {
+        self.0.lock().get(name).copied()
     }
 
     /// Notes the clients with these `names` in a status file that the server wrote `at` this time.

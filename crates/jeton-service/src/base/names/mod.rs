@@ -5,6 +5,7 @@
 //! [`NameRelation`] means for it.
 
 use std::collections::{BTreeMap, HashMap};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use jeton_core::text::mail_address::MailAddress;
@@ -110,11 +111,8 @@ impl NameIndex {
 
     fn add(&mut self, user: &UserName, text: &str, is_address: bool) {
         let name = ParsedName::new(text);
-        let stems = name.stems.iter().map(|stem| (NamePart::Stem, stem));
-        for (part, spelling) in stems.chain([(NamePart::Account, &name.account)]) {
-            for key in spelling.keys(NameKey::Lost, NameKey::Losable) {
-                self.by_key.entry((part, key)).or_default().push(self.names.len());
-            }
+        for key in name.filing_keys() {
+            self.by_key.entry(key).or_default().push(self.names.len());
         }
         self.names.push(KnownName { user: user.clone(), name, is_address });
     }
@@ -199,16 +197,8 @@ impl NameIndex {
 
     /// Returns the names that share a key with `name`. Some occur more than once.
     fn candidates(&self, name: &ParsedName) -> impl Iterator<Item = &KnownName> {
-        let stems = name.stems.iter().map(|stem| (NamePart::Account, stem));
-        let whole = [NamePart::Account, NamePart::Stem].map(|part| (part, &name.account));
-        let mut positions = Vec::new();
-        for (part, spelling) in stems.chain(whole) {
-            // A name that has lost a character finds the names that could lose one, and vice versa.
-            for key in spelling.keys(NameKey::Losable, NameKey::Lost) {
-                positions.extend(self.by_key.get(&(part, key)).into_iter().flatten().copied());
-            }
-        }
-        positions.into_iter().filter_map(|position: usize| self.names.get(position))
+        let positions = name.search_keys().into_iter().filter_map(|key| self.by_key.get(&key));
+        positions.flatten().filter_map(|position| self.names.get(*position))
     }
 
     /// Returns the stored addresses of the user who is called `text`, which is parsed as `name`.
@@ -220,6 +210,38 @@ impl NameIndex {
         let own = next.filter(|known| known.is_address && known.user.as_str() == text);
         own.map(|known| &known.name).collect()
     }
+}
+
+/// Values that are filed under names. It has only the hashes of their keys, so it is small, and a
+/// search may find values of unrelated names, too. A [`NameIndex`] of the results sorts them out.
+#[derive(Debug)]
+pub(crate) struct NameCandidates<T>(HashMap<u64, Vec<T>>);
+
+impl<T> Default for NameCandidates<T> {
+    fn default() -> Self {
+        Self(HashMap::new())
+    }
+}
+
+impl<T: Clone> NameCandidates<T> {
+    pub(crate) fn add(&mut self, name: &str, value: &T) {
+        for key in ParsedName::new(name).filing_keys() {
+            let values = self.0.entry(hash(&key)).or_insert_with(|| Vec::with_capacity(1));
+            values.push(value.clone());
+        }
+    }
+
+    /// Returns the values of `name` and of all related names. Some occur more than once.
+    pub(crate) fn find(&self, name: &str) -> Vec<T> {
+        let keys = ParsedName::new(name).search_keys();
+        keys.iter().filter_map(|key| self.0.get(&hash(key))).flatten().cloned().collect()
+    }
+}
+
+fn hash(key: &(NamePart, NameKey)) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    key.hash(&mut hasher);
+    hasher.finish()
 }
 
 /// Returns the number of typos that turn `meant` into `typed`, if it is small but the texts differ.
@@ -299,6 +321,30 @@ impl ParsedName {
         let ends = account.match_indices(SEPARATORS).map(|(end, _)| end).filter(|end| *end > 0);
         let stems = ends.filter_map(|end| account.get(..end)).map(Spelling::new).collect();
         Self { text: text.to_owned(), account: Spelling::new(account), stems, domain }
+    }
+
+    /// Returns the keys under which an index has this name.
+    fn filing_keys(&self) -> Vec<(NamePart, NameKey)> {
+        let stems = self.stems.iter().map(|stem| (NamePart::Stem, stem));
+        let mut keys = Vec::new();
+        for (part, spelling) in stems.chain([(NamePart::Account, &self.account)]) {
+            let own = spelling.keys(NameKey::Lost, NameKey::Losable);
+            keys.extend(own.into_iter().map(|key| (part, key)));
+        }
+        keys
+    }
+
+    /// Returns the keys under which an index has the names that are related to this one.
+    fn search_keys(&self) -> Vec<(NamePart, NameKey)> {
+        let stems = self.stems.iter().map(|stem| (NamePart::Account, stem));
+        let whole = [NamePart::Account, NamePart::Stem].map(|part| (part, &self.account));
+        let mut keys = Vec::new();
+        for (part, spelling) in stems.chain(whole) {
+            // A name that has lost a character finds the names that could lose one, and vice versa.
+            let others = spelling.keys(NameKey::Losable, NameKey::Lost);
+            keys.extend(others.into_iter().map(|key| (part, key)));
+        }
+        keys
     }
 
     fn relation(&self, other: &Self) -> Option<NameRelation> {

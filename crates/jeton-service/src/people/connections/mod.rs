@@ -16,7 +16,7 @@ mod table;
 
 pub(crate) use intrusions::Intrusions;
 pub(crate) use obstacle::{AS_ROOT, explain, tunnel_lifetime};
-pub(crate) use owners::{TunnelClaim, names_a_tunnel};
+pub(crate) use owners::{TunnelClaim, names_a_tunnel, possible_owners};
 pub use reporter::ConnectionReporter;
 pub(crate) use survey::TunnelSurvey;
 pub(crate) use table::{ConnectionTable, GATE_STATUS, ServerTunnels};

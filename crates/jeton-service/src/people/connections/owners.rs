@@ -5,9 +5,10 @@ use std::cell::OnceCell;
 use jeton_core::token::UserName;
 use jeton_openvpn::server::TunnelNames;
 
+use super::table::ServerTunnels;
 use crate::base::api::connections::Tunnel;
 use crate::base::names::{NameIndex, NameRelation};
-use crate::people::{People, Person};
+use crate::people::{People, Person, ViewOf};
 
 /// Whose a tunnel is.
 #[derive(Clone, Debug)]
@@ -28,7 +29,20 @@ pub(crate) enum TunnelClaim {
     Possible,
 }
 
-/// Attributes tunnels to the users of one view.
+/// Returns whom a view has to cover to show whose the tunnels in `lists` are.
+pub(crate) fn possible_owners(lists: &[ServerTunnels]) -> ViewOf {
+    let mut names = Vec::new();
+    for list in lists {
+        for tunnel in list.tunnels.as_deref().unwrap_or_default() {
+            names.extend(tunnel.name.iter().chain(&tunnel.login).cloned());
+            let logins = tunnel.name.iter().flat_map(|name| list.naming.logins(name));
+            names.extend(logins.map(str::to_owned));
+        }
+    }
+    ViewOf::Names(names)
+}
+
+/// Attributes tunnels to the users of one view, which covers their [`possible_owners`].
 pub(crate) struct TunnelOwners<'a> {
     people: &'a People,
     /// Most servers list only exact names, and never need it.

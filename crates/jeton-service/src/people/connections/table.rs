@@ -43,6 +43,8 @@ struct Inner {
     last_listed: HashMap<String, UnixSeconds>,
     /// How many lists have arrived.
     lists: u64,
+    /// The last result of [`ConnectionTable::names`], and for how many lists and current lists it is.
+    names: (Arc<ClientNames>, (u64, usize)),
 }
 
 #[derive(Debug)]
@@ -111,7 +113,7 @@ impl ConnectionTable {
     /// Stores a report, and returns what the node wants of that server.
     pub fn store(&self, mut report: ConnectionReport, now: UnixSeconds) -> ConnectionOrders {
         let tunnels = reported_tunnels(&mut report);
-        let Inner { servers, last_listed, lists } = &mut *self.0.lock();
+        let Inner { servers, last_listed, lists, .. } = &mut *self.0.lock();
         servers.retain(|_, server| server.heard_at.elapsed() < CURRENT_FOR);
         let has_room = servers.len() < SERVERS_MAX || servers.contains_key(&report.server);
         if !has_room || report.server.len() > NAME_LEN_MAX {
@@ -196,14 +198,22 @@ impl ConnectionTable {
         }
     }
 
-    pub fn names(&self) -> ClientNames {
-        let inner = self.0.lock();
+    /// Returns the same `Arc` until a list arrives or stops being current.
+    pub fn names(&self) -> Arc<ClientNames> {
+        let mut inner = self.0.lock();
+        let current = inner.servers.values().filter_map(ReportingServer::current_tunnels);
+        let version = (inner.lists, current.count());
+        if inner.names.1 == version {
+            return Arc::clone(&inner.names.0);
+        }
+
         let mut names = ClientNames { connected: None, last_listed: inner.last_listed.clone() };
         for clients in inner.servers.values().filter_map(ReportingServer::current_clients) {
             let listed = clients.filter_map(|tunnel| tunnel.name.clone());
             names.connected.get_or_insert_default().extend(listed);
         }
-        names
+        inner.names = (Arc::new(names), version);
+        Arc::clone(&inner.names.0)
     }
 
     /// Returns the number of connections of each server; `None` where it is unknown.
@@ -240,7 +250,7 @@ mod tests {
     fn tells_no_connections_from_no_report() {
         let table = ConnectionTable::default();
         store(&table, "udp.conf", None, 1);
-        assert_eq!((table.total(), table.names().connected), (None, None));
+        assert_eq!((table.total(), table.names().connected.clone()), (None, None));
 
         store(&table, "udp.conf", Some(&["alice"]), 2);
         store(&table, "udp.conf", None, 3);

@@ -2,6 +2,7 @@
 
 mod devices;
 mod office;
+mod one_user;
 mod renewals;
 mod sightings;
 mod verdict;

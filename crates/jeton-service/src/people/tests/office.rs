@@ -1,5 +1,7 @@
 //! A ledger, a PKI and a server's clients, for tests of the view.
 
+use std::sync::Arc;
+
 use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
     AccountHash, Command, DeviceOrigin, DeviceRef, DeviceSpend, DownloadId, Entry, Issuance,
@@ -8,7 +10,9 @@ use jeton_ledger::{
 };
 use jeton_openvpn::pki::{PkiClient, PkiIndex};
 
-use crate::people::{ClientNames, Evidence, People, ViewScope};
+use crate::people::evidence::SelectedUsers;
+use crate::people::index::{IndexedSources, UserIndex};
+use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 
 /// Returns the time `number` days after the office has opened.
 pub(crate) const fn day(number: u64) -> UnixSeconds {
@@ -27,6 +31,7 @@ pub(crate) struct Office {
     pub(crate) has_plain_names: bool,
     /// What has changed at the server since all downloads.
     pub(crate) change: Option<ProfileChange>,
+    user_index: UserIndex,
     last_id: u128,
 }
 
@@ -39,6 +44,7 @@ impl Office {
             clients: ClientNames::default(),
             has_plain_names: false,
             change: None,
+            user_index: UserIndex::default(),
             last_id: 0,
         };
         office.apply(Command::Upgrade(StateVersion::NEWEST));
@@ -152,9 +158,36 @@ impl Office {
     }
 
     pub(crate) fn view_with(&self, pkis: &[PkiIndex]) -> People {
+        self.build(ViewScope::Everything, None, pkis)
+    }
+
+    /// Returns a view as the service builds it, with an index that lasts as long as the office.
+    pub(crate) fn view_of(&mut self, scope: ViewScope, of: &ViewOf) -> People {
+        let pkis: Arc<[PkiIndex]> = Arc::new([self.index.clone()]);
+        let clients = Arc::new(self.clients.clone());
+        let sources = IndexedSources {
+            now: self.now,
+            scope,
+            state: &self.state,
+            pkis: &pkis,
+            clients: &clients,
+        };
+        self.user_index.follow(sources);
+        let ViewOf::Names(names) = of else { return self.build(scope, None, &pkis) };
+        let (selection, pkis) = self.user_index.select(names, sources);
+        self.build(scope, Some(&selection), &pkis)
+    }
+
+    fn build(
+        &self,
+        scope: ViewScope,
+        selection: Option<&SelectedUsers>,
+        pkis: &[PkiIndex],
+    ) -> People {
         People::new(&Evidence {
             now: self.now,
-            scope: ViewScope::Everything,
+            scope,
+            selection,
             state: &self.state,
             pkis,
             clients: &self.clients,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
@@ -306,7 +307,7 @@ fn chooses_the_command_that_can_revoke_the_certificate() {
             enter: "cd /".to_owned(),
             call: "easyrsa".to_owned(),
             finish: vec!["finish".to_owned()],
-            issued: [file.to_owned()].into(),
+            issued: Arc::new([file.to_owned()].into()),
         });
 
         let way = facts.judge(&site.holdings()).open_ways.remove(0);

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
-use jeton_ledger::{DeviceId, DownloadRecord, NodeId, PkiDevice, PkiSerial, UserSettings};
+use jeton_ledger::{DeviceId, DownloadRecord, NodeId, PkiDevice, PkiSerial};
 use tokio::task::spawn_blocking;
 
 use crate::base::api::servers::node_beside;
@@ -13,7 +13,7 @@ use crate::base::api::ways_in::{UserAccess, WayIn};
 use crate::base::names::NameIndex;
 use crate::people::verdict::{JudgedUser, NO_SERVER};
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
-use crate::people::{Device, People, Person};
+use crate::people::{Device, People};
 use crate::redeem::ProfileStore;
 use crate::service::{Service, ServiceError};
 
@@ -158,7 +158,7 @@ impl<'a> OtherNames<'a> {
         let person = self.people.user(user);
         let mut judged = JudgedUser {
             is_past_last_day: person.is_some_and(|it| it.must_be_out() && !it.is_blocked),
-            is_known: self.has_file(user) || person.is_some_and(|person| self.is_known(person)),
+            is_known: self.people.knows(user),
             related: related.filter(|other| self.can_connect(other)).cloned().collect(),
             ..JudgedUser::new(user.clone())
         };
@@ -168,30 +168,14 @@ impl<'a> OtherNames<'a> {
         judged
     }
 
-    fn has_file(&self, user: &UserName) -> bool {
-        self.people.unindexed.iter().any(|file| file.certificate.user == *user)
-    }
-
-    const fn has_own_profile(&self, person: &Person) -> bool {
-        person.has_profile && !self.people.serves_any_user
-    }
-
-    /// Returns `true` if jeton knows more of `person` than a block.
-    fn is_known(&self, person: &Person) -> bool {
-        self.has_own_profile(person)
-            || person.may_autologin
-            || !person.devices.is_empty()
-            || !person.links.is_empty()
-            || person.settings != UserSettings::default()
-    }
-
     fn can_connect(&self, user: &UserName) -> bool {
-        let Some(person) = self.people.user(user) else { return self.has_file(user) };
-        let can_download = self.has_own_profile(person)
+        let has_file = self.people.has_unindexed_file(user);
+        let Some(person) = self.people.user(user) else { return has_file };
+        let can_download = self.people.has_own_profile(person)
             || person.is_bound()
             || person.live_links().next().is_some();
         person.working_devices().next().is_some()
-            || self.has_file(user)
+            || has_file
             || (can_download && person.has_access(self.people.now))
     }
 }

@@ -11,7 +11,7 @@ use super::fields::Fields;
 use crate::base::api::people::{DeviceInfo, DeviceList, NewLabel};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
-use crate::people::{Device, ViewScope};
+use crate::people::{Device, ViewOf, ViewScope};
 
 /// List devices
 ///
@@ -44,7 +44,12 @@ pub(super) async fn list(
     fields.finish()?;
 
     listener.service.people_sources.connections.refresh().await;
-    let people = listener.service.people_within(ViewScope::Devices).await?;
+    let of = match (&name, &user) {
+        (Some(name), None) => ViewOf::device(name),
+        (None, Some(user)) => ViewOf::users([user]),
+        (Some(_), Some(_)) | (None, None) => ViewOf::All,
+    };
+    let people = listener.service.people_of(ViewScope::Devices, of).await?;
     let mut devices = match (&name, &user) {
         (Some(name), _) => vec![people.find_device(name)?],
         (None, Some(user)) => {
@@ -83,7 +88,7 @@ pub(super) async fn label(
     let NewLabel { name, label } = Fields::from_body(&request, &body)?.read(|fields| {
         Ok(NewLabel { name: fields.required("name")?, label: fields.required("label")? })
     })?;
-    let people = listener.service.people_within(ViewScope::Devices).await?;
+    let people = listener.service.people_of(ViewScope::Devices, ViewOf::device(&name)).await?;
     let device = people.find_device(&name)?;
 
     let change = RegistryChange::SetLabel { device: device.to_ref(), label: label.clone() };

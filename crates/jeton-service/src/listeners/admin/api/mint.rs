@@ -55,7 +55,10 @@ pub(super) async fn mint(
     let mail =
         new.email.clone().map(|to| MailRequest::new(&listener, to, new.language)).transpose()?;
 
-    let people = if new.renews.is_some() { Some(listener.service.people().await?) } else { None };
+    let people = match new.renews {
+        Some(_) => Some(listener.service.people_or_all(&[new.user.name().clone()]).await?),
+        None => None,
+    };
     let renewed = match (&people, &new.renews) {
         (Some(people), Some(name)) => {
             Some(renewed_device(&listener, people, new.user.name(), name)?)

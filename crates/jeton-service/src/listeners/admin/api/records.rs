@@ -47,13 +47,17 @@ pub(super) async fn record(
     let asked = Fields::from_body(&request, &body)?.read(read)?;
     let is_one = matches!(asked, RecordRequest::One(_));
     let links = asked.into_links();
-    let has_renewals = links.iter().any(|link| link.renews.is_some());
-    let people = if has_renewals { Some(listener.service.people().await?) } else { None };
 
     // The listener has one thread, and signatures take most of this request's time.
     let redeemer = Arc::clone(&listener.service.redeemer);
     let verify = move |link: LinkRecord| (redeemer.keys.verify(&link.token), link);
     let verified: Vec<_> = web::block(move || links.into_iter().map(verify).collect()).await?;
+
+    let renewals = verified.iter().filter(|(_, link)| link.renews.is_some());
+    let tokens = renewals.filter_map(|(token, _)| token.as_ref().ok());
+    let users: Vec<_> = tokens.map(|token| token.claims().user.clone()).collect();
+    let people =
+        if users.is_empty() { None } else { Some(listener.service.people_or_all(&users).await?) };
 
     let mut changes = Vec::new();
     for (token, link) in verified {

@@ -18,7 +18,7 @@ use crate::base::api::tokens::MailReport;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::renewal::{self, NextProfile};
-use crate::people::{Device, People, PeopleError, Person, ViewScope};
+use crate::people::{Device, People, PeopleError, Person, ViewOf, ViewScope};
 
 /// List the devices that need a new profile
 ///
@@ -50,7 +50,10 @@ pub(super) async fn plan(
         })
     })?;
 
-    let people = listener.service.people_live().await?;
+    let people = match &query.user {
+        Some(user) => listener.service.person_live(user).await?,
+        None => listener.service.people_live().await?,
+    };
     if let Some(user) = &query.user {
         people.find_user(user)?;
     }
@@ -89,7 +92,8 @@ pub(super) async fn remind(
     let new = Fields::from_body(&request, &body)?.read(|fields| {
         Ok(NewReminder { device: fields.required("device")?, send: fields.boolean("send")? })
     })?;
-    let people = listener.service.people_within(ViewScope::Devices).await?;
+    let people =
+        listener.service.people_of(ViewScope::Devices, ViewOf::device(&new.device)).await?;
     let device = people.find_device(&new.device)?;
     let person = people.find_user(&device.user)?;
 

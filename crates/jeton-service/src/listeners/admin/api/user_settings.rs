@@ -41,7 +41,13 @@ pub(super) async fn set(
     let operator = operator.about(&user);
     let new = Fields::from_body(&request, &body)?.read(read)?;
 
-    let people = listener.service.people().await?;
+    let users = std::slice::from_ref(&user);
+    // Only a user whose binding is to be removed has to exist.
+    let people = if new.account == Some(None) {
+        listener.service.people_or_all(users).await?
+    } else {
+        listener.service.people_around(users).await?
+    };
     let before = people.user(&user);
     if before.is_none() || user.is_doctor() {
         NewUserName::try_from(user.clone()).map_err(AdminError::UnsafeName)?;

@@ -87,7 +87,7 @@ pub(super) async fn show(
     let name = user_in_path(&request, "")?;
     Fields::none(&request)?;
 
-    let people = listener.service.people_live().await?;
+    let people = listener.service.person_live(&name).await?;
     let person = people.find_user(&name)?;
     let row = person.to_api(&people, sees_email(&operator));
     Ok(Json(UserDetails {

@@ -20,6 +20,7 @@ use crate::base::api::ways_in::{
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::people::{ViewOf, ViewScope};
 use crate::service::ways_in::cases::Judged;
 use crate::service::ways_in::changes;
 use crate::service::ways_in::verdicts::DEFAULT_WAIT;
@@ -75,7 +76,8 @@ pub(super) async fn verdicts(
     let (query, deadline) = Fields::from_body(&request, &body)?.read(read_query)?;
     let mut judged: Vec<_> = query.users.into_iter().map(Judged::User).collect();
     if let Some(name) = &query.device {
-        let people = listener.service.people().await?;
+        let people =
+            listener.service.people_of(ViewScope::Everything, ViewOf::device(name)).await?;
         let device = people.find_device(name)?;
         judged.push(Judged::Device(device.user.clone(), device.id));
     }
@@ -115,7 +117,7 @@ pub(super) async fn revoke_device(
     let operator = listener.enter(&request, AdminRole::Operator)?;
     let (name, deadline) = Fields::from_body(&request, &body)?
         .read(|fields| Ok((fields.required::<String>("device")?, read_deadline(fields)?)))?;
-    let people = listener.service.people().await?;
+    let people = listener.service.people_of(ViewScope::Everything, ViewOf::device(&name)).await?;
     let device = people.find_device(&name)?;
 
     let role = operator.holder().role;
@@ -159,7 +161,7 @@ pub(super) async fn confirm_last_days(
 ) -> Result<Json<LastDayConfirmation>, AdminError> {
     let operator = listener.enter(&request, AdminRole::Admin)?;
     let (users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
-    let people = listener.service.people().await?;
+    let people = listener.service.people_around(&users).await?;
     let since = listener.service.coordinator.next_position();
     for user in &users {
         let Some(change) = listener.service.prepare_last_day(&people, user) else { continue };

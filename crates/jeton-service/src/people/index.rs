@@ -1,0 +1,184 @@
+//! Finds the users whom a question is about, without a look at all users. Pure.
+//!
+//! The index holds no fact of the view. It says only where to look, and the view is then built from
+//! the sources. So an entry that is out of date does no harm. None can be missing either: before each
+//! question, [`UserIndex::follow`] adds each part of the sources that it has not seen.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+
+use jeton_core::profile::Fingerprint;
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{KeyId, Nonce, TokenId, UnixSeconds, UserName};
+use jeton_ledger::{Mention, PkiSerial, SeenParts, State};
+use jeton_openvpn::pki::{PkiByUser, PkiIndex};
+
+use super::device::DAY_S;
+use super::evidence::{ClientNames, SelectedUsers, ViewScope};
+use crate::base::names::NameCandidates;
+
+const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
+
+/// The sources that an index follows, at one moment.
+#[derive(Clone, Copy)]
+pub(super) struct IndexedSources<'a> {
+    pub(super) now: UnixSeconds,
+    pub(super) scope: ViewScope,
+    pub(super) state: &'a State,
+    pub(super) pkis: &'a Arc<[PkiIndex]>,
+    pub(super) clients: &'a Arc<ClientNames>,
+}
+
+/// Where the sources have each user, and which names are related.
+#[derive(Debug, Default)]
+pub(super) struct UserIndex {
+    /// The index starts anew each day, which drops what the sources no longer have.
+    day: u64,
+    users: FiledUsers,
+    /// By the numbers of their users.
+    links: BTreeSet<(usize, TokenId)>,
+    pkis_by_user: Vec<PkiByUser>,
+    listed: HashSet<String>,
+    logins: NameCandidates<String>,
+
+    seen_state: SeenParts,
+    seen_pkis: Arc<[PkiIndex]>,
+    seen_clients: Arc<ClientNames>,
+    /// The directory of the profiles, as it was when its names were last added.
+    pub(super) seen_profiles: Fingerprint,
+}
+
+#[derive(Debug, Default)]
+struct FiledUsers {
+    entries: HashMap<Box<str>, FiledUser>,
+    by_name: NameCandidates<UserName>,
+    by_address: NameCandidates<UserName>,
+}
+
+#[derive(Debug, Default)]
+struct FiledUser {
+    number: usize,
+    /// The last address under which the user was filed.
+    address: Option<MailAddress>,
+    certificates: Vec<PkiSerial>,
+}
+
+impl UserIndex {
+    /// Adds what is new in `sources`.
+    pub(super) fn follow(&mut self, sources: IndexedSources<'_>) {
+        let IndexedSources { now, scope, state, pkis, clients } = sources;
+        let day = now.get() / DAY_S;
+        if self.day != day {
+            *self = Self { day, ..Self::default() };
+        }
+
+        state.unseen_mentions(&mut self.seen_state, |user, mention| self.users.note(user, mention));
+        if scope == ViewScope::Everything {
+            state.unseen_links(&mut self.seen_state, |user, link| {
+                self.links.insert((self.users.add(user), link));
+            });
+        }
+
+        if !Arc::ptr_eq(&self.seen_pkis, pkis) {
+            let clients = pkis.iter().flat_map(|pki| &pki.clients);
+            self.add_users(clients.map(|client| &client.certificate.user));
+            self.pkis_by_user = pkis.iter().cloned().map(PkiByUser::new).collect();
+            self.seen_pkis = Arc::clone(pkis);
+        }
+        if !Arc::ptr_eq(&self.seen_clients, clients) {
+            for name in clients.all() {
+                if !self.listed.contains(name) {
+                    let login = name.to_owned();
+                    self.logins.add(name, &login);
+                    self.listed.insert(login);
+                }
+            }
+            self.seen_clients = Arc::clone(clients);
+        }
+    }
+
+    pub(super) fn add_users<'a>(&mut self, users: impl IntoIterator<Item = &'a UserName>) {
+        for user in users {
+            self.users.add(user.as_str());
+        }
+    }
+
+    /// Returns the users whom a view of `names` covers, and their certificates in each PKI.
+    /// `sources` are those that were just followed.
+    pub(super) fn select(
+        &self,
+        names: &[String],
+        sources: IndexedSources<'_>,
+    ) -> (SelectedUsers, Vec<PkiIndex>) {
+        let mut selected = SelectedUsers::default();
+        for name in names {
+            selected.users.extend(self.users.around(name));
+            selected.logins.extend(self.logins.find(name));
+            for user in named_users(name) {
+                selected.logins.extend(self.logins.find(user.as_str()));
+                let settings = sources.state.registry().user(&user);
+                if let Some(address) = settings.and_then(|settings| settings.email.as_ref()) {
+                    selected.users.extend(self.users.by_name.find(address.as_str()));
+                    selected.logins.extend(self.logins.find(address.as_str()));
+                }
+            }
+        }
+        // A login counts for a user only if it fits no other user.
+        for login in &selected.logins {
+            selected.users.extend(self.users.around(login));
+        }
+
+        for user in &selected.users {
+            let Some(filed) = self.users.entries.get(user.as_str()) else { continue };
+            selected.certificates.extend(&filed.certificates);
+            if sources.scope == ViewScope::Everything {
+                let links = self.links.range((filed.number, FIRST_TOKEN)..);
+                let own = links.take_while(|(number, _)| *number == filed.number);
+                selected.links.extend(own.map(|(_, link)| *link));
+            }
+        }
+        let pkis = self.pkis_by_user.iter().map(|pki| pki.narrowed_to(&selected.users)).collect();
+        (selected, pkis)
+    }
+}
+
+impl FiledUsers {
+    /// Files the user with this name, unless that is done, and returns the user's number.
+    fn add(&mut self, name: &str) -> usize {
+        if let Some(filed) = self.entries.get(name) {
+            return filed.number;
+        }
+        let number = self.entries.len();
+        self.entries.insert(name.into(), FiledUser { number, ..FiledUser::default() });
+        if let Ok(user) = UserName::new(name) {
+            self.by_name.add(name, &user);
+        }
+        number
+    }
+
+    fn note(&mut self, user: &UserName, mention: Mention<'_>) {
+        self.add(user.as_str());
+        let Some(filed) = self.entries.get_mut(user.as_str()) else { return };
+        match mention {
+            Mention::Address(address) if filed.address.as_ref() != Some(address) => {
+                self.by_address.add(address.as_str(), user);
+                filed.address = Some(address.clone());
+            }
+            Mention::Certificate(serial) if !filed.certificates.contains(&serial) => {
+                filed.certificates.push(serial);
+            }
+            Mention::Name | Mention::Address(_) | Mention::Certificate(_) => {}
+        }
+    }
+
+    /// Returns the users whom `name` may mean.
+    fn around(&self, name: &str) -> Vec<UserName> {
+        [named_users(name), self.by_name.find(name), self.by_address.find(name)].concat()
+    }
+}
+
+/// Returns the user who may be called `name`, and the user who may have a device of that name.
+fn named_users(name: &str) -> Vec<UserName> {
+    let owner = name.rsplit_once('.').map(|(owner, _)| owner);
+    owner.into_iter().chain([name]).flat_map(UserName::new).collect()
+}
