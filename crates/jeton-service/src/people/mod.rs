@@ -45,6 +45,6 @@ pub mod ways_in;
 
 pub(crate) use device::{Device, Sighting};
 pub(crate) use evidence::{ClientNames, Evidence, ViewOf, ViewScope};
-pub(crate) use person::{Person, must_be_out};
+pub(crate) use person::{Person, UserLink, must_be_out};
 pub(crate) use sightings::download_last_seen;
 pub(crate) use view::{People, PeopleError};

@@ -50,7 +50,8 @@ impl Service {
 
     async fn enforce_due(&self, due: &[(UserName, UnixSeconds)]) -> Result<(), ServiceError> {
         // Profiles that cannot be read must not keep jeton's own devices working.
-        let people = self.people().await.ok();
+        let users: Vec<_> = due.iter().map(|(user, _)| user.clone()).collect();
+        let people = self.people_around(&users).await.ok();
         let changes = due.iter().map(|(user, until)| RegistryChange::EnforceLastDay {
             user: user.clone(),
             until: *until,

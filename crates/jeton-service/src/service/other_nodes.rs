@@ -65,7 +65,8 @@ impl NodeAnswers for Service {
                 serde_json::to_vec(&self.answer_about_access(question).await.ok()?).ok()
             }),
             NodeTopic::AccessProblems => Box::pin(async move {
-                serde_json::to_vec(&self.answer_about_problems().await.ok()?).ok()
+                let about = serde_json::from_slice(question).ok()?;
+                serde_json::to_vec(&self.answer_about_problems(about).await.ok()?).ok()
             }),
             NodeTopic::Stalls => {
                 Box::pin(async move { serde_json::to_vec(&self.cluster.stalled_members()).ok() })

@@ -9,16 +9,15 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::cases::{Inquiry, Judged};
-use super::net::{is_recent, revocation_times};
 use super::verdicts::{DEFAULT_WAIT, NodeVerdicts, TUNNELS_WITHIN};
 use super::witnesses::WitnessAnswers;
 use crate::base::api::servers::WAIT_MAX_S;
 use crate::base::api::verdict::{AccessVerdict, VerdictList};
 use crate::base::api::ways_in::Verdict;
 use crate::base::nodes::NodeTopic;
-use crate::people::ViewScope;
 use crate::people::node_verdict::NodeVerdict;
 use crate::people::verdict::JudgedUser;
+use crate::people::{ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 
 /// How long a node may take to answer if it is not to wait, and how long after its wait otherwise.
@@ -102,7 +101,7 @@ impl Service {
     /// Returns the verdict about the device with this `name`, if `user` has such a device.
     pub(crate) async fn own_device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
         let deadline = Instant::now() + DEFAULT_WAIT;
-        let Ok(people) = self.people_within(ViewScope::Devices).await else {
+        let Ok(people) = self.people_of(ViewScope::Devices, ViewOf::users([user])).await else {
             return Some(Verdict::Unchecked);
         };
         let mut devices = people.user(user)?.devices.iter();
@@ -123,9 +122,8 @@ impl Service {
         }
         let judged: Vec<_> = users.iter().cloned().map(Judged::User).collect();
         let list = self.verdicts(&judged, None, Instant::now() + TUNNELS_WITHIN).await?;
-        let revoked_at = revocation_times(&self.ledger.copy().state);
         let is_unfinished = |(user, judged): &(UserName, AccessVerdict)| {
-            let is_recent = is_recent(revoked_at.get(user), self.now());
+            let is_recent = self.is_recently_revoked(user);
             judged.has_own_way() || (judged.verdict == Verdict::Unchecked && is_recent)
         };
         let pairs = users.into_iter().zip(list.verdicts);

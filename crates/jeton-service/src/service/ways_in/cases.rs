@@ -26,6 +26,14 @@ impl Judged {
     pub(super) const fn user(&self) -> Option<&UserName> {
         if let Self::User(user) = self { Some(user) } else { None }
     }
+
+    /// Returns the user who is judged, or whose device is.
+    pub(super) const fn holder(&self) -> Option<&UserName> {
+        match self {
+            Self::User(user) | Self::Device(user, _) => Some(user),
+            Self::Revocation(_) => None,
+        }
+    }
 }
 
 /// A request for verdicts.

@@ -67,14 +67,14 @@ pub(crate) async fn revoke_device(
 impl Service {
     /// Prepares the blocks of `users`. It does so even if the profiles cannot be read.
     pub(crate) async fn prepare_blocks(&self, users: &[UserName]) -> Vec<PreparedBlock> {
-        let people = self.people().await.ok();
+        let people = self.people_or_all(users).await.ok();
         let state = self.ledger.copy().state;
         let at = self.now();
         let names = people.as_ref().map(OtherNames::new);
 
         let mut blocks = Vec::new();
         for user in users {
-            let own = state.downloads().iter().filter(|device| device.user == *user);
+            let own = state.downloads().of_user(user);
             let judged = names.as_ref().map(|names| names.judged_user(user));
             let revocation = NewRevocation::user(user.clone()).with_downloads();
             let info = BlockInfo {

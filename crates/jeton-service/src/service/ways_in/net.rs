@@ -1,13 +1,13 @@
 //! The net under all revocations: it closes each connection of a user who must be out, however that
 //! user got in, and remembers those that began while the block was in effect.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use jeton_core::os::{durable, input};
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{RevocationPosition, State};
+use jeton_ledger::RevocationPosition;
 use jeton_openvpn::server::TunnelNames;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
@@ -16,7 +16,7 @@ use super::access_view::AccessView;
 use super::cases::{Inquiry, Judged};
 use crate::base::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
 use crate::people::connections::{
-    GATE_STATUS, Intrusions, ServerTunnels, TunnelClaim, TunnelSurvey,
+    GATE_STATUS, Intrusions, ServerTunnels, TunnelClaim, TunnelSurvey, possible_owners,
 };
 use crate::people::node_verdict::NodeVerdict;
 use crate::people::{People, ViewScope, must_be_out};
@@ -68,17 +68,16 @@ impl Sweep {
     }
 }
 
-/// Returns when devices of each user were last revoked.
-pub(super) fn revocation_times(state: &State) -> HashMap<UserName, UnixSeconds> {
-    let users = state.access().users_since(RevocationPosition::default());
-    users.map(|(user, at)| (user.clone(), at)).collect()
-}
-
-pub(super) fn is_recent(revoked_at: Option<&UnixSeconds>, now: UnixSeconds) -> bool {
-    revoked_at.is_some_and(|at| now < at.plus(RECENT_S))
-}
-
 impl Service {
+    /// Returns when devices of `user` were last revoked.
+    pub(super) fn revoked_at(&self, user: &UserName) -> Option<UnixSeconds> {
+        self.ledger.copy().state.access().revoked_at(user)
+    }
+
+    pub(super) fn is_recently_revoked(&self, user: &UserName) -> bool {
+        self.revoked_at(user).is_some_and(|at| self.now() < at.plus(RECENT_S))
+    }
+
     /// Watches the connections of the users who must be out. Those that are faults are kept in the
     /// ledger's directory `dir`, which others cannot read. Never returns.
     pub(crate) async fn watch_intruders(&self, dir: &Path) {
@@ -136,11 +135,13 @@ impl Service {
             let version =
                 Some((connections.version(), self.ledger.copy().state.access().position()));
             let mut is_closing = false;
+            let lists = connections.tunnels(None);
             if seen != version
-                && let Ok(people) = self.people_within(ViewScope::Devices).await
+                && let Ok(owners) =
+                    self.people_of(ViewScope::Devices, possible_owners(&lists)).await
             {
                 seen = version;
-                is_closing = self.close_tunnels(&people, &connections.tunnels(None), None) > 0;
+                is_closing = self.close_tunnels(&owners, &lists, None) > 0;
             }
             pause = (began.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX);
             if is_closing {
@@ -178,12 +179,12 @@ impl Service {
         verdicts: &[NodeVerdict],
         has_looked: bool,
     ) {
-        let revoked_at = revocation_times(&self.ledger.copy().state);
+        let state = self.ledger.copy().state;
         let now = self.now().plus(u64::from(!has_looked));
         let mut intrusions = self.intrusions.lock();
         for (judged, NodeVerdict { verdict, .. }) in judged.iter().zip(verdicts) {
             let Some(user) = judged.user().filter(|_| !verdict.has_own_way()) else { continue };
-            let assumed = revoked_at.get(user).map(|at| at.plus(IN_EFFECT_AFTER_S));
+            let assumed = state.access().revoked_at(user).map(|at| at.plus(IN_EFFECT_AFTER_S));
             let since = assumed.filter(|at| *at < self.started_at).unwrap_or(now);
             intrusions.note_in_effect(user, since);
         }
@@ -220,7 +221,8 @@ impl Service {
             }
             let Some(until) = until else { return lists };
 
-            let closing = self.close_tunnels(view.people, &lists, sweep.as_deref_mut());
+            let owners = self.tunnel_owners(view.people, &lists).await;
+            let closing = self.close_tunnels(&owners, &lists, sweep.as_deref_mut());
             let may_answer = |list: &ServerTunnels| {
                 is_local(list) && matches!(list.socket, None | Some(SocketState::Held { .. }))
             };
@@ -232,14 +234,15 @@ impl Service {
     }
 
     /// Notes the tunnels of intruders, and orders the closing of these and of those of `sweep`.
-    /// Returns how many of them a further list can show as closed.
+    /// Returns how many of them a further list can show as closed. The view `owners` has to cover the
+    /// [`possible_owners`] of all tunnels.
     pub(super) fn close_tunnels(
         &self,
-        people: &People,
+        owners: &People,
         lists: &[ServerTunnels],
         sweep: Option<&mut Sweep>,
     ) -> usize {
-        let survey = TunnelSurvey::new(people, lists);
+        let survey = TunnelSurvey::new(owners, lists);
         let mut to_close = Vec::new();
         for (person, found) in survey.intruders() {
             let user = &person.name;

@@ -11,7 +11,7 @@ use jeton_ledger::{AccessChange, PkiDevice, RegistryChange, RevocationCause, Sta
 use tokio::time::sleep;
 
 use super::sources::BlockCursor;
-use crate::people::{Device, People, ViewScope, must_be_out};
+use crate::people::{Device, People, ViewOf, ViewScope, must_be_out};
 use crate::service::{Service, ServiceError};
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
@@ -50,7 +50,8 @@ impl Service {
 
         let users = shut_out_since(&state, &cursor);
         if !users.is_empty() {
-            let people = self.people_within(ViewScope::Devices).await?;
+            let of = ViewOf::users(users.iter().map(|(user, _)| user));
+            let people = self.people_of(ViewScope::Devices, of).await?;
             let certificates = unrequested(&people, &users, &cursor);
             if !certificates.is_empty() {
                 // A node that lags must not revoke for a block that was lifted since.

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
-use super::net::{is_recent, revocation_times};
 use super::witnesses::WitnessAnswers;
 use crate::base::api::connections::SocketState;
 use crate::base::api::ways_in::{WayIn, WayInKind};
@@ -22,7 +21,7 @@ use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
 use crate::people::node_verdict::at_node;
 use crate::people::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
 use crate::people::ways_in::NAME_IT;
-use crate::people::{Device, People, Person, ViewScope};
+use crate::people::{Device, People, Person, ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 
 /// How long a list of problems waits for the closing of a tunnel.
@@ -83,8 +82,31 @@ impl Service {
     /// Returns what is wrong with the access of users who must be out and of revoked devices, each
     /// with its user, and the servers that no setting names. None of it affects downloads.
     pub(crate) async fn access_faults(&self, people: &People) -> Vec<(Option<UserName>, Problem)> {
+        self.faults_on_all_nodes(people, None).await
+    }
+
+    /// Returns those of [`Self::access_faults`] that are about `person`, whom `people` covers.
+    pub(crate) async fn faults_of(
+        &self,
+        people: &People,
+        person: &Person,
+    ) -> Vec<(Option<UserName>, Problem)> {
+        if !may_have_faults(person) {
+            return Vec::new();
+        }
+        let mut faults = self.faults_on_all_nodes(people, Some(&person.name)).await;
+        faults.retain(|(user, _)| user.as_ref() == Some(&person.name));
+        faults
+    }
+
+    /// The other nodes may leave out what is not `about` that user.
+    async fn faults_on_all_nodes(
+        &self,
+        people: &People,
+        about: Option<&UserName>,
+    ) -> Vec<(Option<UserName>, Problem)> {
         let heard: WitnessAnswers<Vec<NodeProblem>> =
-            self.ask_witnesses(NodeTopic::AccessProblems, &(), ANSWERED_WITHIN).await;
+            self.ask_witnesses(NodeTopic::AccessProblems, &about, ANSWERED_WITHIN).await;
         let mut problems = self.own_access_faults(people, &heard.covered()).await;
         let own: BTreeSet<_> = problems.iter().map(|(_, problem)| problem.cause.clone()).collect();
         for (node, theirs) in heard.answers {
@@ -104,9 +126,11 @@ impl Service {
         self.own_access_faults(people, &covered).await
     }
 
-    /// Returns the problems by this machine; `None` if it has no VPN server.
+    /// Returns the problems by this machine, of all users or at least those `about` one; `None` if it
+    /// has no VPN server.
     pub(crate) async fn answer_about_problems(
         &self,
+        about: Option<UserName>,
     ) -> Result<Option<Vec<NodeProblem>>, ServiceError> {
         if !self.access_sources.is_beside_server() {
             return Ok(None);
@@ -115,7 +139,8 @@ impl Service {
         if self.ledger.status().staleness.is_stale() {
             return Err(ServiceError::behind());
         }
-        let people = self.people_within(ViewScope::Devices).await?;
+        let of = about.map_or(ViewOf::All, |user| ViewOf::users([&user]));
+        let people = self.people_of(ViewScope::Devices, of).await?;
         let problems = self.own_access_faults(&people, &self.other_node_ids()).await;
         Ok(Some(problems.into_iter().map(NodeProblem::new).collect()))
     }
@@ -132,14 +157,16 @@ impl Service {
         let Ok(view) = self.access_view(people, names, covered).await else { return Vec::new() };
 
         let mut lists = self.people_sources.connections.tunnels(None);
-        if !shut_out.is_empty() && self.close_tunnels(people, &lists, None) > 0 {
+        let mut owners = self.tunnel_owners(people, &lists).await;
+        if !shut_out.is_empty() && self.close_tunnels(&owners, &lists, None) > 0 {
             self.tunnels_after_closing(&view, None, Some(Instant::now() + CLOSED_WITHIN)).await;
             lists = self.people_sources.connections.tunnels(None);
+            owners = self.tunnel_owners(people, &lists).await;
         }
-        let survey = TunnelSurvey::new(people, &lists);
+        let survey = TunnelSurvey::new(&owners, &lists);
 
         let mut problems = Vec::new();
-        for person in people.users() {
+        for person in people.users().filter(|person| may_have_faults(person)) {
             let own = open_way_faults(&view, person).into_iter();
             let own = own.chain(self.connection_fault(&survey, person));
             let own = own.chain(held_last_day(&view, person));
@@ -183,11 +210,10 @@ impl Service {
         if view.is_relayed {
             return Vec::new();
         }
-        let revoked_at = revocation_times(&self.ledger.copy().state);
         let names = OtherNames::new(view.people);
         let mut users_by_doubt = BTreeMap::<String, Vec<&UserName>>::new();
         for user in shut_out.iter().map(|person| &person.name) {
-            let doubts = if is_recent(revoked_at.get(user), view.people.now) {
+            let doubts = if self.is_recently_revoked(user) {
                 recent_doubts(
                     view,
                     survey,
@@ -248,6 +274,13 @@ fn closing_remedy(list: Option<&ServerTunnels>) -> String {
 fn standing(person: &Person) -> String {
     let state = if person.is_blocked { "blocked" } else { "past the last day of access" };
     format!("{} is {state}, but", person.name)
+}
+
+/// Returns `false` if nothing was revoked or is to be revoked for `person`.
+fn may_have_faults(person: &Person) -> bool {
+    person.must_be_out()
+        || person.settings.last_day.is_some_and(|day| day.state == LastDayState::Held)
+        || revoked_devices(person).next().is_some()
 }
 
 /// Returns the devices that were revoked through jeton. A finding covers what only the PKI revoked.

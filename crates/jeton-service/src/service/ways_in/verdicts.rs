@@ -11,13 +11,13 @@ use tokio::time::{Instant, sleep};
 
 use super::access_view::AccessView;
 use super::cases::{Case, Inquiry, Judged};
-use super::net::{Sweep, revocation_times};
+use super::net::Sweep;
 use crate::base::api::servers::ServerConfirmation;
 use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
 use crate::people::connections::TunnelSurvey;
 use crate::people::node_verdict::NodeVerdict;
 use crate::people::verdict::{VerdictFacts, VerdictSubject};
-use crate::people::{People, ViewScope};
+use crate::people::{People, ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 
 /// How long a request waits for what is about to close, unless it says otherwise.
@@ -51,7 +51,7 @@ impl Service {
         let Inquiry { judged, since, deadline, may_look, ref covered } = *inquiry;
         let users: Vec<_> = judged.iter().filter_map(Judged::user).cloned().collect();
         loop {
-            let (people, unreadable) = self.people_to_judge(!users.is_empty()).await?;
+            let (people, unreadable) = self.people_to_judge(judged, &users).await?;
             let view = self.access_view(&people, users.clone(), covered).await?;
             let mut cases = self.cases(&view, judged).await;
             let is_settled = !cases.iter().any(|case| is_closing(&case.facts.open_ways));
@@ -79,13 +79,19 @@ impl Service {
         }
     }
 
-    /// Returns the view, and a way in if the users' profiles cannot be read.
+    /// Returns the view, and a way in if the profiles of the judged `users` cannot be read.
     async fn people_to_judge(
         &self,
-        has_users: bool,
+        judged: &[Judged],
+        users: &[UserName],
     ) -> Result<(People, Option<WayIn>), ServiceError> {
-        let scope = if has_users { ViewScope::Everything } else { ViewScope::Devices };
-        match self.people_within(scope).await {
+        let holders: Vec<_> = judged.iter().filter_map(Judged::holder).cloned().collect();
+        let people = if users.is_empty() {
+            self.people_of(ViewScope::Devices, ViewOf::users(&holders)).await
+        } else {
+            self.people_or_all(&holders).await
+        };
+        match people {
             Err(ServiceError::Profiles(error)) => {
                 let cause = format!("jeton cannot check the user's other profiles: {error}");
                 let way = WayIn::new(WayInKind::Profile, cause, "run `jeton config check`");
@@ -119,9 +125,9 @@ impl Service {
         let lists = self
             .tunnels_after_closing(view, sweep.as_mut(), look_until.filter(|_| needs_lists))
             .await;
-        let survey = TunnelSurvey::new(view.people, &lists);
+        let owners = self.tunnel_owners(view.people, &lists).await;
+        let survey = TunnelSurvey::new(&owners, &lists);
 
-        let revoked_at = revocation_times(&self.ledger.copy().state);
         // The servers count the tunnels of all subjects together.
         let cut: u32 = confirmation.all().map(|server| server.tunnels_cut).sum();
         let cut = if cases.len() == 1 { cut as usize } else { 0 };
@@ -134,12 +140,12 @@ impl Service {
             }
             let mut closed = 0;
             if let (VerdictSubject::User(_), Some(user)) = (&subject, &tunnels_of) {
+                let revoked_at = self.revoked_at(user).unwrap_or(now);
                 let intrusions = self.intrusions.lock();
                 let came_back = intrusions.after_block(user, now);
                 facts.doubts.extend(came_back.map(|intrusion| intrusion.describe(user)));
                 facts.tunnels = survey.checks(user, |_| true);
-                closed =
-                    intrusions.closed_since(user, revoked_at.get(user).copied().unwrap_or(now));
+                closed = intrusions.closed_since(user, revoked_at);
             } else if let Some(sweep) = sweep.as_ref().filter(|_| tunnels_of.is_some()) {
                 facts.tunnels = survey.checks(&sweep.user, |tunnel| sweep.covers(tunnel));
                 closed = sweep.closed.len();
@@ -162,7 +168,7 @@ impl Service {
         deadline: Instant,
     ) -> Result<Vec<UserAccess>, ServiceError> {
         loop {
-            let people = self.people().await?;
+            let people = self.people_around(users).await?;
             let view = self.access_view(&people, users.to_vec(), &BTreeSet::new()).await?;
             let judged: Vec<_> = users.iter().map(|user| view.judge(user)).collect();
             if !judged.iter().any(|one| is_closing(&one.open_ways)) || Instant::now() >= deadline {

@@ -10,6 +10,7 @@ use super::fields::Fields;
 use super::totals::Totals;
 use crate::base::api::tokens::{CountedTokenList, TokenInfo, TokenList};
 use crate::listeners::admin::{AdminError, AdminListener};
+use crate::people::UserLink;
 
 /// List links
 ///
@@ -65,6 +66,10 @@ fn read(fields: &mut Fields) -> Result<TokenQuery, AdminError> {
 }
 
 impl TokenInfo {
+    pub(in crate::listeners::admin) fn from_link(link: &UserLink) -> Self {
+        Self::from_listed(ListedToken { token: link.token.clone(), state: link.state })
+    }
+
     pub(in crate::listeners::admin) fn from_listed(
         ListedToken { token, state }: ListedToken,
     ) -> Self {

@@ -4,7 +4,6 @@ use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::text::percent::{self, Plus};
 use jeton_core::token::{AdminRole, NewUserName, UserName};
-use jeton_ledger::ListedToken;
 
 use super::body::RequestBody;
 use super::error_responses::{OneUserErrors, PermitErrors, UserErrors};
@@ -114,7 +113,7 @@ fn sees_email(operator: &Operator) -> bool {
 fn links(person: &Person) -> Vec<UserLinkInfo> {
     let name = |id| person.devices.iter().find(|device| device.id == id).map(Device::name);
     let links = person.links.iter().map(|link| UserLinkInfo {
-        token: TokenInfo::from_listed(ListedToken { token: link.token.clone(), state: link.state }),
+        token: TokenInfo::from_link(link),
         mailed_at: link.mailed_at,
         renews: link.renews.and_then(name),
     });

@@ -5,7 +5,7 @@ use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
 use jeton_core::token::UserName;
-use jeton_ledger::{LastDayState, StateFilter, TokenQuery};
+use jeton_ledger::LastDayState;
 
 use super::error::PageError;
 use super::frame::Frame;
@@ -55,23 +55,15 @@ pub(super) async fn show(
 ) -> Result<HttpResponse, PageError> {
     let frame = Frame::enter(&request, &listener, USERS)?;
     let name = user_at(request.uri().path()).ok_or(PageError::NotFound)?;
-    let people = listener.service.people_live().await?;
+    let people = listener.service.person_live(&name).await?;
     let person = people.find_user(&name).map_err(AdminError::from)?;
 
-    let mut faults = listener.service.access_faults(&people).await;
-    faults.retain(|(user, _)| user.as_ref() == Some(&name));
+    let faults = listener.service.faults_of(&people, person).await;
     let mut rows = UserRow::load(&listener, &people, &[person], &faults, &frame).await;
     let faults = faults.into_iter().map(|(_, fault)| ProblemRow::from(fault));
 
     let mut devices: Vec<_> = person.devices.iter().collect();
     devices.sort_by_key(|device| !device.is_working());
-    let query = TokenQuery {
-        user: Some(name.clone()),
-        state: StateFilter::All,
-        limit: ROWS,
-        ..TokenQuery::default()
-    };
-    let links = listener.service.tokens(query).await;
 
     let all_in = |list: Section| link(list.path, &[("user", name.as_str()), ("state", "all")]);
     let settings = &person.settings;
@@ -89,8 +81,8 @@ pub(super) async fn show(
             .map(|device| DeviceRow::new(person, device, &frame))
             .collect(),
         more_devices: (devices.len() > ROWS).then(|| all_in(DEVICES)),
-        more_links: links.next.is_some().then(|| all_in(TOKENS)),
-        links: links.tokens.into_iter().map(TokenInfo::from_listed).collect(),
+        more_links: (person.links.len() > ROWS).then(|| all_in(TOKENS)),
+        links: person.links.iter().take(ROWS).map(TokenInfo::from_link).collect(),
         activity: link(ACTIVITY.path, &[("user", name.as_str())]),
         form: LinkForm::new(&listener),
         listing: Listing::default(),
