@@ -20,7 +20,7 @@ mod refusal;
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jeton_core::keyring::Keyring;
 use jeton_core::profile::{AuthorityId, Download, DownloadName, Profile, ProfileSource, UseNumber};
@@ -31,6 +31,7 @@ use jeton_ledger::{
     DeviceId, DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId,
     Spend, TokenRecord,
 };
+use tokio::task::yield_now;
 
 use self::cache::CacheSizes;
 use self::checks::{check_standing, check_stops, check_time_and_network, profile_end};
@@ -204,8 +205,8 @@ impl Redeemer {
             return Err(Refusal::AutologinDenied);
         }
 
-        // A use is spent only for files that were just looked at.
-        let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { Duration::ZERO };
+        // A use is spent only for files that were looked at after its request had arrived.
+        let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { let_others_arrive().await };
         let profiles = self.profiles.rendered.load_full();
         let rendered = profiles.load(&claims.user, kind, now, max_age)?;
         let profile = &rendered.profile;
@@ -338,6 +339,14 @@ impl Redeemer {
         let begun_at = record.map(|record| record.made_at);
         Ok(Spent { uses_left: grant.left(), number, begun_at, issued: Some(issued) })
     }
+}
+
+/// Lets the other requests that this thread has received come as far as the caller, so that one look
+/// at the files of a profile serves them all. Returns how long that took.
+async fn let_others_arrive() -> Duration {
+    let arrived_at = Instant::now();
+    yield_now().await;
+    arrived_at.elapsed()
 }
 
 /// A use of a token, spent or only looked at.

@@ -16,6 +16,7 @@ use jeton_core::token::{
     self, Claims, ProfileKind, TrustedKey, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken,
     VerifyError,
 };
+use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::profile_facts::{ProfileFacts, profile_facts};
@@ -143,8 +144,8 @@ pub(crate) struct RenderedProfiles {
 pub(crate) struct Rendered {
     pub(crate) profile: Profile,
     files: Fingerprint,
-    /// When the files were last looked at.
-    seen_at: Instant,
+    /// When the last look began that found these files.
+    seen_at: Mutex<Instant>,
     facts: OnceLock<ProfileFacts>,
 }
 
@@ -178,19 +179,20 @@ impl RenderedProfiles {
     ) -> Result<Arc<Rendered>, ProfileError> {
         let key = KeyDigest::from_key((user, kind));
         let mut known = self.rendered.get(key).filter(|known| known.profile.is_valid_at(now));
-        if let Some(known) = known.take_if(|known| known.seen_at.elapsed() < max_age) {
+        if let Some(known) = known.take_if(|known| known.seen_at.lock().elapsed() < max_age) {
             return Ok(known);
         }
         // Taken before the files are read, so that a change during the read makes the next lookup
         // miss.
         let seen_at = Instant::now();
         let files = self.source.fingerprint(user, kind);
-        let profile = match known.filter(|known| known.files == files) {
-            // The next load looks again anyway.
-            Some(known) if max_age.is_zero() => return Ok(known),
-            Some(known) => known.profile.clone(),
-            None => self.source.load(user, kind, now)?,
-        };
+        if let Some(known) = known.filter(|known| known.files == files) {
+            *known.seen_at.lock() = seen_at;
+            return Ok(known);
+        }
+
+        let profile = self.source.load(user, kind, now)?;
+        let seen_at = Mutex::new(seen_at);
         let rendered = Arc::new(Rendered { profile, files, seen_at, facts: OnceLock::new() });
         self.rendered.insert(key, Arc::clone(&rendered));
         Ok(rendered)
@@ -247,6 +249,28 @@ mod tests {
         assert_eq!([loads_after(HOUR), loads_after(Duration::ZERO)], [1, 1]);
         std::fs::write(file.path(), "changed").unwrap();
         assert_eq!([loads_after(HOUR), loads_after(Duration::ZERO), loads_after(HOUR)], [1, 2, 2]);
+    }
+
+    #[test]
+    fn a_look_counts_only_for_the_requests_that_arrived_before_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let source = FakeProfiles { files: vec![file.path().into()], ..FakeProfiles::default() };
+        let loads = Arc::clone(&source.loads);
+        let profiles = RenderedProfiles::new(Box::new(source), CacheSizes::default());
+        let alice = UserName::new("alice").unwrap();
+        let loads_for = |arrived_at: Instant| {
+            let now = UnixSeconds::default();
+            profiles.load(&alice, ProfileKind::UserLocked, now, arrived_at.elapsed()).unwrap();
+            loads.load(Ordering::SeqCst)
+        };
+        assert_eq!(loads_for(Instant::now()), 1);
+
+        let early = Instant::now();
+        // A busy machine may delay a load after its age was taken, which makes it look again.
+        std::thread::sleep(Duration::from_millis(500));
+        assert_eq!(loads_for(Instant::now()), 1);
+        std::fs::write(file.path(), "changed").unwrap();
+        assert_eq!([loads_for(early), loads_for(Instant::now())], [1, 2]);
     }
 
     /// Its files change while the first profile is made from them.

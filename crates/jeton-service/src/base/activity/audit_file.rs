@@ -99,11 +99,16 @@ impl AuditFile {
         Ok(Self { file, is_torn })
     }
 
-    /// Appends one line. First ends a line that an error cut short, so that both stay separate.
-    pub(super) fn append(&mut self, line: &[u8]) -> io::Result<()> {
-        let before: &[u8] = if self.is_torn { b"\n" } else { b"" };
-        let bytes = [before, line, b"\n"].concat();
-        let mut left = bytes.as_slice();
+    /// Appends whole lines, and leaves in `left` what an error has kept from being written. First
+    /// ends a line that an earlier error cut short, so that both stay separate.
+    pub(super) fn append(&mut self, left: &mut &[u8]) -> io::Result<()> {
+        if self.is_torn {
+            self.write(&mut b"\n".as_slice())?;
+        }
+        self.write(left)
+    }
+
+    fn write(&mut self, left: &mut &[u8]) -> io::Result<()> {
         while !left.is_empty() {
             let written = match self.file.write(left) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
@@ -113,7 +118,7 @@ impl AuditFile {
             };
             let (done, rest) = left.split_at(written);
             self.is_torn = done.last() != Some(&b'\n');
-            left = rest;
+            *left = rest;
         }
         Ok(())
     }
@@ -179,14 +184,14 @@ mod tests {
     fn appends_and_ends_a_torn_line_first() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("audit.jsonl");
-        for (line, expected) in [("a", "a\n"), ("b", "a\nb\n")] {
-            AuditFile::open(&path).unwrap().append(line.as_bytes()).unwrap();
+        for (line, expected) in [("a\n", "a\n"), ("b\n", "a\nb\n")] {
+            AuditFile::open(&path).unwrap().append(&mut line.as_bytes()).unwrap();
             assert_eq!(fs::read_to_string(&path).unwrap(), expected);
         }
         OpenOptions::new().append(true).open(&path).unwrap().write_all(b"torn").unwrap();
         let mut file = AuditFile::open(&path).unwrap();
-        file.append(b"c").unwrap();
-        file.append(b"d").unwrap();
+        file.append(&mut b"c\n".as_slice()).unwrap();
+        file.append(&mut b"d\n".as_slice()).unwrap();
         file.sync().unwrap();
         assert_eq!(fs::read_to_string(&path).unwrap(), "a\nb\ntorn\nc\nd\n");
     }

@@ -26,6 +26,10 @@ const QUEUE_MAX: usize = 10_000;
 /// have to wake it, which costs more than to write them.
 const PAUSE: Duration = Duration::from_millis(5);
 
+/// The most bytes of the lines that share a write. A pipe mixes a longer write with those of other
+/// programs. Source: `PIPE_BUF` in pipe(7).
+const WRITE_LEN_MAX: usize = 4_096;
+
 /// An audit log that is written in the background.
 #[derive(Debug)]
 pub(super) struct AuditLog {
@@ -72,7 +76,15 @@ impl AuditLog {
         let (ending, done) = mpsc::channel();
         let path = path.to_owned();
         let shared = Arc::clone(&state);
-        let writer = AuditWriter { path, file, state: shared, failed: 0, fault: None };
+        let writer = AuditWriter {
+            path,
+            file,
+            state: shared,
+            lines: Vec::new(),
+            last_at: UnixSeconds::default(),
+            failed: 0,
+            fault: None,
+        };
         let run = move || {
             writer.run(&queued);
             drop(ending);
@@ -137,7 +149,10 @@ struct AuditWriter {
     path: PathBuf,
     file: AuditFile,
     state: Arc<AuditState>,
-    /// How many writes have failed since the last successful one, and what is wrong with the disk.
+    /// The lines for the next write, and the time of the last one's event.
+    lines: Vec<u8>,
+    last_at: UnixSeconds,
+    /// How many lines were lost since the last successful write, and what is wrong with the disk.
     failed: u64,
     fault: Option<DiskFault>,
 }
@@ -150,18 +165,20 @@ impl AuditWriter {
                 self.reopen();
             }
             if let Queued::Event(event) = item {
-                self.write(event.at, &EventLine::of(&event));
+                self.add(&event);
             }
         }
+        self.write();
         if let Err(error) = self.file.sync() {
             tracing::debug!(target: "jeton::audit", %error, "the audit log could not be synced");
         }
     }
 
-    fn next(&self, queued: &Receiver<Queued>) -> Option<Queued> {
+    fn next(&mut self, queued: &Receiver<Queued>) -> Option<Queued> {
         match queued.try_recv() {
             Ok(item) => Some(item),
             Err(TryRecvError::Empty) => {
+                self.write();
                 if self.state.is_full.swap(false, Ordering::Relaxed) {
                     let lost = self.state.loss.lock().lines;
                     tracing::warn!(target: "jeton::audit", lost, "the disk keeps up again: audit log lines were lost");
@@ -173,19 +190,33 @@ impl AuditWriter {
         }
     }
 
-    fn write(&mut self, at: UnixSeconds, line: &EventLine) {
-        let written = serde_json::to_string(line)
-            .map_err(std::io::Error::other)
-            .and_then(|line| self.file.append(visible_json(line).as_bytes()));
-        match written {
+    /// Adds the line of `event` to the next write.
+    fn add(&mut self, event: &Event) {
+        let Ok(line) = serde_json::to_string(&EventLine::of(event)) else {
+            return self.state.lose(event.at, None);
+        };
+        let line = visible_json(line);
+        if self.lines.len() + line.len() >= WRITE_LEN_MAX {
+            self.write();
+        }
+        self.lines.extend(line.bytes().chain([b'\n']));
+        self.last_at = event.at;
+    }
+
+    /// Writes the lines that were added.
+    fn write(&mut self) {
+        if self.lines.is_empty() {
+            return;
+        }
+        let mut left = self.lines.as_slice();
+        match self.file.append(&mut left) {
             Ok(()) if self.failed > 0 => {
                 let lost = std::mem::take(&mut self.failed);
                 tracing::warn!(target: "jeton::audit", lost, "the audit log can be written again");
             }
             Ok(()) => {}
             Err(error) => {
-                self.failed += 1;
-                if self.failed == 1 {
+                if self.failed == 0 {
                     self.fault = DiskFault::behind(&error);
                     let path = self.path.display();
                     tracing::error!(
@@ -193,12 +224,17 @@ impl AuditWriter {
                         "audit log lines are lost"
                     );
                 }
-                self.state.lose(at, self.fault);
+                for _ in left.iter().filter(|byte| **byte == b'\n') {
+                    self.failed += 1;
+                    self.state.lose(self.last_at, self.fault);
+                }
             }
         }
+        self.lines.clear();
     }
 
     fn reopen(&mut self) {
+        self.write();
         let path = self.path.display();
         match AuditFile::open(&self.path) {
             Ok(file) => {
