@@ -9,9 +9,8 @@ use jeton_core::token::url::PublicUrl;
 use jeton_service::base::net::{https_client, trusted_roots};
 use thiserror::Error;
 use ureq::Agent;
-use ureq::unversioned::resolver::DefaultResolver;
 
-use super::socket_transport::SocketConnector;
+use super::socket_transport::{SocketConnector, SocketResolver};
 
 /// The timeouts for a connection and for a whole response.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -67,7 +66,7 @@ impl Endpoint {
         match self {
             Self::Socket(path) => {
                 let connector = SocketConnector { path: path.clone(), timeout: connect_timeout };
-                Agent::with_parts(config.build(), connector, DefaultResolver::default())
+                Agent::with_parts(config.build(), connector, SocketResolver)
             }
             Self::Url(NodeUrl(url)) if url.starts_with("https:") => {
                 config.tls_config(trusted_roots::with(&[])).build().new_agent()

@@ -1,15 +1,35 @@
 //! HTTP over the socket of a node, as a transport of ureq. Each request has its own connection.
 
 use std::io::{self, Read as _, Write as _};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use jeton_core::os::local_socket;
 use ureq::Error;
+use ureq::config::Config;
+use ureq::http::Uri;
+use ureq::unversioned::resolver::{ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
 };
+
+/// The bytes of each buffer of a connection. ureq's default is eight times as large, and `jeton
+/// enforce` has new buffers filled with zeros many times a second.
+const BUFFER_LEN: usize = 16 * 1024;
+
+/// Answers without a lookup, for which ureq would start a thread. The connector ignores the address.
+#[derive(Debug)]
+pub(super) struct SocketResolver;
+
+impl Resolver for SocketResolver {
+    fn resolve(&self, _: &Uri, _: &Config, _: NextTimeout) -> Result<ResolvedSocketAddrs, Error> {
+        let mut addresses = self.empty();
+        addresses.push(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
+        Ok(addresses)
+    }
+}
 
 /// Connects to a socket, whatever host a URL names.
 #[derive(Debug)]
@@ -30,13 +50,11 @@ impl Connector for SocketConnector {
 
     fn connect(
         &self,
-        details: &ConnectionDetails<'_>,
+        _: &ConnectionDetails<'_>,
         _: Option<()>,
     ) -> Result<Option<SocketTransport>, Error> {
-        let input = details.config.input_buffer_size();
-        let output = details.config.output_buffer_size();
         let stream = local_socket::connect(&self.path, self.timeout)?;
-        Ok(Some(SocketTransport { stream, buffers: LazyBuffers::new(input, output) }))
+        Ok(Some(SocketTransport { stream, buffers: LazyBuffers::new(BUFFER_LEN, BUFFER_LEN) }))
     }
 }
 
