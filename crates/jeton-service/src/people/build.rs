@@ -44,6 +44,7 @@ impl People {
             watched_since,
             pki_dirs: read.map(|pki| pki.dir.clone()).collect(),
             pki_doubts: pkis.iter().filter_map(|pki| pki.doubt.clone()).collect(),
+            server_node: None,
             odd_names: pkis.iter().flat_map(|pki| pki.odd_names.clone()).collect(),
             unindexed: pkis.iter().flat_map(|pki| pki.unindexed.clone()).collect(),
             serves_any_user: evidence.serves_any_user,

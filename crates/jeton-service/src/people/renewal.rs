@@ -45,7 +45,7 @@ pub(crate) fn plan(
 ) -> RenewalPlan {
     let now = people.now;
     let is_asked = |person: &&Person| query.user.as_ref().is_none_or(|user| *user == person.name);
-    let mut plan = RenewalPlan { warnings: people.pki_doubts.clone(), ..RenewalPlan::default() };
+    let mut plan = RenewalPlan { warnings: people.doubts(), ..RenewalPlan::default() };
     for person in people.users().filter(is_asked).filter(|person| person.has_access(now)) {
         let for_user = user_obstacle(people, person, query);
         let signs_in = has_sign_in && person.is_self_service();

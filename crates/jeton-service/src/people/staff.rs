@@ -52,7 +52,7 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
     let index = people.name_index();
     let all_mentions = mentions(&index, list);
     let patterns: Vec<_> = list.keep.iter().map(composed).collect();
-    let mut plan = StaffPlan { warnings: people.pki_doubts.clone(), ..StaffPlan::default() };
+    let mut plan = StaffPlan { warnings: people.doubts(), ..StaffPlan::default() };
 
     for person in people.users() {
         let name = composed(&person.name);

@@ -11,7 +11,7 @@ use crate::base::api::users::UserInfo;
 impl People {
     /// Returns what a list of users or devices may lack.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.pki_doubts.clone();
+        let mut warnings = self.doubts();
         if let Some(example) = self.odd_names.first() {
             warnings.push(format!(
                 "the lists leave out {} of the PKI whose common name is not a possible user name, \

@@ -32,6 +32,8 @@ pub struct People {
     pub(crate) pki_dirs: Vec<PathBuf>,
     /// Why certificates of a PKI may be missing, or be in another state.
     pub(crate) pki_doubts: Vec<String>,
+    /// The address of the node beside the VPN server, if this node is beside none.
+    pub(crate) server_node: Option<String>,
     /// The valid client certificates that belong to no user, by their common names.
     pub(crate) odd_names: Vec<String>,
     /// The client certificates that a PKI has as files, although its index lacks them.
@@ -51,6 +53,10 @@ pub(crate) enum PeopleError {
     // The name is not repeated, because it could be a link that was pasted by mistake.
     #[error("no device has this name or serial number{}", suggestion(.similar))]
     NoDevice { similar: Vec<String> },
+    #[error("this node knows no user {name}, but the node {node} beside the VPN server may")]
+    NoUserHere { name: UserName, node: String },
+    #[error("this node knows no such device, but the node {node} beside the VPN server may")]
+    NoDeviceHere { node: String },
     #[error("{} devices have this name{}", .0.len(), suggestion(.0))]
     AmbiguousDevice(Vec<String>),
     #[error("the last day of access, {0}, is in the past")]
@@ -129,15 +135,25 @@ impl People {
 
     /// Returns a user, or an error that suggests other spellings.
     pub(crate) fn find_user(&self, name: &UserName) -> Result<&Person, PeopleError> {
-        self.user(name).ok_or_else(|| PeopleError::NoUser {
-            name: name.clone(),
-            similar: self
-                .name_index()
-                .near(name.as_str())
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
+        self.user(name).ok_or_else(|| {
+            if let Some(node) = self.server_node.clone() {
+                return PeopleError::NoUserHere { name: name.clone(), node };
+            }
+            let index = self.name_index();
+            let similar = index.near(name.as_str()).iter().map(ToString::to_string).collect();
+            PeopleError::NoUser { name: name.clone(), similar }
         })
+    }
+
+    /// Returns why users or devices may be missing from this view, or be in another state.
+    pub(crate) fn doubts(&self) -> Vec<String> {
+        let elsewhere = self.server_node.iter().map(|node| {
+            format!(
+                "only the node {node}, beside the VPN server, sees all certificates of the \
+                 installer and who is connected"
+            )
+        });
+        self.pki_doubts.iter().cloned().chain(elsewhere).collect()
     }
 
     /// Returns the other users whose login `name` may be.
@@ -170,7 +186,11 @@ impl People {
             }
             [] => {
                 let devices = owner.into_iter().flat_map(Person::working_devices);
-                Err(PeopleError::NoDevice { similar: devices.map(Device::name).collect() })
+                let similar: Vec<_> = devices.map(Device::name).collect();
+                Err(match self.server_node.clone() {
+                    Some(node) if similar.is_empty() => PeopleError::NoDeviceHere { node },
+                    Some(_) | None => PeopleError::NoDevice { similar },
+                })
             }
             _ => Err(PeopleError::AmbiguousDevice(found.into_iter().map(Device::name).collect())),
         }

@@ -71,6 +71,8 @@ impl Service {
         of: ViewOf,
     ) -> Result<People, ServiceError> {
         let sources = Arc::clone(&self.people_sources);
-        Ok(spawn_blocking(move || sources.view(scope, &of)).await??)
+        let mut people = spawn_blocking(move || sources.view(scope, &of)).await??;
+        people.server_node = self.server_node();
+        Ok(people)
     }
 }

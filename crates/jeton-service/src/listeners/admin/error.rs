@@ -259,6 +259,8 @@ const fn people_code_and_hint(error: &PeopleError) -> (&'static str, &'static st
         PeopleError::NoDevice { .. } => {
             ("no_device", "`jeton device list --all` lists the devices")
         }
+        PeopleError::NoUserHere { .. } => ("no_user", "check the name, or ask that node"),
+        PeopleError::NoDeviceHere { .. } => ("no_device", "check the name, or ask that node"),
         PeopleError::AmbiguousDevice(_) => {
             ("ambiguous_device", "use a name from `jeton device list`, or the serial number")
         }
@@ -384,7 +386,12 @@ impl ResponseError for AdminError {
             | Self::TooManyRevocations
             | Self::NeedAutologin => StatusCode::FORBIDDEN,
             Self::Host => StatusCode::MISDIRECTED_REQUEST,
-            Self::People(PeopleError::NoUser { .. } | PeopleError::NoDevice { .. })
+            Self::People(
+                PeopleError::NoUser { .. }
+                | PeopleError::NoDevice { .. }
+                | PeopleError::NoUserHere { .. }
+                | PeopleError::NoDeviceHere { .. },
+            )
             | Self::NotFound
             | Self::NoProfile(_)
             | Self::NotAProfileToken => StatusCode::NOT_FOUND,

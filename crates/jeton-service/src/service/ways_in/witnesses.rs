@@ -29,10 +29,20 @@ impl<T> WitnessAnswers<T> {
 impl Service {
     /// Returns the other members beside which a VPN server has reported.
     pub(super) fn known_witnesses(&self) -> Vec<PeerAddress> {
-        let beside = self.coordinator.nodes_with_servers();
         let mut others = self.other_nodes();
-        others.retain(|other| beside.contains(&other.node_id));
+        if !others.is_empty() {
+            let beside = self.coordinator.nodes_with_servers();
+            others.retain(|other| beside.contains(&other.node_id));
+        }
         others
+    }
+
+    /// Returns the address of a member beside a VPN server, if this node is beside none.
+    pub(crate) fn server_node(&self) -> Option<String> {
+        if self.access_sources.is_beside_server() {
+            return None;
+        }
+        self.known_witnesses().into_iter().next().map(|node| node.address)
     }
 
     /// Returns the ids of all other members.

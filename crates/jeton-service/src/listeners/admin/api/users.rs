@@ -102,7 +102,7 @@ pub(super) async fn show(
         account: person.settings.account.map(|account| AccountCode(account).to_string()),
         links: links(person),
         devices: person.devices.iter().map(Device::to_api).collect(),
-        warnings: people.pki_doubts.clone(),
+        warnings: people.doubts(),
     }))
 }
 

@@ -239,7 +239,7 @@ pub(super) fn origin(device: &Device, frame: &Frame) -> String {
 impl ProblemRow {
     /// Returns a warning for each reason why certificates of the PKI may be missing from a list.
     pub(super) fn pki_doubts(people: &People) -> Vec<Self> {
-        people.pki_doubts.iter().map(|doubt| Problem::warning(doubt).into()).collect()
+        people.doubts().into_iter().map(|doubt| Problem::warning(doubt).into()).collect()
     }
 }
 
