@@ -243,10 +243,9 @@ impl Redeemer {
         let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
         let valid_until = profile_end(profile, until, standing, now);
         let profile = profile.for_download(&download, issued);
+        let own = DeviceId::Jeton(DownloadId { token: token.id(), number: name.number.get() });
         let device = match certificate {
-            Some(_) => {
-                Some(DeviceId::Jeton(DownloadId { token: token.id(), number: name.number.get() }))
-            }
+            Some(_) => Some(own),
             None => profiles.facts(&rendered).certificate.map(|(serial, _)| DeviceId::Pki(serial)),
         };
         let token = Arc::clone(token);
