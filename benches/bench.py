@@ -1,6 +1,7 @@
 """`make bench`: measures jeton next to its peers and its floors, in turns, and writes the tables and
 the plot of docs/performance.md. Each part is written as soon as it is measured. The parts of
-`ONLY_PRINTED` have no place on that page.
+`ONLY_PRINTED` have no place on that page. A run with all of `HEADLINE_PARTS` also writes the first
+table, and the part `costs` writes the costs of the scaling model.
 """
 
 import argparse
@@ -19,6 +20,7 @@ from statistics import median
 
 import matplotlib.pyplot as plot
 
+import costs as model_costs
 from pages import DOCS, filled, here_and_now, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
 from processes import JETON, must, wait_until
@@ -26,6 +28,7 @@ from processes import JETON, must, wait_until
 ROOT = DOCS.parent
 PEERS = ROOT / "benches/peers"
 PAGE = DOCS / "performance.md"
+MODEL, MODEL_PAGE = ROOT / "benches/scaling.rs", DOCS / "reference/scaling.md"
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("parts", nargs="*", metavar="PART", help="by default, all")
@@ -63,6 +66,8 @@ THREADS = {
 
 
 def number(value):
+    if 0 < value < 0.1:
+        return f"{value:.2g}"
     return f"{value:,.{0 if value >= 20 else 1 if value >= 3 else 2}f}"
 
 
@@ -82,12 +87,20 @@ def in_turns(contenders, rounds=ROUNDS):
     return dict(zip(contenders, zip(*turns)))
 
 
+def run_line(command):
+    return f"`{command}`: {must([JETON, '--version']).strip()}, {here_and_now()}."
+
+
 class Report:
     """The tables of one part of the page."""
 
     def __init__(self, part):
-        version = must([JETON, "--version"]).strip()
-        self.parts = {f"run of {part}": f"`make bench PARTS={part}`: {version}, {here_and_now()}."}
+        self.parts = {f"run of {part}": run_line(f"make bench PARTS={part}")}
+        self.headlines = []
+
+    def headline(self, job, peer, ours, others):
+        """Adds a row to the first table of the page."""
+        self.headlines.append([job, peer, spread(ratios(ours, others))])
 
     def table(self, name, head, rows):
         self.parts[name] = table(head, rows)
@@ -190,6 +203,11 @@ def downloads(report, contenders):
         for other in others
     ]
     report.table("floors", ["link", "peer", "jeton / peer", "floor / peer"], rows)
+    report.headline("a counted download, new connection", NGINX, new[COUNTED], new[NGINX])
+    for connection, runs in zip(CONNECTIONS.values(), (new, kept)):
+        for other in REDIS, POSTGRES:
+            report.headline(f"a counted download, {connection}", other, runs[COUNTED], runs[other])
+    report.headline("an unlimited link, kept connection", NGINX, kept[UNLIMITED], kept[NGINX])
     if builds:
         print_builds(builds, new, kept)
 
@@ -202,15 +220,23 @@ def downloads(report, contenders):
 
 
 def certificates(report, contenders):
-    """Measures what a certificate for each device adds to a counted download."""
-    servers = {"issued": contenders.issuing(), "stored": contenders.jeton()}
+    """Measures what a certificate for each device adds to a counted download, and what the same
+    key and certificate cost with other programs."""
+    servers = {"issued": contenders.issuing(), "stored": contenders.jeton(), "cfssl": contenders.cfssl()}
+    script = partial(contenders.issue_with_easy_rsa, 1 if IS_SMOKE else 10)
     rows = []
     for keeps, connection in CONNECTIONS.items():
         load = lambda server: contenders.download(server, CLIENTS, keeps, LINKS // 4, seconds=1)
-        issued, stored = in_turns({name: partial(load, one) for name, one in servers.items()}).values()
+        turns = {name: partial(load, one) for name, one in servers.items()}
+        issued, stored, cfssl, easy_rsa = in_turns(turns | {"easy-rsa": script}).values()
         cost, rate = spread([run.cost for run in issued], " us"), spread([run.rate for run in issued])
-        rows.append([connection, cost, spread(ratios(issued, stored)), rate])
+        peers = [spread([run.cost for run in runs], " us") for runs in (cfssl, easy_rsa)]
+        rows.append([connection, cost, spread(ratios(issued, stored)), rate, *peers])
+        report.headline(f"a download with a new certificate, {connection}", "cfssl", issued, cfssl)
+        if not keeps:
+            report.headline(f"a download with a new certificate, {connection}", "easy-rsa", issued, easy_rsa)
     head = ["", "processor time", "relative to an existing certificate", "downloads per second"]
+    head += ["processor time of cfssl", "processor time of easy-rsa"]
     report.table("certificates", head, rows)
 
 
@@ -260,6 +286,17 @@ def three_nodes(report, contenders):
     report.table("three nodes", head, rows)
     head = ["clients", "three nodes / one", "three nodes / etcd", "signature and a sync / etcd"]
     report.table("three nodes compared", head, compared)
+
+
+def costs(report, contenders):
+    """Measures the costs of the scaling model, and writes them into it."""
+    measured = model_costs.measure(contenders, LINKS, min(ROUNDS, 3))
+    report.table("costs", ["cost", "microseconds"], [[name, number(ns / 1e3)] for name, ns in measured.items()])
+    model = model_costs.in_model(MODEL.read_text(), measured)
+    page = filled(MODEL_PAGE, {"run of costs": report.parts["run of costs"]})
+    if not IS_SMOKE:
+        MODEL.write_text(model)
+        MODEL_PAGE.write_text(page)
 
 
 def ledger_alone(report):
@@ -362,11 +399,18 @@ def with_contenders(part):
 
 PARTS = {
     "operations": operations,
-    **{one.__name__: with_contenders(one) for one in (downloads, certificates, anatomy, three_nodes, one_node)},
+    **{one.__name__: with_contenders(one) for one in (downloads, certificates, anatomy, three_nodes, one_node, costs)},
     "ledger_alone": ledger_alone,
     "growth": growth,
 }
-ONLY_PRINTED = {"operations", "ledger_alone", "growth"}
+ONLY_PRINTED = {"operations", "costs", "ledger_alone", "growth"}
+HEADLINE_PARTS = ["downloads", "certificates"]
+
+
+def write(parts):
+    text = filled(PAGE, parts)
+    if not IS_SMOKE:
+        PAGE.write_text(text)
 
 
 def main():
@@ -375,14 +419,18 @@ def main():
     for name, _, program in (one.partition("=") for one in OPTIONS.beside):
         if name == "jeton" or not os.access(program, os.X_OK):
             parser.error(f"--beside {name}: needs a name of its own, `=` and the path of a program")
+    headlines = {}
     for part in OPTIONS.parts or PARTS:
         report = Report(part)
         PARTS[part](report)
-        if part in ONLY_PRINTED:
-            continue
-        text = filled(PAGE, report.parts)
-        if not IS_SMOKE:
-            PAGE.write_text(text)
+        headlines[part] = report.headlines
+        if part not in ONLY_PRINTED:
+            write(report.parts)
+        if part in HEADLINE_PARTS and set(HEADLINE_PARTS) <= set(headlines):
+            rows = [row for one in HEADLINE_PARTS for row in headlines[one]]
+            first = table(["job", "peer", "processor time, jeton / peer"], rows)
+            command = f'make bench PARTS="{" ".join(HEADLINE_PARTS)}"'
+            write({"headlines": f"{first}\n\n{run_line(command)}"})
 
 
 if __name__ == "__main__":

@@ -4,7 +4,8 @@
 * the signed links of nginx (`secure_link`), which it does not count;
 * `benches/peers`: the download node that people would write, which verifies the same links and
   counts them in Redis (`appendfsync always`) or in PostgreSQL, or does less;
-* three nodes of etcd, which only count.
+* three nodes of etcd, which only count;
+* the server of cfssl and the script easy-rsa, which only make a key and a certificate.
 
 All serve the same bytes with the same certificate, cipher and curve. The load is made on the same
 processors.
@@ -13,8 +14,10 @@ processors.
 import base64
 import collections
 import hashlib
+import json
 import os
 import re
+import resource
 import shutil
 import subprocess
 import tempfile
@@ -24,7 +27,7 @@ from pathlib import Path
 
 from cluster import start_three_voters
 from fixtures import World, vpn_directory
-from processes import free_port, must, run, wait_until
+from processes import ENVIRONMENT, free_port, must, run, wait_until
 from users import issuing_sections
 from web import REST
 
@@ -71,6 +74,11 @@ add_header Content-Security-Policy "default-src 'none'; frame-ancestors 'none'";
 add_header Referrer-Policy no-referrer;
 add_header X-Content-Type-Options nosniff;
 """
+
+# What cfssl signs, and the request for it: as jeton, a key on P-256 and a certificate for a client.
+CFSSL_POLICY = {"signing": {"default": {"expiry": "19800h", "usages": ["signing", "client auth"]}}}
+CFSSL_PATH = "/api/v1/cfssl/newcert"
+CFSSL_REQUEST = json.dumps({"request": {"CN": "alice", "key": {"algo": "ecdsa", "size": 256}}})
 
 # The processes of a server, the port and the certificate of each of its nodes, and a function that
 # returns up to so many paths of links.
@@ -177,6 +185,32 @@ class Contenders:
         world = self.stack.enter_context(World(issuing_sections(root)))
         world.serve(*QUIET)
         return counting([world])
+
+    def cfssl(self):
+        """Starts the server of cfssl, without a database and without authentication."""
+        port, pki, tls = free_port(), vpn_directory() / "pki", self.world.dir / "tls"
+        policy = self.directory() / "policy.json"
+        policy.write_text(json.dumps(CFSSL_POLICY))
+        command = ["cfssl", "serve", "-address", "127.0.0.1", "-port", str(port), "-loglevel", "3"]
+        command += ["-ca", pki / "ca.crt", "-ca-key", pki / "private/ca.key", "-config", policy]
+        command += ["-tls-cert", tls / "cert.pem", "-tls-key", tls / "key.pem"]
+        pid = self.start(command, stderr=subprocess.DEVNULL)
+        fetch = ["curl", "-sk", "-d", CFSSL_REQUEST, f"https://127.0.0.1:{port}{CFSSL_PATH}"]
+        parts = "BEGIN CERTIFICATE-", "PRIVATE KEY-"
+        wait_until("a key and a certificate", lambda: all(one in run(fetch).stdout for one in parts))
+        return Server([pid], [node_of(self.world, port)], lambda _: [f"{CFSSL_PATH}\t{CFSSL_REQUEST}"])
+
+    def issue_with_easy_rsa(self, count):
+        """Has easy-rsa make `count` keys and certificates in a new copy of the PKI. Returns the `Run`."""
+        pki = shutil.copytree(vpn_directory() / "pki", self.directory() / "pki")
+        variables = {"PKI": str(pki), "BATCH": "1", "ALGO": "ec", "CURVE": "prime256v1"}
+        environment = ENVIRONMENT | {f"EASYRSA_{name}": value for name, value in variables.items()}
+        used = lambda: sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        before = used()
+        for number in range(count):
+            command = ["/usr/share/easy-rsa/easyrsa", "build-client-full", f"new{number}", "nopass"]
+            must(command, env=environment, cwd=pki.parent)
+        return Run((used() - before) / count * 1e6, None, None, None, count)
 
     def other_build(self, program):
         """Starts a node of another build of jeton. Returns it with counted links, and with an

@@ -1,40 +1,32 @@
-"""`make bench-users`: how the processor time of the commands about users grows with their number.
-Fails if ten times as many take more than twelve times as long.
+"""`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
+a job about one user takes more than twice as long, or a job about all users more than twelve times
+the time or the memory. A run of all rows writes its table into docs/performance.md.
 
-A tenth as many certificates as there are users are revoked. The users' certificates are copies of
-one, each with its own name and serial number, so their signatures do not hold. With the source
-"issue", each user also downloads a profile, and so has a device in the ledger.
+A tenth as many certificates as there are users are revoked, and a tenth of the users' certificates
+are due for renewal. These certificates are copies of one, each with its own name and serial number,
+so their signatures do not hold. With the source "issue", each user also downloads two profiles.
 """
 
 import argparse
-import json
+import datetime
 import os
-import resource
 import shutil
 import ssl
 import sys
 import tempfile
-import time
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from http import HTTPStatus
+from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
 
-from fixtures import World, directory_source, easy_rsa_source, vpn_directory
+from fixtures import directory_source, easy_rsa_source, vpn_directory
+from pages import DOCS, filled, here_and_now, table
 from processes import JETON, must
+from user_jobs import JOBS, NAME, Company, Job
 
-RATIO_MAX = 12
-ROUNDS = 5
-# The node's time is counted in hundredths of a second, so a quick command is repeated.
-MEASURED_S = 1
-# A node is idle while it uses less than this share of a processor.
-IDLE_SHARE = 0.1
-IDLE_WAIT_S = 120
+USERS = 2_000
 SOURCES = ("easy-rsa", "directory", "directory with a CRL", "directory with index.txt", "issue")
-COMMANDS = ["config check", "user list", "device list", "status", "user sync", "mint --csv"]
-# Both have a fixed length, so a copy can replace them.
-NAME, SERIAL = "user{:06}", "7E57{:012X}"
+# It has a fixed length, as `NAME` has, so a copy can replace both.
+SERIAL = "7E57{:012X}"
 
 
 def write_users(root: Path, count: int) -> None:
@@ -53,6 +45,7 @@ def write_users(root: Path, count: int) -> None:
     head = (
         f"{(root / 'client-template.txt').read_text()}<ca>\n{(pki / 'ca.crt').read_text()}</ca>\n"
     )
+    soon = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=20)
     index = []
     for number in range(count):
         name, digits = NAME.format(number), SERIAL.format(number)
@@ -63,7 +56,8 @@ def write_users(root: Path, count: int) -> None:
         (pki / f"issued/{name}.crt").write_text(pem)
         os.link(pki / "private/alice.key", pki / f"private/{name}.key")
         (profiles / f"{name}.ovpn").write_text(f"{head}<cert>\n{pem}</cert>\n<key>\n{key}</key>\n")
-        index.append(f"V\t490101000000Z\t\t{digits}\tunknown\t/CN={name}\n")
+        expiry = f"{soon:%y%m%d%H%M%S}Z" if number < count // 10 else "490101000000Z"
+        index.append(f"V\t{expiry}\t\t{digits}\tunknown\t/CN={name}\n")
     for number in range(count, count + count // 10):
         digits = SERIAL.format(number)
         index.append(f"R\t490101000000Z\t250101000000Z\t{digits}\tunknown\t/CN=gone{number}\n")
@@ -87,24 +81,6 @@ def section(source: str, root: Path) -> str:
     return str(directory_source(root / "profiles")) + (f'crl = "{root}/pki/{crl}"\n' if crl else "")
 
 
-def processor_seconds(world: World) -> float:
-    """Returns the time of the commands that have ended, and of the node."""
-    assert world.node
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    ticks = Path(f"/proc/{world.node.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
-    return used.ru_utime + used.ru_stime + sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-
-
-def wait_until_idle(world: World) -> None:
-    """Waits for the work that follows a start, which would otherwise count for the first command."""
-    for _ in range(IDLE_WAIT_S):
-        before = processor_seconds(world)
-        time.sleep(1)
-        if processor_seconds(world) - before < IDLE_SHARE:
-            return
-    sys.exit(f"error: the node is still busy after {IDLE_WAIT_S} s without a request")
-
-
 def issuing_sections(root: Path) -> str:
     """Creates jeton's CA, and returns the sections for a certificate for each device."""
     must([JETON, "ca", "new", "--dir", root / "ca", "--parent", root / "pki"])
@@ -115,81 +91,55 @@ def issuing_sections(root: Path) -> str:
     )
 
 
-def download_all(world: World, table: Path) -> None:
-    """Gives each user a device from jeton."""
-    minted = world.must("mint", "--csv", table, "--format", "json", timeout=3_600)
-    for line in minted.splitlines():
-        assert world.download(json.loads(line)["token"]).status == HTTPStatus.OK
-
-
-@contextmanager
-def idle_node(source: str, root: Path) -> Iterator[World]:
-    """Yields a running node that has the users in `root`."""
-    with World(section(source, root)) as world:
-        world.serve("--log-level", "warn")
-        if source == "issue":
-            download_all(world, root / "people.csv")
-        # The node opens each certificate of the PKI once.
-        world.must("device", "list", timeout=3_600)
-        wait_until_idle(world)
-        yield world
-
-
-def is_repeatable(source: str, command: str) -> bool:
-    """Returns false if a second run would favor the smaller size, whose profiles stay cached."""
-    return source == "issue" or command not in ("user list", "mint --csv")
-
-
-def measure(world: World, source: str, command: str, root: Path, count: int) -> float:
-    """Returns the mean seconds of a command."""
-    # Without an index, jeton knows no certificate that it has not delivered.
-    lists = ["user list", "mint --csv"] + ([] if source in SOURCES[1:3] else ["device list"])
-    table = [root / "people.csv"] if command in ("user sync", "mint --csv") else []
-    before = processor_seconds(world)
-    runs = 0
-    while processor_seconds(world) - before < MEASURED_S:
-        lines = world.must(*command.split(), *table, timeout=3_600).count("\n")
-        assert command not in lists or lines > count, f"{command} left users out"
-        runs += 1
-        if not is_repeatable(source, command):
-            break
-    return (processor_seconds(world) - before) / runs
-
-
-def compare(source: str, commands: list[str], roots: dict[int, Path]) -> float:
-    """Prints a row for each command, and returns the highest ratio."""
-    ratios = []
-    with ExitStack() as stack:
-        worlds = {count: stack.enter_context(idle_node(source, roots[count])) for count in roots}
-        for command in commands:
-            # The sizes alternate, because the speed of a shared machine drifts.
-            rounds = [
-                [measure(worlds[count], source, command, roots[count], count) for count in roots]
-                for _ in range(ROUNDS if is_repeatable(source, command) else 1)
-            ]
-            ratios.append(median(many / few for few, many in rounds))
-            times = " | ".join(f"{median(size):.3f} s" for size in zip(*rounds, strict=True))
-            print(f"| {source} | `{command}` | {times} | {ratios[-1]:.1f} |", flush=True)
-    return max(ratios)
+def compare(job: Job, few: Company, many: Company) -> tuple[list[str], bool]:
+    """Returns the cells with the figures of a job, and whether it keeps its limit."""
+    for company in few, many:
+        company.wait_until_idle()
+    # The sizes alternate, because the speed of a shared machine drifts.
+    rounds = [(job.measure(few), job.measure(many)) for _ in range(job.rounds(few))]
+    time = median(large.seconds / small.seconds for small, large in rounds)
+    memory = median(large.memory / small.memory for small, large in rounds)
+    sizes = zip(*rounds, strict=True)
+    cells = [f"{1e3 * median(cost.seconds for cost in size):,.1f} ms" for size in sizes]
+    cells += [f"{time:.1f}", "" if job.is_about_one else f"{memory:.1f}", str(job.ratio_max)]
+    return cells, time <= job.ratio_max and (job.is_about_one or memory <= job.ratio_max)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--users", type=int, default=1_000, help="the smaller number")
+    parser.add_argument("--users", type=int, default=USERS, help="the smaller number")
     parser.add_argument("--source", action="append", choices=SOURCES, help="by default, all")
-    parser.add_argument("--command", action="append", choices=COMMANDS, help="by default, all")
+    parser.add_argument("--command", action="append", choices=JOBS, help="by default, all")
     options = parser.parse_args()
-    commands = options.command or COMMANDS
     counts = options.users, 10 * options.users
+    head = ["source", "job", *(f"{count:,} users" for count in counts)]
+    head += ["ratio of the time", "ratio of the memory", "limit"]
+    print(table(head, []))
+
+    rows, failed = [], []
     with tempfile.TemporaryDirectory() as directory:
         roots = {count: Path(directory, str(count)) for count in counts}
         for count, root in roots.items():
             write_users(root, count)
-        print(f"| source | command | {counts[0]:,} users | {counts[1]:,} users | ratio |")
-        print("|---|---|---|---|---|")
-        worst = max(compare(source, commands, roots) for source in options.source or SOURCES)
-    if worst > RATIO_MAX:
-        sys.exit(f"error: a ratio is above {RATIO_MAX}")
+        for source in options.source or SOURCES:
+            with ExitStack() as stack:
+                few, many = (
+                    Company(stack, source, section(source, root), root, count)
+                    for count, root in roots.items()
+                )
+                for name, job in JOBS.items():
+                    if name in (options.command or JOBS) and job.applies_to(few):
+                        cells, is_kept = compare(job, few, many)
+                        rows.append([source, job.title, *cells])
+                        failed += [] if is_kept else [f"{name} with {source}"]
+                        print(f"| {' | '.join(rows[-1])} |", flush=True)
+
+    if options.users == USERS and not options.source and not options.command:
+        run = f"`make bench-users`: {must([JETON, '--version']).strip()}, {here_and_now()}."
+        page = DOCS / "performance.md"
+        page.write_text(filled(page, {"users": f"{table(head, rows)}\n\n{run}"}))
+    if failed:
+        sys.exit(f"error: above the limit: {', '.join(failed)}")
 
 
 if __name__ == "__main__":

@@ -172,13 +172,16 @@ bench-revocation: fastest ## the time until a revocation is confirmed, beside ea
 bench-failover: fastest ## the time without counted links after the leader's death, beside a lone node's restart
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/failover.py
 
-bench-users: fastest ## compare the time of commands for 1,000 and 10,000 users; fails above twelve times
+bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/users.py
+
+bench-idle: fastest ## the processor time of an idle service and of jeton enforce; fails above 1 % (root)
+	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/idle.py
 
 fastest:
 	$(MAKE) build PROFILE=dist
 
-bench-deps: ## install nginx, Redis, PostgreSQL and etcd, which the benchmarks compare jeton with
+bench-deps: ## install nginx, Redis, PostgreSQL, etcd and cfssl, which the benchmarks compare jeton with
 	tests/e2e/install.sh bench
 
 bench-smoke-rust: ## run each benchmark that needs no other server for a moment

@@ -67,7 +67,7 @@ missing_packages() {
     fi
     if wants long; then lacking valgrind g++; fi
     if wants bench; then
-        lacking nginx:nginx-core redis-server etcd:etcd-server protoc:protobuf-compiler
+        lacking nginx:nginx-core redis-server etcd:etcd-server protoc:protobuf-compiler cfssl:golang-cfssl
         compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || echo postgresql
         [ -d /usr/include/google/protobuf ] || echo libprotobuf-dev
     fi

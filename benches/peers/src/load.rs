@@ -35,8 +35,12 @@ impl Target {
     ) -> Result<Self, AnyError> {
         let tls = tls::client(certificate.as_ref())?;
         let connection = if keeps { "keep-alive" } else { "close" };
-        let request = |path| {
-            format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: {connection}\r\n\r\n")
+        let head = format!("HTTP/1.1\r\nHost: localhost\r\nConnection: {connection}\r\n");
+        let request = |line: &str| match line.split_once('\t') {
+            None => format!("GET {line} {head}\r\n"),
+            Some((path, body)) => {
+                format!("POST {path} {head}Content-Length: {}\r\n\r\n{body}", body.len())
+            }
         };
         let requests = fs::read_to_string(links)?.lines().map(request).collect();
         Ok(Self { port, tls: Arc::new(tls).into(), requests, keeps, next: AtomicUsize::new(0) })
@@ -77,7 +81,7 @@ impl Target {
     }
 }
 
-/// Reads a response, which must be a complete profile.
+/// Reads a response, which must be a success and complete.
 async fn receive(stream: &mut TlsStream<TcpStream>, buffer: &mut Vec<u8>) -> Result<(), AnyError> {
     buffer.clear();
     loop {
@@ -86,13 +90,20 @@ async fn receive(stream: &mut TlsStream<TcpStream>, buffer: &mut Vec<u8>) -> Res
         }
         let Some(end) = buffer.windows(4).position(|bytes| bytes == b"\r\n\r\n") else { continue };
         let head = str::from_utf8(&buffer[..end])?.to_ascii_lowercase();
-        let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
-        let length: usize = length.ok_or("a response without a length")?.parse()?;
         if !head.starts_with("http/1.1 200") {
             return Err(head.into());
         }
-        let whole = end + 4 + length;
-        while buffer.len() < whole {
+        let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+        let length: Option<usize> = length.map(str::parse).transpose()?;
+        if length.is_none() && !head.contains("transfer-encoding: chunked") {
+            return Err("a response without a length".into());
+        }
+        // Only cfssl sends chunks, and its JSON has no carriage return.
+        let is_whole = |buffer: &[u8]| match length {
+            Some(length) => buffer.len() >= end + 4 + length,
+            None => buffer.ends_with(b"\r\n0\r\n\r\n"),
+        };
+        while !is_whole(buffer) {
             if stream.read_buf(buffer).await? == 0 {
                 return Err("the server sent a part of the profile".into());
             }

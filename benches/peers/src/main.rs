@@ -7,7 +7,7 @@
 //! jeton-peers load PORT CERTIFICATE LINKS CLIENTS SECONDS new|kept
 //!     downloads each link of a file once, or its only link again and again, on new connections
 //!     or on kept ones; prints the number of downloads, the seconds, and the median and the 99th
-//!     percentile of their times in ms
+//!     percentile of their times in ms; a link with a tab and a text after it is a POST of that text
 //! jeton-peers handshakes DIR
 //!     prints the microseconds that rustls takes for the server's side of a handshake
 //! jeton-peers etcd CLIENTS SECONDS ENDPOINT...
