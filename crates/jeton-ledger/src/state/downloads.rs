@@ -210,7 +210,9 @@ impl DownloadIndex {
                 || query.after.is_some_and(|after| after <= *entry)
         };
         let mut page = DownloadPage::default();
-        let listed = self.list.rev_skip_while(is_after).take_while(|entry| now < entry.not_after);
+        let own = self.list_of_user(query);
+        let list = own.as_ref().unwrap_or(&self.list);
+        let listed = list.rev_skip_while(is_after).take_while(|entry| now < entry.not_after);
         for (scanned, entry) in listed.enumerate() {
             if scanned == query.scan_limit || page.downloads.len() == query.limit {
                 return page;
@@ -220,6 +222,13 @@ impl DownloadIndex {
             page.downloads.extend(record.cloned());
         }
         DownloadPage { next: None, ..page }
+    }
+
+    /// Returns the part of the list that has the user of `query`, if one page may look at all of it.
+    fn list_of_user(&self, query: &DownloadQuery) -> Option<SharedMap<DownloadCursor>> {
+        let mut own = self.of_user(query.user.as_ref()?).map(DownloadCursor::of);
+        let list = own.by_ref().take(query.scan_limit).map(|entry| (entry, ())).collect();
+        own.next().is_none().then_some(list)
     }
 
     /// Returns how many certificates are valid at `now`, expire at `until` or before, and are not
@@ -525,6 +534,19 @@ mod tests {
         index.forget(|at| at <= NOW.plus(20));
         index.remove_where(|record| record.id.number.is_multiple_of(7));
         check(&index);
+    }
+
+    #[test]
+    fn one_page_has_the_few_downloads_of_a_user_among_many() {
+        let carol = UserName::new("carol").unwrap();
+        let own = [1, 2].map(|number| DownloadRecord { user: carol.clone(), ..record(number) });
+        let index: DownloadIndex = (3..100).map(record).chain(own).collect();
+        let page = |scan_limit| {
+            let user = Some(carol.clone());
+            index.page(&DownloadQuery { user, scan_limit, ..DownloadQuery::default() }, NOW)
+        };
+        assert_eq!((numbers(&page(2)), page(2).next), (vec![2, 1], None));
+        assert_eq!((numbers(&page(1)), page(1).next.is_some()), (vec![], true));
     }
 
     #[test]
