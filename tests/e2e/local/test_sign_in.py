@@ -305,8 +305,8 @@ class Sessions(SignInCase):
                 (403, "POST", "cluster/invites", {}),
                 (403, "POST", "cluster/changes", {"lead": "0000000000000001"}),
             ):
-                with self.subTest(role, request=request):
-                    reply = session.api(*request, headers=SAME_ORIGIN)
+                with self.subTest(role, request=call):
+                    reply = session.api(*call, headers=SAME_ORIGIN)
                     self.assertEqual(reply.status, status, reply)
 
         def names_the_operator(event):
