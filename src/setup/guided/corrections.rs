@@ -181,7 +181,11 @@ fn listen(
 fn notes(config: &Config, old: &PublicUrl, new: &PublicUrl) -> Vec<String> {
     let mut notes = vec![format!("Links that you have sent keep {old}, and may stop working.")];
     if config.sign_in.is_some() {
-        notes.push("Register the new redirect addresses at your provider: `jeton sign-in test` shows them.".to_owned());
+        let note = "Your provider needs new redirect addresses: `jeton sign-in test` shows them.";
+        notes.push(note.to_owned());
+    }
+    if config.cluster.listener.is_some() {
+        notes.push("Each other node needs the new `public_url`, too.".to_owned());
     }
     let host = new.host();
     if config.acme.as_ref().is_some_and(|acme| acme.directory == LETS_ENCRYPT) && !is_public(host) {
