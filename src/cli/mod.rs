@@ -12,6 +12,7 @@ mod follow;
 mod global;
 mod guesses;
 mod help;
+mod join_line;
 mod key_choice;
 mod minting;
 mod node_choice;

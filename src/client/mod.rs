@@ -4,7 +4,8 @@
 //! one has to sign in, and no session remains. It connects to the socket in the configuration, or
 //! to the URL that the command line names, and to nothing else ([`endpoint`]).
 //!
-//! [`query`] selects tokens and downloads, and [`members`] nodes. [`recording`] records minted
+//! [`query`] selects tokens and downloads, and [`members`] nodes. [`other_nodes`] adds and mends
+//! nodes. [`recording`] records minted
 //! tokens, and [`typos`] finds revocations that may be mistyped. [`public`], [`fetch`] and
 //! [`health`] ask the public listener. [`confirmation`] waits for the VPN servers, and
 //! [`enforcement`] speaks for one. Tests use a `fake_node`.
@@ -21,6 +22,7 @@ pub(crate) mod health;
 pub(crate) mod login_name;
 pub(crate) mod members;
 mod minting;
+pub(crate) mod other_nodes;
 mod people;
 pub(crate) mod public;
 pub(crate) mod query;

@@ -19,9 +19,9 @@ use crate::setup::ledger::draw_node_id;
 use crate::setup::staging::Staging;
 use crate::setup::{certificate, new_node};
 
-/// The files and directories to create. jeton.toml is last, so that a directory with it is
-/// complete.
-const NAMES: [&str; 4] = ["keys", "ledger", "tls", "jeton.toml"];
+/// The files and directories to create. The ledger is first, so that an interrupted run never gets a
+/// new one. jeton.toml is last, so that a directory with it is complete.
+const NAMES: [&str; 4] = ["ledger", "keys", "tls", "jeton.toml"];
 
 /// Joins the cluster of `line`, and creates the node. Returns it, and the public URL of the cluster.
 pub(crate) fn join(
@@ -30,10 +30,7 @@ pub(crate) fn join(
     address: Option<NodeAddress>,
     layout: Layout,
 ) -> Result<(NewNode, PublicUrl), Failure> {
-    let any = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), line.address.port());
-    let own = || own_address(listen.unwrap_or(any), &line.address);
-    let address = address.map_or_else(own, Ok)?;
-    let listen = listen.unwrap_or_else(|| listener_for(&address, any));
+    let (listen, address) = addresses(line, listen, address)?;
     let staging = Staging::begin(&layout, &NAMES)?;
     let node_id = draw_node_id()?;
     let runtime = runtime()?;
@@ -62,22 +59,8 @@ impl NewNode {
         line: &JoinLine,
         welcome: &Welcome,
     ) -> Result<PublicUrl, Failure> {
-        let ledger_id = u128::from_str_radix(&welcome.ledger_id, 16).map_err(|_| bad_answer())?;
-        let ledger_id = ledger_id.to_be_bytes();
         let public_url: PublicUrl = welcome.public_url.parse().map_err(|_| bad_answer())?;
-        let authority = Authority::from_pem(ledger_id, &welcome.ca, &welcome.ca_key);
-        let authority = authority?;
-        if authority.fingerprint() != line.fingerprint {
-            return Err(bad_answer());
-        }
-        write_keys(&staging, welcome)?;
-        let born_at = UnixSeconds::new(welcome.born_at);
-        let identity = Identity { ledger_id, node_id: self.node_id, born_at };
-        let ledger = staging.path("ledger");
-        raft::create_joined(&ledger, identity)
-            .await
-            .map_err(|error| Failure::new(&error, "check that the disk is not full"))?;
-        authority.write(&ledger)?;
+        write_member(&staging, line, welcome, self.node_id).await?;
         certificate::write(&staging, &public_url, SystemClock.now())?;
         staging.write("jeton.toml", 0o644, &self.jeton_toml(&public_url))?;
         staging.publish(&NAMES)?;
@@ -146,6 +129,30 @@ address = \"{address}\"
     }
 }
 
+/// Writes the ledger of the member `node_id`, the CA of its cluster, and its trusted keys.
+pub(super) async fn write_member(
+    staging: &Staging,
+    line: &JoinLine,
+    welcome: &Welcome,
+    node_id: NodeId,
+) -> Result<(), Failure> {
+    let ledger_id = u128::from_str_radix(&welcome.ledger_id, 16).map_err(|_| bad_answer())?;
+    let ledger_id = ledger_id.to_be_bytes();
+    let authority = Authority::from_pem(ledger_id, &welcome.ca, &welcome.ca_key);
+    let authority = authority?;
+    if authority.fingerprint() != line.fingerprint {
+        return Err(bad_answer());
+    }
+    write_keys(staging, welcome)?;
+    let born_at = UnixSeconds::new(welcome.born_at);
+    let identity = Identity { ledger_id, node_id, born_at };
+    let ledger = staging.path("ledger");
+    raft::create_joined(&ledger, identity)
+        .await
+        .map_err(|error| Failure::new(&error, "check that the disk is not full"))?;
+    Ok(authority.write(&ledger)?)
+}
+
 fn write_keys(staging: &Staging, welcome: &Welcome) -> Result<(), Failure> {
     for file in &welcome.trusted {
         let purpose = KeyPurpose::ALL.into_iter().find(|known| known.as_str() == file.purpose);
@@ -155,6 +162,19 @@ fn write_keys(staging: &Staging, welcome: &Welcome) -> Result<(), Failure> {
         staging.write(&name, 0o644, &keyring::encode_public(&key))?;
     }
     Ok(())
+}
+
+/// Returns where to listen for the other nodes, and where they connect to.
+pub(super) fn addresses(
+    line: &JoinLine,
+    listen: Option<SocketAddr>,
+    address: Option<NodeAddress>,
+) -> Result<(SocketAddr, NodeAddress), Failure> {
+    let any = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), line.address.port());
+    let own = || own_address(listen.unwrap_or(any), &line.address);
+    let address = address.map_or_else(own, Ok)?;
+    let listen = listen.unwrap_or_else(|| listener_for(&address, any));
+    Ok((listen, address))
 }
 
 /// Returns the address for other nodes: that of `listen`, or else the local address of a connection
@@ -189,12 +209,12 @@ fn local_address(inviter: &NodeAddress) -> Option<IpAddr> {
 
 const SAME_VERSION: &str = "run the same version of jeton on both nodes";
 
-fn bad_answer() -> Failure {
+pub(super) fn bad_answer() -> Failure {
     Failure::say("the inviting node sent an invalid answer", SAME_VERSION)
 }
 
 /// Adds a hint to an error of joining. Nothing was created.
-fn explain(error: &JoinError, node_id: NodeId) -> Failure {
+pub(super) fn explain(error: &JoinError, node_id: NodeId) -> Failure {
     let hint = match error {
         JoinError::Unreachable { .. } => {
             "check that the inviting node runs and that this machine can connect to its \
@@ -211,6 +231,10 @@ fn explain(error: &JoinError, node_id: NodeId) -> Failure {
              {node_id}`. Then create a new invitation"
         ),
         JoinError::Refused { hint, .. } => hint.replace(char::is_control, " "),
+        JoinError::TooOld(_) => {
+            "upgrade that node, and create a new invitation; or invite on a node that is upgraded"
+                .to_owned()
+        }
         JoinError::BadResponse(_) | JoinError::Setup(_) => SAME_VERSION.to_owned(),
     };
     Failure::new(error, hint)

@@ -270,7 +270,12 @@ pub(crate) fn next_steps(layout: &Layout, plan: &Plan) -> String {
 
 /// Returns the address to listen on for `url`: loopback if the host is, otherwise all addresses.
 pub(crate) fn listen(url: &PublicUrl) -> SocketAddr {
-    SocketAddr::new(listen_ip(url.host(), listener::has_ipv6()), url.port())
+    listen_at(url.host(), url.port())
+}
+
+/// Does the same for a listener that others reach at `host` and `port`.
+pub(super) fn listen_at(host: &str, port: u16) -> SocketAddr {
+    SocketAddr::new(listen_ip(host, listener::has_ipv6()), port)
 }
 
 fn listen_ip(host: &str, has_ipv6: bool) -> IpAddr {

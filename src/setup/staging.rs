@@ -116,14 +116,18 @@ impl Staging {
 
     /// Writes a file. Directories above it are created for their owner only.
     pub(crate) fn write(&self, name: &str, mode: u32, text: &str) -> Result<(), Failure> {
-        let path = self.path(name);
-        self.write_file(&path, mode, text).map_err(|error| cannot("write", &path, &error))
+        self.write_bytes(name, mode, text.as_bytes())
     }
 
-    fn write_file(&self, path: &Path, mode: u32, text: &str) -> io::Result<()> {
+    pub(crate) fn write_bytes(&self, name: &str, mode: u32, bytes: &[u8]) -> Result<(), Failure> {
+        let path = self.path(name);
+        self.write_file(&path, mode, bytes).map_err(|error| cannot("write", &path, &error))
+    }
+
+    fn write_file(&self, path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
         let dir = path.parent().unwrap_or_else(|| self.hidden.path());
         durable::create_dirs(dir, 0o700)?;
-        durable::write_new(path, mode, text.as_bytes())
+        durable::write_new(path, mode, bytes)
     }
 
     /// Moves `names` to their targets. If one cannot be moved, moves the others back.
@@ -163,8 +167,9 @@ pub(crate) fn finish_interrupted(layout: &Layout) -> Result<(), Failure> {
     let hidden =
         |dir: &Path| entries(dir).filter(is_hidden).map(|entry| entry.path()).collect::<Vec<_>>();
     for dir in hidden(&layout.dir) {
-        // `keys` moves first, and jeton.toml last.
-        if dir.join("jeton.toml").exists() && !dir.join("keys").exists() {
+        // `keys` moves first, or the ledger of a node that has joined. jeton.toml moves last.
+        let has_only_ledger = layout.path(LEDGER).exists() && !layout.path("keys").exists();
+        if dir.join("jeton.toml").exists() && (!dir.join("keys").exists() || has_only_ledger) {
             if !dir.join(LEDGER).exists() && !layout.path(LEDGER).exists() {
                 let staging = Staging::begin(layout, &[LEDGER])?;
                 ledger::create(&staging.path(LEDGER), SystemClock.now())?;

@@ -1,14 +1,16 @@
 //! `jeton key`: lists, creates and retires keys, on the machine that mints.
 
+use std::path::Path;
+
 use clap::Subcommand;
 use clap::builder::PossibleValue;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, KeyringError};
 use jeton_core::os::random;
-use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey, VerifyingKey};
 use jeton_service::mint::signing::key_files::{self, KeyFile, Place};
 use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
-use jeton_service::node::config::Keys;
+use jeton_service::node::config::{Config, Keys};
 use serde_json::Value;
 
 use crate::cli::choice::one_of;
@@ -24,9 +26,9 @@ Examples:
   jeton key new --encrypt --passphrase-file passphrase.txt
   jeton key retire 3f2a9c01
 
-To rotate keys, create a new key and reload the service. With several nodes, copy the public
-key to each node and reload them all. Only then retire the old key. Links that it signed
-keep working until they expire.";
+To rotate keys, create a new key and reload the service. With several nodes, run
+`jeton setup --trust-key ID` on each other node. Only then retire the old key. Links that
+it signed keep working until they expire.";
 
 const LIST_EXAMPLES: &str = "\
 Examples:
@@ -45,8 +47,8 @@ Examples:
   jeton key new --purpose admin              for operators: `jeton admin-link`
   jeton key new --encrypt --passphrase-file passphrase.txt
 
-Reload the service before you send the first link. With several nodes, copy the public key
-to each node and reload them all.";
+Reload the service before you send the first link. With several nodes, then run
+`jeton setup --trust-key ID` on each other node.";
 
 const RETIRE_EXAMPLES: &str = "\
 Examples:
@@ -103,16 +105,63 @@ fn describe_purpose(purpose: KeyPurpose) -> PossibleValue {
 
 pub(crate) fn run(args: KeyArgs, global: &Global) -> Result<(), Failure> {
     let KeyArgs { command, passphrase } = args;
-    let keys = global.load()?.keys;
+    let config = global.load()?;
+    let keys = &config.keys;
+    let reach = KeyReach::of(&config);
     match command {
-        KeyCommand::List { format } => list(&keys, format),
+        KeyCommand::List { format } => list(keys, format),
         KeyCommand::New { purpose, encrypt } => {
             let encrypt = encrypt || passphrase.names_a_file();
-            new(&keys, purpose, encrypt.then_some(&passphrase))
+            new(keys, reach, purpose, encrypt.then_some(&passphrase))
         }
-        KeyCommand::Retire { id, last } => retire(&keys, id, last, &passphrase),
+        KeyCommand::Retire { id, last } => retire(keys, reach, id, last, &passphrase),
     }
 }
+
+/// Which services verify the links of this machine's keys.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum KeyReach {
+    ThisMachine,
+    Cluster,
+    /// This machine only mints.
+    OtherMachine,
+}
+
+impl KeyReach {
+    const fn of(config: &Config) -> Self {
+        if config.cluster.listener.is_some() {
+            Self::Cluster
+        } else if config.profiles.is_some() {
+            Self::ThisMachine
+        } else {
+            Self::OtherMachine
+        }
+    }
+
+    /// Returns what makes the services trust a new key, whose public half is in the file `public`.
+    fn steps_to_trust(self, purpose: KeyPurpose, key: &VerifyingKey, public: &Path) -> String {
+        let (public, sha256) = (public.display(), key.sha256());
+        match (self, purpose) {
+            (Self::ThisMachine, _) => format!("Created {public}. {RELOAD}"),
+            (Self::Cluster, KeyPurpose::Profile) => format!(
+                "Created {public}. {RELOAD}\n\
+                 The other nodes refuse its links until you then run this on each of them:\n  \
+                 jeton setup --trust-key {sha256}"
+            ),
+            (Self::Cluster, KeyPurpose::Admin) => format!(
+                "Created {public}. {RELOAD}\n\
+                 Another node trusts this key only if you copy that file there, and reload it."
+            ),
+            (Self::OtherMachine, _) => format!(
+                "Copy {public} into keys/trusted/{purpose} of each machine that serves links. \
+                 {RELOAD}\n\
+                 There, `jeton key list` must show the SHA-256 {sha256}."
+            ),
+        }
+    }
+}
+
+const RELOAD: &str = "Now reload the service: systemctl reload jeton, or kill -HUP.";
 
 fn list(keys: &Keys, format: ListFormat) -> Result<(), Failure> {
     let files = key_files::list(&keys.trusted, keys.signing.as_deref())?;
@@ -130,7 +179,12 @@ fn list(keys: &Keys, format: ListFormat) -> Result<(), Failure> {
     Ok(())
 }
 
-fn new(keys: &Keys, purpose: KeyPurpose, lock: Option<&PassphraseArgs>) -> Result<(), Failure> {
+fn new(
+    keys: &Keys,
+    reach: KeyReach,
+    purpose: KeyPurpose,
+    lock: Option<&PassphraseArgs>,
+) -> Result<(), Failure> {
     let signing = keys.signing_dir()?;
     let passphrase = lock.map(PassphraseArgs::read).transpose()?;
     let encryption = passphrase.as_ref().map(Passphrase::encryption).transpose()?;
@@ -138,19 +192,17 @@ fn new(keys: &Keys, purpose: KeyPurpose, lock: Option<&PassphraseArgs>) -> Resul
     let pair = keyring::write_new(&keys.trusted, signing, purpose, &key, encryption.as_ref())?;
 
     output::show(&format!("{}\n", key.verifying_key().id()))?;
-    output::remark(&format!(
-        "private key  {}  (keep it here)\n\
-         public key   {}  (copy it to any other machine that serves links)\n\
-         SHA-256      {}  (compare it there: jeton key list)\n\
-         Then reload the service: systemctl reload jeton, or kill -HUP.",
-        pair.private.display(),
-        pair.public.display(),
-        key.verifying_key().sha256(),
-    ));
+    output::remark(&reach.steps_to_trust(purpose, key.verifying_key(), &pair.public));
     Ok(())
 }
 
-fn retire(keys: &Keys, id: KeyId, last: bool, lock: &PassphraseArgs) -> Result<(), Failure> {
+fn retire(
+    keys: &Keys,
+    reach: KeyReach,
+    id: KeyId,
+    last: bool,
+    lock: &PassphraseArgs,
+) -> Result<(), Failure> {
     let signing = keys.signing_dir()?;
     let files = key_files::signing(signing)?;
     if let Some(purpose) = left_without_key(&files, id)
@@ -178,6 +230,12 @@ fn retire(keys: &Keys, id: KeyId, last: bool, lock: &PassphraseArgs) -> Result<(
          The service keeps minting with this key until you reload it: systemctl reload jeton, or \
          kill -HUP."
     ));
+    if reach == KeyReach::Cluster {
+        output::remark(
+            "The other nodes need no change, if `jeton status` shows that they trust the key that \
+             signs now.",
+        );
+    }
     Ok(())
 }
 
@@ -261,15 +319,17 @@ mod tests {
             let files = key_files::signing(&root.path().join("signing")).unwrap();
             files.iter().filter_map(|file| file.id).collect()
         };
-        new(&keys, KeyPurpose::Profile, None).unwrap();
+        new(&keys, KeyReach::ThisMachine, KeyPurpose::Profile, None).unwrap();
         let first = ids()[0];
         let no_passphrase = PassphraseArgs::default();
-        let message = retire(&keys, first, false, &no_passphrase).unwrap_err().to_string();
+        let message = retire(&keys, KeyReach::ThisMachine, first, false, &no_passphrase)
+            .unwrap_err()
+            .to_string();
         assert!(message.contains("is the last key that signs profile links"), "{message}");
-        new(&keys, KeyPurpose::Profile, None).unwrap();
-        retire(&keys, first, false, &no_passphrase).unwrap();
+        new(&keys, KeyReach::ThisMachine, KeyPurpose::Profile, None).unwrap();
+        retire(&keys, KeyReach::ThisMachine, first, false, &no_passphrase).unwrap();
         assert!(!ids().contains(&first));
-        retire(&keys, ids()[0], true, &no_passphrase).unwrap();
+        retire(&keys, KeyReach::ThisMachine, ids()[0], true, &no_passphrase).unwrap();
         assert!(ids().is_empty());
     }
 }

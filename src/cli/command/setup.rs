@@ -1,5 +1,6 @@
 //! `jeton setup`: from a VPN server to a link that works.
 
+mod cluster;
 mod questions;
 
 use std::path::PathBuf;
@@ -32,6 +33,7 @@ Examples:
                                asks nothing
   jeton setup --public-url https://links.example.com
                                later: corrects the address of the links
+  jeton setup --join -         makes this machine another node: see `jeton cluster --help`
   jeton setup --undo           removes jeton's lines from server.conf, and stops the services
 
 Exit codes: 0 setup is done, except for any steps that it printed for you; 1 a step has
@@ -152,6 +154,9 @@ pub(crate) struct SetupArgs {
 
     #[command(flatten)]
     passphrase: PassphraseArgs,
+
+    #[command(flatten)]
+    nodes: cluster::NodeOptions,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -200,6 +205,9 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     }
     if args.undo {
         return args.undo(&request.layout);
+    }
+    if args.set_up_node(&request)? {
+        return Ok(());
     }
 
     let node = match request.existing()? {
@@ -272,6 +280,21 @@ impl SetupArgs {
         !self.yes && !self.dry_run && question::is_possible()
     }
 
+    /// Does what a node of a cluster needs. Returns `true` if that is all.
+    fn set_up_node(&self, request: &SetupRequest<'_>) -> Result<bool, Failure> {
+        let agree = |steps: &[String]| -> Result<bool, Failure> {
+            show_plan("The plan", steps)?;
+            if self.dry_run { Ok(false) } else { self.get_consent(steps).map(|()| true) }
+        };
+        self.nodes.run(&cluster::NodeDialog {
+            request,
+            public_url: self.public_url.as_ref(),
+            agree: &agree,
+            plain: lines_of,
+            may_ask: self.may_ask(),
+        })
+    }
+
     const fn shows_details(&self) -> bool {
         self.dry_run || self.verbose
     }
@@ -338,40 +361,40 @@ impl SetupArgs {
         let units = restarts.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(" and ");
         let restart =
             (self.restart_openvpn && !restarts.is_empty()).then(|| format!("restart {units}"));
-        let lines: Vec<_> =
-            steps.iter().chain(&restart).map(|step| format!("\n- {step}")).collect();
-        let plan = if lines.is_empty() {
-            "Nothing needs to change.".to_owned()
-        } else if self.shows_details() || self.undo {
-            format!("The plan:{}", lines.concat())
-        } else {
-            format!("The plan (--dry-run has the details):{}", lines.concat())
-        };
-        output::show(&format!("{}\n", lines_of(&plan)))?;
+        let steps: Vec<_> = steps.iter().cloned().chain(restart).collect();
+        let is_whole = self.shows_details() || self.undo;
+        show_plan(
+            if is_whole { "The plan" } else { "The plan (--dry-run has the details)" },
+            &steps,
+        )?;
 
         if self.dry_run {
             restart_advice.into_iter().for_each(say);
             return Ok(None);
         }
-        if !lines.is_empty() && !self.yes {
-            if !self.may_ask() {
-                return Err(Failure::say(
-                    "there is no terminal to ask, so nothing was changed",
-                    "add --yes to carry out this plan",
-                ));
-            }
-            if !question::confirm("Go ahead?")? {
-                return Err(Failure::say(
-                    "nothing was changed",
-                    "`jeton setup --help` has the options",
-                ));
-            }
-        }
+        self.get_consent(&steps)?;
 
         let should_ask = !self.restart_openvpn && !restarts.is_empty() && self.may_ask();
         restart_advice.filter(|_| should_ask).into_iter().for_each(say);
         let question = format!("Restart {units} for that? Its users reconnect.");
         Ok(Some(self.restart_openvpn || should_ask && question::confirm(&question)?))
+    }
+
+    /// Fails unless the administrator agrees to `steps`.
+    fn get_consent(&self, steps: &[String]) -> Result<(), Failure> {
+        if steps.is_empty() || self.yes {
+            return Ok(());
+        }
+        if !self.may_ask() {
+            return Err(Failure::say(
+                "there is no terminal to ask, so nothing was changed",
+                "add --yes to carry out this plan",
+            ));
+        }
+        if question::confirm("Go ahead?")? {
+            return Ok(());
+        }
+        Err(Failure::say("nothing was changed", "`jeton setup --help` has the options"))
     }
 
     fn undo(&self, layout: &Layout) -> Result<(), Failure> {
@@ -402,6 +425,16 @@ impl SetupArgs {
         }
         Ok(())
     }
+}
+
+fn show_plan(heading: &str, steps: &[String]) -> Result<(), Failure> {
+    let lines: String = steps.iter().flat_map(|step| ["\n- ", step]).collect();
+    let plan = if steps.is_empty() {
+        "Nothing needs to change.".to_owned()
+    } else {
+        format!("{heading}:{lines}")
+    };
+    output::show(&format!("{}\n", lines_of(&plan)))
 }
 
 /// Returns `text` without what would steer a terminal, but for line ends and tabs.

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use jeton_core::os::input;
+use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::{PublicUrl, REST_PATH};
-use jeton_core::token::{Token, UnixSeconds};
 use jeton_openvpn::probe::routes;
 use jeton_service::base::net::{https_client, trusted_roots};
 use jeton_service::node::config::Config;
@@ -40,9 +40,9 @@ pub(super) struct LinkClient {
 
 impl LinkClient {
     /// Spends a use of `token`. Returns the status and the body.
-    pub(super) fn fetch(&self, token: &Token) -> Result<(u16, Zeroizing<Vec<u8>>), String> {
-        let url = Zeroizing::new([&self.origin, REST_PATH, "?token=", token.as_str()].concat());
-        let hidden = |error: ureq::Error| error.to_string().replace(token.as_str(), "TOKEN");
+    pub(super) fn fetch(&self, token: &str) -> Result<(u16, Zeroizing<Vec<u8>>), String> {
+        let url = Zeroizing::new([&self.origin, REST_PATH, "?token=", token].concat());
+        let hidden = |error: ureq::Error| error.to_string().replace(token, "TOKEN");
         let mut request = self.agent.get(url.as_str());
         // This machine may be a listed proxy, which has to name its client.
         if let Some(own) = self.local {

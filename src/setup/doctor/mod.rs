@@ -28,6 +28,7 @@ use connecting::{Connecting, ProfileOwner};
 use links::LinkClient;
 pub(crate) use links::is_reached;
 use supply::Supply;
+pub(crate) use supply::{download_here, link_for_new_node};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};

@@ -1,6 +1,7 @@
 //! Where the doctor gets the profiles that it tries.
 
 use jeton_core::failure::Failure;
+use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::profile::{Download, DownloadName, Profile, ProfileSource, UseNumber};
 use jeton_core::token::{
@@ -11,6 +12,7 @@ use jeton_openvpn::probe::Probe;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
 use jeton_service::node::config::Config;
+use zeroize::Zeroizing;
 
 use super::check::CheckResult::Fault;
 use super::check::DoctorCheck;
@@ -19,6 +21,10 @@ use crate::client::AdminClient;
 
 /// How long a link of the doctor is valid, in seconds. No one else sees it.
 const LINK_LIFETIME: u32 = 60;
+
+/// How long the link in an invitation is valid, in seconds: the invitation, and time to mend a
+/// first attempt.
+const NEW_NODE_LINK_LIFETIME: u32 = 3600;
 
 /// The most users whose profiles are loaded to find one that can be tried.
 const USERS_MAX: usize = 100;
@@ -39,7 +45,7 @@ impl Supply<'_> {
         let user = UserName::doctor();
         match *self {
             Self::Links { key, client, node } => {
-                let claims = claims(nonce, user, now).map_err(fault)?;
+                let claims = claims(nonce, user, now, LINK_LIFETIME).map_err(fault)?;
                 download(&claims, key, client, node).map_err(fault)
             }
             Self::Rendered(profile, kind) => {
@@ -53,12 +59,12 @@ impl Supply<'_> {
     }
 }
 
-fn claims(nonce: Nonce, user: UserName, now: UnixSeconds) -> Result<Claims, Failure> {
+fn claims(nonce: Nonce, user: UserName, now: UnixSeconds, seconds: u32) -> Result<Claims, Failure> {
     Ok(Claims {
         purpose: Purpose::Profile(ProfileKind::UserLocked),
         nonce,
         issued_at: now,
-        lifetime: Lifetime::from_seconds(LINK_LIFETIME).map_err(|error| Failure::bug(&error))?,
+        lifetime: Lifetime::from_seconds(seconds).map_err(|error| Failure::bug(&error))?,
         uses: UseLimit::ONCE,
         user,
         network: None,
@@ -75,7 +81,7 @@ fn download(
     let origin = &client.origin;
     let proxy = "see jeton's log, and the log of any proxy in front of it";
     let (status, body) = client
-        .fetch(&token)
+        .fetch(token.as_str())
         .map_err(|why| Failure::say(format!("{origin} does not answer a link: {why}"), proxy))?;
     if status != 200 {
         let reason = node.and_then(|node| node.inspect(token.as_str(), None).ok()?.reason);
@@ -89,6 +95,34 @@ fn download(
         return Err(Failure::say(format!("{origin} answers a link with no profile"), proxy));
     }
     Probe::from_download(&body)
+}
+
+/// Returns the token of a link with which a new node tests itself. Returns `None` if the reserved name
+/// has no profile, or if this machine has no key for links that opens without a question.
+pub(crate) fn link_for_new_node(
+    config: &Config,
+    passphrase: &PassphraseArgs,
+) -> Option<Zeroizing<String>> {
+    config.ca_cert()?;
+    let dir = config.keys.signing.as_deref()?;
+    let key = signing_key::newest(dir, KeyPurpose::Profile, &passphrase.peek().ok()?).ok()?;
+    let nonce = Nonce(random::bytes().ok()?);
+    let claims =
+        claims(nonce, UserName::doctor(), SystemClock.now(), NEW_NODE_LINK_LIFETIME).ok()?;
+    Some(Zeroizing::new(token::sign(&claims, &key).ok()?.as_str().to_owned()))
+}
+
+/// Spends a use of `token` at the listener of this machine, and returns the status of the answer.
+/// With 200, that was a whole profile, whose key is wiped.
+pub(crate) fn download_here(config: &Config, token: &str) -> Result<u16, Failure> {
+    let client = LinkClient::local(config);
+    let (status, body) = client.fetch(token).map_err(|why| {
+        Failure::say(format!("{} does not answer a link: {why}", client.origin), "see jeton's log")
+    })?;
+    if status == 200 {
+        Probe::from_download(&body)?;
+    }
+    Ok(status)
 }
 
 /// Reads the key that signs links: the newest, or else the key with which the service mints.

@@ -15,6 +15,7 @@
 //! server_file   edits jeton's `config_block` in a file, unless the file is `managed`
 //! systemd       starts the services and restarts the servers; `restart_wait` says if that can wait
 //! proxy         notices a web server on the port of the links, and `firewall` a closed port
+//! cluster       adds a node without a VPN server, and keeps it equal to the others
 //! undo          takes it all back, and says what stays
 //! ```
 
@@ -22,6 +23,7 @@ mod additions;
 mod apparmor;
 mod ca_directory;
 mod certificate_choice;
+pub(crate) mod cluster;
 mod config_block;
 mod confinement;
 mod conflicts;

@@ -124,6 +124,12 @@ impl SetupRequest<'_> {
         Ok(host.and_then(|host| format!("https://{host}").parse().ok()))
     }
 
+    /// Returns `true` if the administrator has named a VPN server, or this machine has one.
+    pub(crate) fn finds_server(&self) -> bool {
+        !self.openvpn.is_empty()
+            || !matches!(self.search("localhost", 0), Err(SearchError::NoServer(_)))
+    }
+
     /// Returns `true` if the server is in a container whose published port jeton cannot find.
     pub(crate) fn lacks_vpn_port(&self) -> bool {
         matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))

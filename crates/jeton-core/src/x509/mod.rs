@@ -34,6 +34,7 @@ pub use self::key::KeyCurve;
 pub(crate) use self::key::KeyKind;
 #[cfg(feature = "program")]
 pub use self::name_hash::name_hash;
+pub use self::pem_text::blocks_labeled;
 pub use self::pki_serial::{PkiDevice, PkiSerial, PkiSerialError};
 #[cfg(feature = "program")]
 pub use self::signature::{SignatureCheck, check_signature};

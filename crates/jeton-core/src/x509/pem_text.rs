@@ -84,6 +84,11 @@ pub(crate) fn matching(text: &str, wanted: impl Fn(&Pem<'_>) -> bool) -> Zeroizi
     found
 }
 
+/// Returns the PEM blocks of `text` whose labels are `wanted`.
+pub fn blocks_labeled(text: &str, wanted: fn(&str) -> bool) -> Zeroizing<String> {
+    matching(text, |pem| wanted(pem.label))
+}
+
 fn marker<'a>(line: &'a str, begin: &str) -> Option<&'a str> {
     line.strip_prefix(begin)?.strip_suffix("-----")
 }

@@ -8,6 +8,7 @@ pub mod humanize;
 pub mod metrics;
 pub mod names;
 pub mod net;
+pub mod node_files;
 pub mod nodes;
 pub mod qr;
 pub mod share;

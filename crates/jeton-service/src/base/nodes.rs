@@ -24,16 +24,23 @@ pub enum NodeTopic {
     AccessProblems,
     /// The members that make no progress. Only the leader knows them.
     Stalls,
+    /// The digests of the node's trusted keys and files.
+    Digests,
+    /// The keys and files that a member may fetch.
+    Files,
 }
 
 impl NodeTopic {
-    const ALL: &[Self] = &[Self::Access, Self::AccessProblems, Self::Stalls];
+    const ALL: &[Self] =
+        &[Self::Access, Self::AccessProblems, Self::Stalls, Self::Digests, Self::Files];
 
     pub(crate) const fn path(self) -> &'static str {
         match self {
             Self::Access => "/access",
             Self::AccessProblems => "/access-problems",
             Self::Stalls => "/stalls",
+            Self::Digests => "/digests",
+            Self::Files => "/files",
         }
     }
 

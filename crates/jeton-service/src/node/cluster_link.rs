@@ -15,6 +15,7 @@ use jeton_ledger::{Ledger as _, Membership as _, NodeId, Unready};
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
+use crate::base::node_files::{Enclosures, is_own_key};
 use crate::certificates::acme::{Acme, AcmePeers};
 use crate::certificates::issuing::IssuingPeers;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
@@ -94,6 +95,11 @@ impl ClusterLink {
         self.certificate.keep_fresh(&SystemClock).await;
     }
 
+    /// Wipes the secrets in invitations that are no longer valid.
+    pub(super) fn forget_invitations(&self) {
+        self.invites.forget_ended();
+    }
+
     /// Returns the TLS configuration of the cluster listener.
     pub(super) fn tls(&self) -> ServerConfig {
         self.tls.clone()
@@ -108,6 +114,7 @@ impl ClusterLink {
         public_url: &PublicUrl,
     ) -> Arc<ClusterListener> {
         let keys = Arc::clone(&service.keys);
+        let own = Arc::clone(service);
         Arc::new(ClusterListener {
             identity: self.identity,
             receiver: Arc::clone(ledger) as _,
@@ -120,6 +127,7 @@ impl ClusterLink {
             authority: Arc::clone(self.certificate.authority()),
             public_url: public_url.to_string(),
             trusted: Box::new(move || trusted(&keys)),
+            files: Box::new(move || own.comparisons.sources.load_full()),
         })
     }
 
@@ -196,9 +204,13 @@ pub(super) async fn transfer_leadership(ledger: &RaftLedger) {
 }
 
 impl Inviter for ClusterLink {
-    fn invite(&self, by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
+    fn invite(
+        &self,
+        by: Operator,
+        enclosures: Enclosures,
+    ) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         let secret = Secret::new(random::bytes()?);
-        self.invites.open(&secret, Box::new(by)).map_err(|_| NoInvitation::TooMany)?;
+        self.invites.open(&secret, Box::new(by), enclosures).map_err(|_| NoInvitation::TooMany)?;
         let fingerprint = self.certificate.authority().fingerprint();
         let line = JoinLine { address: self.address.clone(), fingerprint, secret };
         Ok((line.to_text(), Invites::LIFETIME.as_secs()))
@@ -215,13 +227,14 @@ impl Sponsor for Operator {
     }
 }
 
+/// Returns the keys that a new node is to trust.
 fn trusted(keys: &KeyStore) -> Vec<TrustedKeyFile> {
     let keys = keys.keyring();
     let file = |key: &jeton_core::token::TrustedKey| TrustedKeyFile {
         purpose: key.purpose.as_str().to_owned(),
         pem: keyring::encode_public(&key.key),
     };
-    keys.iter().map(|(_path, key)| file(key)).collect()
+    keys.iter().filter(|(path, _)| !is_own_key(path)).map(|(_, key)| file(key)).collect()
 }
 
 /// The hint for a missing or damaged authority.

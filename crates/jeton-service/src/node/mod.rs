@@ -144,6 +144,7 @@ impl Node {
         let admin_listener = Arc::new(AdminListener::new(Arc::clone(&service), inviter));
         if let Some(link) = &link {
             service.reach_nodes(link.other_nodes(&ledger));
+            service.share_files(config.file_sources());
         }
         service.mint_with(minter);
         service.mail_with(mailer::open(&config, &public_url));

@@ -49,6 +49,7 @@ impl Runner {
         let wiping = async {
             loop {
                 service.issuing.forget();
+                link.iter().for_each(|link| link.forget_invitations());
                 sleep(WIPED_EVERY).await;
             }
         };
@@ -56,6 +57,8 @@ impl Runner {
         let comparing = self.vpn_watch.keep(service);
         let watching_people = Box::pin(self.watch_people());
         let surveying = Box::pin(service.keep_surveying());
+        let comparing_nodes = with(link.as_ref(), async |_| service.keep_comparing_nodes().await);
+        let comparing_nodes = Box::pin(comparing_nodes);
         let reloading = async {
             loop {
                 reload().await;
@@ -77,6 +80,7 @@ impl Runner {
             wiping,
             counting,
             comparing,
+            comparing_nodes,
             reloading
         );
         Ok(())
@@ -197,6 +201,7 @@ impl Runner {
                 tracing::info!(target: LOG_TARGET, "profiles reloaded");
                 self.service.profiles.replace(profiles);
                 self.vpn_watch.follow(config);
+                self.service.share_files(config.file_sources());
                 *self.ca_cert.lock() = config.ca_cert().map(Into::into);
             }
             Err(failure) => {

@@ -18,6 +18,7 @@
 //!   link_records          records links, and lets only one run renew a device
 //! background work
 //!   last_day              acts on a last day of access
+//!   node_comparison       compares keys and files with those of the other nodes
 //!   user_certificates     counts the certificates of users that expire soon
 //! ```
 
@@ -28,6 +29,7 @@ pub(crate) mod link_records;
 mod lists;
 mod loss;
 mod membership;
+mod node_comparison;
 mod node_facts;
 mod other_nodes;
 mod overview;

@@ -55,11 +55,18 @@ impl Service {
 impl NodeAnswers for Service {
     fn answer<'a>(
         &'a self,
-        _from: NodeId,
+        from: NodeId,
         topic: NodeTopic,
         question: &'a [u8],
     ) -> BoxFuture<'a, Option<Vec<u8>>> {
         match topic {
+            NodeTopic::Digests => Box::pin(async move {
+                let theirs = serde_json::from_slice(question).ok()?;
+                serde_json::to_vec(&self.exchange_digests(from, theirs).await?).ok()
+            }),
+            NodeTopic::Files => {
+                Box::pin(async move { serde_json::to_vec(&self.files_for_member().await?).ok() })
+            }
             NodeTopic::Access => Box::pin(async move {
                 let question = serde_json::from_slice(question).ok()?;
                 serde_json::to_vec(&self.answer_about_access(question).await.ok()?).ok()

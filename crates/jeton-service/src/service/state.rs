@@ -14,6 +14,7 @@ use super::link_records::LinkRecords;
 use super::ways_in::sources::{AccessSources, BlockCursor};
 use crate::base::activity::Activity;
 use crate::base::metrics::Metrics;
+use crate::base::node_files::Comparisons;
 use crate::base::nodes::NodeCalls;
 use crate::certificates::acme::AcmeStatus;
 use crate::certificates::issuing::Issuing;
@@ -56,6 +57,7 @@ pub struct Service {
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
     pub(crate) surveys: Surveys,
+    pub(crate) comparisons: Comparisons,
     pub(crate) link_records: Arc<LinkRecords>,
 }
 
@@ -135,6 +137,7 @@ impl Service {
             people_sources,
             sign_in,
             surveys: Surveys::default(),
+            comparisons: Comparisons::default(),
             link_records: Arc::default(),
         }
     }

@@ -22,9 +22,21 @@ pub(super) enum ChangeCommand {
     /// for the learners to catch up.
     #[command(after_help = "\
 Examples:
-  jeton cluster promote 3f2a 9c01            from one voter to three
+  jeton cluster promote --all                from one voter to three
+  jeton cluster promote 3f2a 9c01
   jeton cluster promote node2.example.com:7443 node3.example.com:7443")]
-    Promote(NodesArgs),
+    Promote {
+        /// Ids, at least the first 4 digits of each, or addresses
+        #[arg(value_name = "NODE", required_unless_present = "all")]
+        nodes: Vec<String>,
+
+        /// Promote all learners, after waiting up to a minute for them
+        #[arg(long, conflicts_with = "nodes")]
+        all: bool,
+
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
 
     /// Demote voters to learners, all in one change
     #[command(after_help = "\
@@ -104,7 +116,16 @@ pub(super) struct ChangeOptions {
 pub(super) fn run(command: &ChangeCommand, global: &Global) -> Result<(), Failure> {
     let ChangeOptions { format, node } = command.options();
     let node = node.open(&global.load()?)?;
-    let request = command.request(&members::request(&node)?)?;
+    let request = if let ChangeCommand::Promote { all: true, .. } = command {
+        let promote = members::wait_for_learners(&node, output::remark)?;
+        if promote.is_empty() {
+            let answer = MembersChanged { changed: "nothing changed: all nodes are voters".into() };
+            return output::show_change(*format, &answer.changed, &answer);
+        }
+        NewMemberChange::Promote(Promotion { promote })
+    } else {
+        command.request(&members::request(&node)?)?
+    };
     let answer: MembersChanged = node.post(AdminRole::Admin, "cluster/changes", &request)?;
     output::show_change(*format, &answer.changed, &answer)
 }
@@ -112,19 +133,23 @@ pub(super) fn run(command: &ChangeCommand, global: &Global) -> Result<(), Failur
 impl ChangeCommand {
     const fn options(&self) -> &ChangeOptions {
         match self {
-            Self::Promote(args) | Self::Demote(args) | Self::Remove(args) => &args.options,
-            Self::Replace { options, .. } | Self::Lead { options, .. } => options,
+            Self::Demote(args) | Self::Remove(args) => &args.options,
+            Self::Promote { options, .. }
+            | Self::Replace { options, .. }
+            | Self::Lead { options, .. } => options,
         }
     }
 
     fn request(&self, members: &Members) -> Result<NewMemberChange, Failure> {
-        let all = |args: &NodesArgs| -> Result<_, Failure> {
-            args.nodes.iter().map(|name| members::named(members, name)).collect()
+        let all = |names: &[String]| -> Result<_, Failure> {
+            names.iter().map(|name| members::named(members, name)).collect()
         };
         Ok(match self {
-            Self::Promote(args) => NewMemberChange::Promote(Promotion { promote: all(args)? }),
-            Self::Demote(args) => NewMemberChange::Demote(Demotion { demote: all(args)? }),
-            Self::Remove(args) => NewMemberChange::Remove(Removal { remove: all(args)? }),
+            Self::Promote { nodes, .. } => {
+                NewMemberChange::Promote(Promotion { promote: all(nodes)? })
+            }
+            Self::Demote(args) => NewMemberChange::Demote(Demotion { demote: all(&args.nodes)? }),
+            Self::Remove(args) => NewMemberChange::Remove(Removal { remove: all(&args.nodes)? }),
             Self::Replace { old, by, .. } => {
                 let replace = members::named(members, old)?;
                 let by = members::named(members, by)?;

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_service::listeners::cluster::{JoinLine, NodeAddress};
+use jeton_service::listeners::cluster::NodeAddress;
 use serde_json::json;
 
-use crate::cli::pasted;
+use crate::cli::join_line;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::setup::join::join;
@@ -23,7 +23,9 @@ Examples:
 The line comes from `jeton cluster invite` on a running node. This creates jeton.toml,
 keys/trusted, ledger and tls. It copies no private key, so the new node cannot mint. Next,
 set the source of profiles in jeton.toml and start the node. It is a learner and serves
-links like any other node; `jeton cluster promote` makes it a voter.";
+links like any other node; `jeton cluster promote` makes it a voter.
+
+`jeton setup --join -` does all of that in one command.";
 
 /// Make this machine a new node of a cluster
 ///
@@ -56,21 +58,11 @@ pub(crate) struct JoinArgs {
 }
 
 pub(super) fn run(args: JoinArgs) -> Result<(), Failure> {
-    let line: JoinLine = pasted::read_or(&args.line, no_line)?.parse().map_err(|error| {
-        Failure::new(&error, "copy the whole line again, as `jeton cluster invite` printed it")
-    })?;
+    let line = join_line::read(&args.line)?;
     let layout = Layout::choose(args.dir.as_deref());
     let (node, public_url) = join(&line, args.listen, args.address, layout)?;
     let json = json!({ "node_id": node.node_id, "address": node.address.to_string() });
     output::show_change(args.format, node.node_id, &json)?;
     output::remark(&node.next_step(&public_url));
     Ok(())
-}
-
-fn no_line() -> Failure {
-    Failure::say(
-        "stdin has no join line",
-        "paste or pipe in the line that `jeton cluster invite` prints on a member. If it was piped \
-         in, see the error above",
-    )
 }

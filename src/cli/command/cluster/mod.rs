@@ -12,15 +12,11 @@ use crate::cli::global::Global;
 
 const EXAMPLES: &str = "\
 From one node to three:
-  1. On the first node, add to jeton.toml, and restart the node:
-       [cluster]
-       listen = \"0.0.0.0:7443\"
-       address = \"node1.example.com:7443\"
-  2. Twice: on the first node, jeton cluster invite
-            on a new machine,  jeton cluster join -
-                               paste the line; it prints how to start the node
-  3. On the first node, both in one change:
-       jeton cluster promote ID ID
+  node1# jeton cluster invite --address node1.example.com --signer
+  node2# jeton setup --join -                paste the line
+  node1# jeton cluster invite
+  node3# jeton setup --join -
+  node1# jeton cluster promote --all
 
 A voter is a node that counts for the majority, which must agree to each change. Three
 voters tolerate the loss of one, five the loss of two. Further nodes stay learners: they

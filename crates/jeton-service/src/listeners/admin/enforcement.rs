@@ -130,7 +130,10 @@ async fn knows_other_machines(
 }
 
 /// Rejects the credentials of other machines, too.
-fn admit_this_machine(request: &HttpRequest, listener: &AdminListener) -> Result<(), AdminError> {
+pub(super) fn admit_this_machine(
+    request: &HttpRequest,
+    listener: &AdminListener,
+) -> Result<(), AdminError> {
     match admit(request, listener)? {
         None => Ok(()),
         Some(_) => Err(EnforcementError::Credential.into()),
@@ -170,7 +173,10 @@ fn admit(
     Ok(Some(machine))
 }
 
-async fn read<T: DeserializeOwned>(payload: Payload, len_max: usize) -> Result<T, AdminError> {
+pub(super) async fn read<T: DeserializeOwned>(
+    payload: Payload,
+    len_max: usize,
+) -> Result<T, AdminError> {
     let bytes = body::read(payload.into_inner(), len_max).await.map_err(|status| match status {
         StatusCode::PAYLOAD_TOO_LARGE => AdminError::TooLarge,
         _ => RequestFault::BodyIncomplete.into(),

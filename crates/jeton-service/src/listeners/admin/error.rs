@@ -239,7 +239,8 @@ impl AdminError {
             ),
             Self::NoClusterListener => (
                 "no_cluster_door",
-                "set `listen` and `address` under [cluster] in its jeton.toml and restart it",
+                "on its machine, run `jeton cluster invite --address HOST`, which adds [cluster] to \
+                 its jeton.toml and restarts it",
             ),
             Self::Invite(_) => {
                 ("no_invitation", "use an open invitation, or wait 15 minutes until it expires")

@@ -13,6 +13,7 @@ mod enforcement;
 mod error;
 mod host;
 mod listener;
+mod node_setup;
 mod pages;
 mod request_fault;
 mod same_origin;
@@ -152,6 +153,7 @@ fn configure(app: &mut ServiceConfig, listener: &Arc<AdminListener>) {
     // The pages answer all paths that are left, so they come last.
     api::configure(app);
     enforcement::configure(app);
+    node_setup::configure(app);
     sign_in_test::configure(app);
     pages::configure(app);
 }

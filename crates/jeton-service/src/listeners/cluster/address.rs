@@ -25,6 +25,18 @@ impl NodeAddress {
         &self.0
     }
 
+    /// Parses `HOST:PORT`, or a host that gets `port`.
+    pub fn with_default_port(text: &str, port: u16) -> Result<Self, AddressError> {
+        let with_port = |host: &str| format!("{host}:{port}").parse::<Self>();
+        text.parse().or_else(|_| with_port(text)).or_else(|_| with_port(&format!("[{text}]")))
+    }
+
+    /// Returns the host, without the brackets of an IPv6 address.
+    #[must_use]
+    pub fn host(&self) -> &str {
+        self.0.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']))
+    }
+
     /// Returns the port.
     #[must_use]
     pub fn port(&self) -> u16 {
@@ -78,6 +90,22 @@ impl fmt::Display for NodeAddress {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_alone_gets_the_default_port() {
+        for (text, address, host) in [
+            ("node1", "node1:7443", "node1"),
+            ("node1:9", "node1:9", "node1"),
+            ("2001:db8::7", "[2001:db8::7]:7443", "2001:db8::7"),
+            ("[2001:db8::7]", "[2001:db8::7]:7443", "2001:db8::7"),
+        ] {
+            let parsed = NodeAddress::with_default_port(text, 7443).unwrap();
+            assert_eq!((parsed.as_str(), parsed.host()), (address, host));
+        }
+        for bad in ["", "node1:", "node1:0", "0.0.0.0", "https://node1"] {
+            assert_eq!(NodeAddress::with_default_port(bad, 7443), Err(AddressError), "{bad}");
+        }
+    }
 
     #[test]
     fn accepts_only_addresses_to_connect_to() {

@@ -17,6 +17,7 @@ use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
+use crate::base::node_files::Enclosures;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;
@@ -38,11 +39,17 @@ pub struct Invites(Mutex<HashMap<[u8; 32], OpenInvite>>);
 pub struct NoMoreInvites;
 
 /// An invitation that has admitted no node yet.
-#[derive(Debug)]
 pub(super) struct OpenInvite {
     hash: [u8; 32],
     until: Instant,
     pub(super) sponsor: Box<dyn Sponsor>,
+    pub(super) enclosures: Enclosures,
+}
+
+impl fmt::Debug for OpenInvite {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OpenInvite").field("sponsor", &self.sponsor).finish_non_exhaustive()
+    }
 }
 
 /// The operator who has made an invitation.
@@ -86,14 +93,19 @@ impl Invites {
     /// # Errors
     ///
     /// Returns [`NoMoreInvites`] if too many are open.
-    pub fn open(&self, secret: &Secret, sponsor: Box<dyn Sponsor>) -> Result<(), NoMoreInvites> {
+    pub fn open(
+        &self,
+        secret: &Secret,
+        sponsor: Box<dyn Sponsor>,
+        enclosures: Enclosures,
+    ) -> Result<(), NoMoreInvites> {
         let mut open = self.live();
         if open.len() >= OPEN_MAX {
             return Err(NoMoreInvites);
         }
         let hash = secret.hash();
         let until = Instant::now() + Self::LIFETIME;
-        open.insert(hash, OpenInvite { hash, until, sponsor });
+        open.insert(hash, OpenInvite { hash, until, sponsor, enclosures });
         Ok(())
     }
 
@@ -105,6 +117,11 @@ impl Invites {
     /// Opens a taken invitation again.
     pub(super) fn give_back(&self, invite: OpenInvite) {
         self.live().insert(invite.hash, invite);
+    }
+
+    /// Wipes the secrets in invitations that have expired or are revoked.
+    pub(crate) fn forget_ended(&self) {
+        drop(self.live());
     }
 
     /// Returns the invitations that are neither expired nor revoked.
@@ -190,8 +207,8 @@ mod tests {
     async fn an_invitation_is_valid_once_and_for_15_minutes() {
         let invites = Invites::default();
         let (one, two) = (Secret::new([1; 32]), Secret::new([2; 32]));
-        invites.open(&one, Box::new(AnyAdmin)).unwrap();
-        invites.open(&two, Box::new(AnyAdmin)).unwrap();
+        invites.open(&one, Box::new(AnyAdmin), Enclosures::default()).unwrap();
+        invites.open(&two, Box::new(AnyAdmin), Enclosures::default()).unwrap();
         assert!(invites.take(&Secret::new([3; 32])).is_none());
         let taken = invites.take(&one).unwrap();
         assert!(invites.take(&one).is_none());
@@ -208,11 +225,16 @@ mod tests {
     async fn limits_the_open_invitations() {
         let invites = Invites::default();
         for number in 0..100 {
-            invites.open(&Secret::new([number; 32]), Box::new(AnyAdmin)).unwrap();
+            invites
+                .open(&Secret::new([number; 32]), Box::new(AnyAdmin), Enclosures::default())
+                .unwrap();
         }
-        assert_eq!(invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin)), Err(NoMoreInvites));
+        assert_eq!(
+            invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin), Enclosures::default()),
+            Err(NoMoreInvites)
+        );
         invites.take(&Secret::new([7; 32])).unwrap();
-        invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin)).unwrap();
+        invites.open(&Secret::new([100; 32]), Box::new(AnyAdmin), Enclosures::default()).unwrap();
     }
 
     #[test]

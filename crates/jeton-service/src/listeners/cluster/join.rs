@@ -1,9 +1,10 @@
-//! The caller of `POST /join`. It sends the secret only to a node of the authority that the join
-//! line names.
+//! The caller of `POST /invitation` and `POST /join`. It sends the secret only to a node of the
+//! authority that the join line names.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use hyper::StatusCode;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::MESSAGE_FORMAT;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -16,14 +17,18 @@ use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, PeerIncompatible, RootCertStore,
     SignatureScheme,
 };
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use thiserror::Error;
 use tokio::time::timeout;
+use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
 use super::connection::{CallFailure, ConnectError, PeerConnection};
 use super::invite::JoinLine;
-use super::welcome::{self, JoinRefusal, JoinRequest, WELCOME_LEN_MAX, Welcome};
+use super::welcome::{self, JoinRefusal, JoinRequest, TermsRequest, WELCOME_LEN_MAX, Welcome};
+use crate::base::node_files::InvitationTerms;
 
 /// How long to wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
@@ -61,6 +66,9 @@ pub enum JoinError {
         /// What to do.
         hint: String,
     },
+    /// The node does not know the request.
+    #[error("the node at {0} runs an older jeton, which passes on no files")]
+    TooOld(NodeAddress),
     /// The response cannot be parsed.
     #[error("the response of the node at {0} cannot be parsed")]
     BadResponse(NodeAddress),
@@ -81,14 +89,46 @@ pub async fn join(
     own: &NodeAddress,
     version: &str,
 ) -> Result<Welcome, JoinError> {
-    let address = &line.address;
-    let request = JoinRequest {
+    call(line, welcome::JOIN_PATH, &join_request(line, node_id, own, version)).await
+}
+
+/// Does what [`join`] does, and also asks for the files for profiles.
+pub async fn join_with_files(
+    line: &JoinLine,
+    node_id: NodeId,
+    own: &NodeAddress,
+    version: &str,
+) -> Result<Welcome, JoinError> {
+    let request = JoinRequest { wants_files: true, ..join_request(line, node_id, own, version) };
+    call(line, welcome::JOIN_PATH, &request).await
+}
+
+/// Asks the node in `line` what a new node will get. The invitation stays valid.
+pub async fn invitation_terms(line: &JoinLine) -> Result<InvitationTerms, JoinError> {
+    let request = TermsRequest { secret: line.secret.to_text() };
+    match call(line, welcome::TERMS_PATH, &request).await {
+        Err(JoinError::Unknown { address, why }) => Err(JoinError::Unreachable { address, why }),
+        answer => answer,
+    }
+}
+
+fn join_request(line: &JoinLine, node_id: NodeId, own: &NodeAddress, version: &str) -> JoinRequest {
+    JoinRequest {
         secret: line.secret.to_text(),
         node_id,
         address: own.to_string(),
         version: version.to_owned(),
         format: MESSAGE_FORMAT,
-    };
+        wants_files: false,
+    }
+}
+
+async fn call<T: DeserializeOwned>(
+    line: &JoinLine,
+    path: &'static str,
+    request: &impl Serialize,
+) -> Result<T, JoinError> {
+    let address = &line.address;
     let tls = Arc::new(client_config(line.fingerprint)?);
     // Any node of the cluster will do, so the verifier ignores the name.
     let opening = PeerConnection::open(address.as_str(), "cluster.jeton".to_owned(), tls);
@@ -97,8 +137,8 @@ pub async fn join(
         Err(ConnectError { why, is_other_node: false, is_other_cluster: false })
     });
     let mut connection = opened.map_err(|error| unreachable(address, error))?;
-    let body = serde_json::to_vec(&request).map_err(|_| JoinError::BadResponse(address.clone()))?;
-    let request = connection.post(welcome::JOIN_PATH, body, WELCOME_LEN_MAX);
+    let body = serde_json::to_vec(request).map_err(|_| JoinError::BadResponse(address.clone()))?;
+    let request = connection.post(path, body, WELCOME_LEN_MAX);
     let response = timeout(RESPONSE_TIME, request).await;
     let response = response.unwrap_or_else(|_| Err(CallFailure::timed_out()));
     let response = response.map_err(|failure| match failure {
@@ -107,7 +147,10 @@ pub async fn join(
     })?;
     let bad_response = |_| JoinError::BadResponse(address.clone());
     if response.status.is_success() {
-        return serde_json::from_slice(&response.body).map_err(bad_response);
+        return serde_json::from_slice(&Zeroizing::new(response.body)).map_err(bad_response);
+    }
+    if response.status == StatusCode::NOT_FOUND {
+        return Err(JoinError::TooOld(address.clone()));
     }
     let JoinRefusal { error, hint } =
         serde_json::from_slice(&response.body).map_err(bad_response)?;

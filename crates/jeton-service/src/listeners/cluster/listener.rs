@@ -1,5 +1,6 @@
 //! The requests at the cluster listener: `POST /raft`, `/issuing`, `/acme`, `/account` and the path
-//! of each [`NodeTopic`] from nodes with a certificate, and `POST /join` from invited nodes.
+//! of each [`NodeTopic`] from nodes with a certificate, and `POST /invitation` and `/join` from
+//! invited nodes.
 //!
 //! The listener only authenticates the sender of a message. The ledger knows who is a member.
 //! So a removed node can still connect, and its requests are refused. One that lies can stop any node
@@ -18,23 +19,22 @@ use http_body_util::{BodyExt as _, Empty, Full, LengthLimitError, Limited, Strea
 use hyper::body::{Bytes, Frame, Incoming};
 use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
-use jeton_ledger::raft::{Identity, MESSAGE_FORMATS, MESSAGE_LEN_MAX, RaftLedger};
-use jeton_ledger::{Membership, MembershipError, NodeId};
+use jeton_ledger::raft::{Identity, MESSAGE_LEN_MAX, RaftLedger};
+use jeton_ledger::{Membership, NodeId};
 use serde::Serialize;
+use tokio::task::JoinError;
 use tokio::time::timeout;
 
-use super::address::NodeAddress;
+use super::admission::{Admission, Rejection};
 use super::authority::Authority;
-use super::invite::{Invites, Secret};
-use super::welcome::{self, JoinRefusal, JoinRequest, TrustedKeyFile, Welcome};
+use super::invite::Invites;
+use super::welcome::{self, NodeSupplies, TrustedKeyFile, Welcome};
 use crate::base::net::connection_limit::Slot;
+use crate::base::node_files::FileSources;
 use crate::base::nodes::{NODE_QUESTION_LEN_MAX, NodeAnswers, NodeTopic};
 use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
 use crate::sign_in::SignIn;
-
-/// Filters of logs depend on this name.
-const LOG_TARGET: &str = "jeton::cluster::door";
 
 /// The path to which nodes send messages.
 pub(super) const MESSAGE_PATH: &str = "/raft";
@@ -60,12 +60,6 @@ const MESSAGE_TIME: Duration = Duration::from_secs(60);
 
 /// How long a new node may take to send its request to join.
 const JOIN_REQUEST_TIME: Duration = Duration::from_secs(5);
-
-/// What to do about a request that cannot be parsed.
-const SAME_VERSION: &str = "bring both nodes to the same version of jeton";
-
-/// The response to a node that is not admitted.
-type Rejection = (StatusCode, JoinRefusal);
 
 /// The body of a response.
 pub(super) type ResponseBody = BoxBody<Bytes, io::Error>;
@@ -118,6 +112,8 @@ pub struct ClusterListener {
     pub public_url: String,
     /// Returns the public keys that this node trusts now.
     pub trusted: Box<dyn Fn() -> Vec<TrustedKeyFile> + Send + Sync>,
+    /// Returns the settings and files that a new node may get now.
+    pub files: Box<dyn Fn() -> Arc<FileSources> + Send + Sync>,
 }
 
 impl ClusterListener {
@@ -143,6 +139,7 @@ impl ClusterListener {
             (&Method::POST, MESSAGE_PATH | ISSUING_PATH | ACME_PATH | ACCOUNT_PATH, None) => {
                 Err(StatusCode::FORBIDDEN)
             }
+            (&Method::POST, welcome::TERMS_PATH, _) => self.show_terms(request, slot).await,
             (&Method::POST, welcome::JOIN_PATH, _) => self.join(request, slot).await,
             _ => Err(StatusCode::NOT_FOUND),
         };
@@ -219,69 +216,26 @@ impl ClusterListener {
         self.membership.members_known_here().members.iter().any(|member| member.node_id == node)
     }
 
+    async fn show_terms(self: Arc<Self>, request: Request<Incoming>, slot: Arc<Slot>) -> Handled {
+        let body = read(request.into_body(), welcome::REQUEST_LEN_MAX, JOIN_REQUEST_TIME).await?;
+        respond(tokio::task::spawn_blocking(move || self.admission().terms(&body, &slot)).await)
+    }
+
     async fn join(self: Arc<Self>, request: Request<Incoming>, slot: Arc<Slot>) -> Handled {
         let body = read(request.into_body(), welcome::REQUEST_LEN_MAX, JOIN_REQUEST_TIME).await?;
         // In a task, so that an invitation is returned even if the caller disconnects.
-        let joined = tokio::spawn(async move { self.admit(&body, &slot).await });
-        match joined.await {
-            Ok(Ok(welcome)) => json(StatusCode::OK, &welcome),
-            Ok(Err((status, refused))) => json(status, &refused),
-            Err(_) => Err(StatusCode::INTERNAL_SERVER_ERROR),
-        }
+        let joined = tokio::spawn(async move {
+            let supplies = self.admission().admit(&body, &slot).await?;
+            Ok(self.welcome(supplies))
+        });
+        respond(joined.await)
     }
 
-    /// Adds the node to the members if it knows the secret of an open invitation.
-    async fn admit(&self, body: &[u8], slot: &Slot) -> Result<Welcome, Rejection> {
-        let request: JoinRequest = serde_json::from_slice(body).map_err(|_| {
-            let error = "the request to join cannot be parsed";
-            reject(StatusCode::BAD_REQUEST, error, SAME_VERSION)
-        })?;
-        let secret = request.secret.parse::<Secret>().ok();
-        let Some(invite) = secret.and_then(|secret| self.invites.take(&secret)) else {
-            // Nothing from the request is logged: the caller is not authenticated.
-            // Below the default level, because anyone can cause it. The caller learns the reason.
-            tracing::debug!(target: LOG_TARGET, "rejected a request to join without a valid invitation");
-            return Err(reject(
-                StatusCode::FORBIDDEN,
-                "the invitation has been used, has expired, is revoked, or is not from this node",
-                "create a new one with `jeton cluster invite`. It is valid once, for 15 minutes, \
-                 while the inviting node runs",
-            ));
-        };
-        // An invited node is not evicted for an unauthenticated one.
-        slot.release();
-        let address = match address_of(&request) {
-            Ok(address) => address,
-            Err(rejection) => {
-                self.invites.give_back(invite);
-                return Err(rejection);
-            }
-        };
-        // Adding a member again succeeds. The caller would get the key, and no list would show it.
-        let members = self.membership.members().await.members;
-        let added = if members.iter().any(|member| member.node_id == request.node_id) {
-            Err(MembershipError::IsMember(request.node_id))
-        } else {
-            self.membership.add_learner(request.node_id, address.to_string()).await
-        };
-        if let Err(error) = added {
-            let is_unknown = matches!(error, MembershipError::OutcomeUnknown(_));
-            let hint = if is_unknown {
-                "if `jeton cluster status` lists a node that was never started, remove it; then \
-                 create a new invitation"
-            } else {
-                self.invites.give_back(invite);
-                "the invitation is still valid; check `jeton cluster status` and try again"
-            };
-            return Err(reject(StatusCode::CONFLICT, &error.to_string(), hint));
-        }
-        let JoinRequest { node_id, version, .. } = request;
-        tracing::info!(target: LOG_TARGET, %node_id, %address, version, "a node joined");
-        invite.sponsor.joined(node_id, &address);
-        Ok(self.welcome())
+    fn admission(&self) -> Admission<'_> {
+        Admission { invites: &self.invites, membership: &*self.membership, files: (self.files)() }
     }
 
-    fn welcome(&self) -> Welcome {
+    fn welcome(&self, supplies: Option<NodeSupplies>) -> Welcome {
         let Identity { ledger_id, node_id, born_at } = self.identity;
         Welcome {
             ca: self.authority.pem().to_owned(),
@@ -292,33 +246,18 @@ impl ClusterListener {
             trusted: (self.trusted)(),
             node_id,
             version: env!("CARGO_PKG_VERSION").to_owned(),
+            supplies,
         }
     }
 }
 
-/// Returns the address of the new node, if its message format is the one used here.
-fn address_of(request: &JoinRequest) -> Result<NodeAddress, Rejection> {
-    let Ok(address) = request.address.parse() else {
-        let error = "the request to join has no valid address";
-        return Err(reject(StatusCode::BAD_REQUEST, error, SAME_VERSION));
-    };
-    if !MESSAGE_FORMATS.contains(&request.format) {
-        let error = format!(
-            "the new node has jeton {}, which is incompatible with this cluster",
-            request.version.replace(char::is_control, " ")
-        );
-        let hint = concat!(
-            "install jeton ",
-            env!("CARGO_PKG_VERSION"),
-            " there, as here. The invitation is still valid"
-        );
-        return Err(reject(StatusCode::CONFLICT, &error, hint));
+/// Returns the response to an invited node.
+fn respond(answer: Result<Result<impl Serialize, Rejection>, JoinError>) -> Handled {
+    match answer {
+        Ok(Ok(answer)) => json(StatusCode::OK, &answer),
+        Ok(Err((status, refused))) => json(status, &refused),
+        Err(_) => Err(StatusCode::INTERNAL_SERVER_ERROR),
     }
-    Ok(address)
-}
-
-fn reject(status: StatusCode, error: &str, hint: &str) -> Rejection {
-    (status, JoinRefusal { error: error.to_owned(), hint: hint.to_owned() })
 }
 
 /// Reads a complete body.

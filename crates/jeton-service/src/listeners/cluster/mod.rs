@@ -12,14 +12,16 @@
 //! listener              the requests: POST /raft from nodes, POST /join from new ones
 //! issuers           POST /issuing: certificates for downloads, from a node that can sign
 //! invite            invitations, each good for one node
-//! welcome           the messages of POST /join
-//! join              the caller of POST /join
+//! welcome           the messages of POST /invitation and POST /join
+//! admission         answers them
+//! join              sends them
 //! ```
 //!
 //! This module carries bytes and authenticates their senders. The ledger decides what the bytes mean
 //! and who is a member. `docs/internals/node-protocol.md` specifies both.
 
 mod address;
+mod admission;
 mod authority;
 mod callers;
 mod certificate;
@@ -41,9 +43,9 @@ pub use authority::{Authority, AuthorityError, AuthorityFingerprint};
 pub use certificate::NodeCertificate;
 pub use invite::{Invites, JoinLine, JoinLineError, NoMoreInvites, Secret, Sponsor};
 pub use issuers::Issuers;
-pub use join::{JoinError, join};
+pub use join::{JoinError, invitation_terms, join, join_with_files};
 pub use listen::{NODE_FILES, run};
 pub use listener::{ClusterListener, Receive};
 pub(crate) use other_nodes::OtherNodes;
 pub use peers::PeerNetwork;
-pub use welcome::{JoinRequest, TrustedKeyFile, Welcome};
+pub use welcome::{JoinRequest, NodeSupplies, TrustedKeyFile, Welcome};

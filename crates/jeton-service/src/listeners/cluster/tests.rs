@@ -26,6 +26,8 @@ use super::connection::{CallFailure, PeerConnection};
 use super::listener::{ISSUING_PATH, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
+use crate::base::node_files::Enclosures;
+use crate::base::nodes::NodeTopic;
 use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 
 const LEDGER: [u8; 16] = [7; 16];
@@ -178,6 +180,7 @@ impl TestNode {
             trusted: Box::new(|| {
                 vec![TrustedKeyFile { purpose: "admin".to_owned(), pem: "P".to_owned() }]
             }),
+            files: Box::new(Arc::default),
         });
         let tls = certificate(&authority, 1).server_config().unwrap();
         tokio::spawn(async move {
@@ -192,8 +195,12 @@ impl TestNode {
     }
 
     fn invite(&self, secret: u8) -> JoinLine {
+        self.invite_with(secret, Enclosures::default())
+    }
+
+    fn invite_with(&self, secret: u8, enclosures: Enclosures) -> JoinLine {
         let secret = Secret::new([secret; 32]);
-        self.invites.open(&secret, Box::new(AnyAdmin)).unwrap();
+        self.invites.open(&secret, Box::new(AnyAdmin), enclosures).unwrap();
         let (address, fingerprint) = (self.address.clone(), self.authority.fingerprint());
         JoinLine { address, fingerprint, secret }
     }
@@ -410,6 +417,50 @@ async fn an_invited_node_is_admitted_once() {
     let refused = join(&line, NodeId(0xabd), &own_address(), "1.2.3").await.unwrap_err();
     assert!(matches!(&refused, JoinError::Refused { hint, .. } if hint.contains("invite")));
     assert_eq!(node.members.added.lock().unwrap().len(), 1);
+}
+
+fn with_ca_key() -> Enclosures {
+    Enclosures { ca_key: Some("CA-KEY".to_owned().into()), test_link: None }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_key_of_the_ca_travels_only_in_the_join_that_redeems_its_invitation() {
+    let node = TestNode::new();
+    let (signer, plain) = (node.invite_with(1, with_ca_key()), node.invite(2));
+    let address = own_address();
+    let ca_key = |welcome: Welcome| welcome.supplies.unwrap().enclosures.ca_key;
+
+    for _ in 0..2 {
+        let terms = invitation_terms(&signer).await.unwrap();
+        assert!(terms.has_ca_key && !format!("{terms:?}").contains("CA-KEY"));
+    }
+    assert!(!invitation_terms(&plain).await.unwrap().has_ca_key);
+    assert!(node.members.added.lock().unwrap().is_empty());
+
+    assert_eq!(ca_key(join_with_files(&plain, NodeId(2), &address, "1").await.unwrap()), None);
+    let key = ca_key(join_with_files(&signer, NodeId(3), &address, "1").await.unwrap());
+    assert_eq!(key, with_ca_key().ca_key);
+
+    for id in [3, 4] {
+        let again = join_with_files(&signer, NodeId(id), &address, "1").await;
+        assert!(matches!(again, Err(JoinError::Refused { .. })), "{again:?}");
+    }
+    assert!(matches!(invitation_terms(&signer).await, Err(JoinError::Refused { .. })));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plain_join_gets_no_files_and_no_enclosed_key() {
+    let node = TestNode::new();
+    let line = node.invite_with(1, with_ca_key());
+    assert!(join(&line, NodeId(2), &own_address(), "1").await.unwrap().supplies.is_none());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_node_fetches_no_files() {
+    let node = TestNode::new();
+    let (removed, to) = (network(&node.authority, 2), node.to(1));
+    let response = removed.request(&to, NodeTopic::Files.path(), b"null".to_vec(), PATIENCE).await;
+    assert_eq!(response.unwrap().status.as_u16(), 403);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,4 +1,4 @@
-//! The messages of `POST /join`.
+//! The messages of `POST /invitation` and `POST /join`.
 
 use std::fmt;
 
@@ -6,14 +6,24 @@ use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// The one path for callers without a certificate.
+use crate::base::node_files::{Enclosures, FileContents};
+
+/// The two paths for callers without a certificate.
 pub(super) const JOIN_PATH: &str = "/join";
+pub(super) const TERMS_PATH: &str = "/invitation";
 
 /// The maximum size of a request to join, in bytes.
 pub(super) const REQUEST_LEN_MAX: usize = 8 * 1024;
 
-/// The maximum size of a welcome in bytes: over a thousand trusted keys.
-pub(super) const WELCOME_LEN_MAX: usize = 1024 * 1024;
+/// The maximum size of a welcome in bytes: over a thousand trusted keys, and each file at its limit.
+pub(super) const WELCOME_LEN_MAX: usize = 16 * 1024 * 1024;
+
+/// A question about the terms of an invitation, which stays valid.
+#[derive(Deserialize, Serialize)]
+pub(super) struct TermsRequest {
+    /// The secret of the join line.
+    pub(super) secret: Zeroizing<String>,
+}
 
 /// A new node's request to become a member.
 #[derive(Deserialize, Serialize)]
@@ -29,6 +39,9 @@ pub struct JoinRequest {
     pub version: String,
     /// Its message format, see [`MESSAGE_FORMAT`](jeton_ledger::raft::MESSAGE_FORMAT).
     pub format: u16,
+    /// Whether it wants the files for profiles, too. jeton 0.3.0 refuses a request with this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub wants_files: bool,
 }
 
 /// What a new member needs, including the key of the cluster's authority.
@@ -50,6 +63,16 @@ pub struct Welcome {
     pub node_id: NodeId,
     /// Its version of jeton.
     pub version: String,
+    /// The files for profiles, if the new node wants them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub supplies: Option<NodeSupplies>,
+}
+
+/// What a new node needs to deliver the same profiles as the inviting node.
+#[derive(Deserialize, Serialize)]
+pub struct NodeSupplies {
+    pub files: FileContents,
+    pub enclosures: Enclosures,
 }
 
 /// A public key that nodes trust.

@@ -2,14 +2,21 @@
 
 use std::ops::Range;
 
+use serde_json::Value;
 use toml::de::DeTable;
 
 /// Returns `text` with the string `value` for `key`, such as `share.name`. Returns `None` if `text`
 /// is not TOML, or has no place for a new key, as in an inline table.
 #[must_use]
 pub fn with_setting(text: &str, key: &str, value: &str) -> Option<String> {
-    // A string of JSON is a string of TOML.
-    let quoted = serde_json::to_string(value).ok()?;
+    with_value(text, key, &value.into())
+}
+
+/// Does what [`with_setting`] does for a string, a number, a flag or a list.
+#[must_use]
+pub fn with_value(text: &str, key: &str, value: &Value) -> Option<String> {
+    // These values of JSON are values of TOML.
+    let quoted = value.to_string();
     let replaced = |span: Range<usize>, new: &str| {
         Some([text.get(..span.start)?, new, text.get(span.end..)?].concat())
     };
@@ -22,8 +29,18 @@ pub fn with_setting(text: &str, key: &str, value: &str) -> Option<String> {
             None => format!("{text}\n[{section}]\n{name} = {quoted}\n"),
         },
     };
-    let (_, written) = find(&edited, key)?;
-    (written.as_deref() == Some(value)).then_some(edited)
+    let (written, _) = find(&edited, key)?;
+    (edited.get(written) == Some(quoted.as_str())).then_some(edited)
+}
+
+/// Returns `text` with the line of `key` as a comment. Returns `None` if `key` has no line of its own.
+#[must_use]
+pub fn without_setting(text: &str, key: &str) -> Option<String> {
+    let (value, _) = find(text, key)?;
+    let start = text.get(..value.start)?.rfind('\n').map_or(0, |end| end + 1);
+    let name = text.get(start..value.start)?.trim().strip_suffix('=')?.trim_end();
+    let edited = [text.get(..start)?, "#", text.get(start..)?].concat();
+    (key.ends_with(name) && DeTable::parse(&edited).is_ok()).then_some(edited)
 }
 
 /// Returns the place of the value of `key`, and that value if it is a string.
@@ -51,6 +68,15 @@ fn end_of_header(text: &str, section: &str) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn writes_a_number_and_turns_a_line_into_a_comment() {
+        assert_eq!(with_value("[s]\nk = 1\n", "s.k", &90.into()).unwrap(), "[s]\nk = 90\n");
+        assert_eq!(without_setting("[s]\n k = 1\nl = 2", "s.k").unwrap(), "[s]\n# k = 1\nl = 2");
+        for text in ["s = { k = 1, l = 2 }", "[s]\nk = [\n1]", "[s]\nl = 2"] {
+            assert_eq!(without_setting(text, "s.k"), None, "{text}");
+        }
+    }
 
     #[test]
     fn changes_one_value_and_keeps_all_else() {

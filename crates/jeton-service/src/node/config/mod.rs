@@ -13,6 +13,7 @@ mod cluster;
 mod document;
 mod editing;
 mod error;
+mod for_other_nodes;
 #[doc(hidden)]
 pub mod fuzzing;
 mod limits;
@@ -48,8 +49,9 @@ use setting::{HostNames, Switchable};
 
 pub use cluster::{ClusterAddresses, ClusterConfig};
 pub use document::Environment;
-pub use editing::with_setting;
+pub use editing::{with_setting, with_value, without_setting};
 pub use error::{ConfigError, ConfigFault, Origin};
+pub use for_other_nodes::is_common_setting;
 pub use limits::Limits;
 pub use log::{LogConfig, LogFormat, LogLevel};
 pub use openvpn::OpenVpnConfig;

@@ -6,12 +6,14 @@
 //! surveying     making a survey, on request and in the background
 //! node          the ledger, its members, and the audit log
 //! stalls        members that answer, but make no progress
+//! differences   nodes that have other keys or files than the rest
 //! certificate   the certificate of the links
 //! test_device   a server that does not accept the valid test device
 //! disks         full file systems
 //! ```
 
 mod certificate;
+mod differences;
 mod disks;
 mod node;
 mod stalls;
@@ -37,6 +39,7 @@ impl Service {
         problems.extend(self.stall_problems(members));
         problems.extend(node::set_back(state.access().loss()));
         problems.extend(self.cluster.peer_errors());
+        problems.extend(differences::problems(&self.comparisons.known.lock(), members));
         problems.extend(self.coordinator.problems());
         problems.extend(node::audit_loss(self.activity.audit_loss(), self.now()));
         if status.disk.is_none() {

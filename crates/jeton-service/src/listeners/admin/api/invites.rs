@@ -8,6 +8,7 @@ use super::body::RequestBody;
 use super::error_responses::ChangeErrors;
 use super::fields::Fields;
 use crate::base::api::cluster::{Invite, NewInvite};
+use crate::base::node_files::Enclosures;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 
@@ -32,7 +33,7 @@ pub(super) async fn invite(
     let by = operator.clone();
     let invite = |node: Changeable| async move {
         let inviter = node.inviter.ok_or(AdminError::NoClusterListener)?;
-        inviter.invite(by).map_err(AdminError::from)
+        inviter.invite(by, Enclosures::default()).map_err(AdminError::from)
     };
     let (line, seconds) = listener.change(operator, "invited a node".to_owned(), invite).await?;
     Ok(Json(Invite { line, expires_at: listener.service.now().plus(seconds) }))

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use zeroize::Zeroizing;
 
+use crate::base::node_files::Enclosures;
 use crate::listeners::admin::error::NoInvitation;
 use crate::listeners::admin::session::Sessions;
 use crate::service::Service;
@@ -33,12 +34,16 @@ pub struct AdminListener {
 
 /// Creates invitations for new nodes.
 pub trait Inviter: Debug + Send + Sync {
-    /// Returns a join line and how long it is valid, in seconds.
+    /// Returns a join line and how long it is valid, in seconds. The new node gets `enclosures`.
     ///
     /// # Errors
     ///
     /// [`NoInvitation`].
-    fn invite(&self, by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation>;
+    fn invite(
+        &self,
+        by: Operator,
+        enclosures: Enclosures,
+    ) -> Result<(Zeroizing<String>, u64), NoInvitation>;
 }
 
 impl AdminListener {

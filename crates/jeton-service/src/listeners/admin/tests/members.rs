@@ -19,6 +19,8 @@ use zeroize::Zeroizing;
 
 use super::{World, admin, world};
 use crate::base::activity::EventKind;
+use crate::base::api::enforcement::LOCAL_CREDENTIAL;
+use crate::base::node_files::{COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH};
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 
 /// Two nodes that carry out every change, except that demoting fails, the outcome of a removal is
@@ -117,7 +119,11 @@ impl Membership for TwoNodes {
 pub(super) struct Invites;
 
 impl Inviter for Invites {
-    fn invite(&self, _by: Operator) -> Result<(Zeroizing<String>, u64), NoInvitation> {
+    fn invite(
+        &self,
+        _by: Operator,
+        _: Enclosures,
+    ) -> Result<(Zeroizing<String>, u64), NoInvitation> {
         Ok((Zeroizing::new("jeton-join:1:x".to_owned()), 900))
     }
 }
@@ -252,6 +258,23 @@ async fn rejects_changes_that_name_no_node() {
     ] {
         let (status, answer) = change(request.clone()).await;
         assert_eq!(status, StatusCode::BAD_REQUEST, "{request}: {answer}");
+    }
+}
+
+/// The first route takes the key of the CA, and the second returns the TLS key.
+#[actix_web::test]
+async fn no_admin_token_opens_the_routes_of_the_local_socket() {
+    let bearer = admin(AdminRole::Admin);
+    for path in [INVITATION_PATH, COMPARISON_PATH, RELOAD_PATH] {
+        for bearer in [bearer.as_str(), LOCAL_CREDENTIAL] {
+            let (status, answer) = world().post(path, bearer, json!({})).await;
+            assert!([401, 403, 404].contains(&status.as_u16()), "{path}: {status} {answer}");
+        }
+    }
+    for field in ["signer", "ca_key"] {
+        let (status, _) =
+            world().post("/api/v1/cluster/invites", &bearer, json!({ field: true })).await;
+        assert_eq!(status, StatusCode::BAD_REQUEST);
     }
 }
 

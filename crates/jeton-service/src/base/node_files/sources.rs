@@ -1,0 +1,125 @@
+//! Reads this node's files, to compare them or to pass them on.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
+
+use jeton_core::failure::Failure;
+use jeton_core::keyring::{self, Keyring};
+use jeton_core::os::{durable, input};
+use jeton_core::token::KeyPurpose;
+use zeroize::Zeroizing;
+
+use super::catalog::{self, FileReach, NodeFile};
+use super::digests::{FileDigest, NodeDigests, SettingValues};
+use super::messages::{Enclosures, FileContent, FileContents, InvitationTerms, MemberFiles};
+
+/// A trusted key whose file has a name with this start is for this node only. No new node gets it.
+pub const OWN_KEY_PREFIX: &str = "this-node-";
+
+/// Returns `true` if the trusted key in `file` is for this node only.
+pub fn is_own_key(file: &Path) -> bool {
+    file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(OWN_KEY_PREFIX))
+}
+
+/// The settings of a node, and the paths of its files.
+#[derive(Debug, Default)]
+pub struct FileSources {
+    pub files: Vec<(&'static NodeFile, PathBuf)>,
+    /// The settings of `[profiles]` that name no file.
+    pub profile_settings: SettingValues,
+    /// The other settings that a new node gets.
+    pub other_settings: SettingValues,
+    /// The paths that hold the keys of users, or belong to those, by setting.
+    pub to_copy: BTreeMap<String, String>,
+    pub has_server: bool,
+    pub has_private_keys: bool,
+}
+
+impl FileSources {
+    pub fn path(&self, file: &NodeFile) -> Option<&Path> {
+        self.files.iter().find(|(known, _)| *known == file).map(|(_, path)| path.as_path())
+    }
+
+    /// Returns the digests of the files as they are now, and of the trusted `keys`.
+    pub fn digests(&self, keys: &Keyring) -> NodeDigests {
+        let compared = || self.files.iter().filter(|(file, _)| file.is_compared);
+        let mut files = BTreeMap::new();
+        for (file, path) in compared() {
+            let sha256 = read(file, path).ok().map(|content| catalog::digest(&content));
+            let digest = FileDigest { path: path.display().to_string(), sha256 };
+            files.insert(file.setting.to_owned(), digest);
+        }
+
+        let for_links = || keys.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
+        // The time of the directory also shows that a key was removed.
+        let key_dirs = for_links().map(|(path, _)| durable::parent(path));
+        let paths = compared().map(|(_, path)| path.as_path()).chain(key_dirs);
+        NodeDigests {
+            keys: for_links().map(|(_, trusted)| trusted.key.sha256()).collect(),
+            files,
+            settings: self.profile_settings.clone(),
+            has_server: self.has_server,
+            is_original: self.has_private_keys && !keys.iter().any(|(path, _)| is_own_key(path)),
+            changed_at: paths.filter_map(changed_at).max().unwrap_or_default(),
+        }
+    }
+
+    /// Returns what another member may fetch. A file that cannot be read is left out.
+    pub(crate) fn for_member(&self, keys: &Keyring) -> MemberFiles {
+        let files = self.within(FileReach::Members).filter_map(|(file, path)| {
+            Some((file.setting.to_owned(), FileContent::new(&read(file, path).ok()?)))
+        });
+        let for_links = keys.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
+        MemberFiles {
+            digests: self.digests(keys),
+            keys: for_links.map(|(_, trusted)| keyring::encode_public(&trusted.key)).collect(),
+            files: files.collect(),
+        }
+    }
+
+    /// Returns the terms of an invitation with `enclosures`, and the files for the new node.
+    pub(crate) fn for_new_node(
+        &self,
+        enclosures: &Enclosures,
+    ) -> Result<(InvitationTerms, FileContents), Failure> {
+        let settings = self.other_settings.clone().into_iter().chain(self.profile_settings.clone());
+        let mut terms = InvitationTerms {
+            settings: settings.collect(),
+            to_copy: self.to_copy.clone(),
+            has_ca_key: enclosures.ca_key.is_some(),
+            has_test_link: enclosures.test_link.is_some(),
+            ..InvitationTerms::default()
+        };
+
+        let mut contents = FileContents::new();
+        for (file, path) in self.within(FileReach::NewNodes) {
+            let content = read(file, path).map_err(|error| {
+                Failure::say(
+                    format!("the inviting node cannot read {}: {error}", path.display()),
+                    "run `jeton config check` there. The invitation is still valid",
+                )
+            })?;
+            terms.files.insert(file.setting.to_owned());
+            if file.is_secret(&content) {
+                terms.secrets.insert(file.setting.to_owned());
+            }
+            contents.insert(file.setting.to_owned(), FileContent::new(&content));
+        }
+        Ok((terms, contents))
+    }
+
+    fn within(&self, reach: FileReach) -> impl Iterator<Item = &(&'static NodeFile, PathBuf)> {
+        self.files.iter().filter(move |(file, _)| file.reach >= reach)
+    }
+}
+
+fn read(file: &NodeFile, path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
+    input::regular_or_linked(path, input::KEY_MAX).map(|bytes| file.extract(bytes))
+}
+
+fn changed_at(path: &Path) -> Option<u64> {
+    let modified = path.metadata().ok()?.modified().ok()?;
+    Some(modified.duration_since(UNIX_EPOCH).ok()?.as_secs())
+}

@@ -1,0 +1,68 @@
+//! The routes by which `jeton cluster invite` and `jeton setup` add and mend nodes. Only the local
+//! socket has them, and they are not part of the API.
+
+use actix_web::HttpRequest;
+use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
+use jeton_core::token::AdminRole;
+use rustix::process::{Signal, getpid, kill_process};
+
+use super::enforcement::{AtSocket, admit_this_machine, read};
+use super::error::AdminError;
+use super::listener::{AdminListener, Changeable};
+use crate::base::api::cluster::Invite;
+use crate::base::node_files::{
+    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
+};
+
+/// The most bytes of a request. An RSA key of 16,384 bits has a fifth of it.
+const REQUEST_LEN_MAX: usize = 64 * 1024;
+
+pub(super) fn configure(app: &mut ServiceConfig) {
+    app.route(INVITATION_PATH, web::post().to(invite));
+    app.route(COMPARISON_PATH, web::post().to(compare));
+    app.route(RELOAD_PATH, web::post().to(reload));
+}
+
+/// Invites a node, which gets the secrets in the request. The service adds none of its own keys.
+/// Returns `None` if this node does not listen for others.
+async fn invite(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    payload: Payload,
+) -> Result<Json<Option<Invite>>, AdminError> {
+    request.app_data::<AtSocket>().ok_or(AdminError::NotFound)?;
+    let operator = listener.enter_with_token(&request, AdminRole::Admin)?;
+    let enclosures: Enclosures = read(payload, REQUEST_LEN_MAX).await?;
+    let Some(inviter) = listener.inviter.clone() else { return Ok(Json(None)) };
+
+    let key = if enclosures.ca_key.is_some() { " that gets the key of the CA" } else { "" };
+    let by = operator.clone();
+    let invite = |_: Changeable| async move { inviter.invite(by, enclosures) };
+    let (line, seconds) = listener.change(operator, format!("invited a node{key}"), invite).await?;
+    Ok(Json(Some(Invite { line, expires_at: listener.service.now().plus(seconds) })))
+}
+
+/// No admin token opens this route. Its callers, root and the service's user, can ask the other
+/// nodes themselves.
+async fn compare(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    payload: Payload,
+) -> Result<Json<NodeComparison>, AdminError> {
+    admit_this_machine(&request, &listener)?;
+    read::<()>(payload, REQUEST_LEN_MAX).await?;
+    Ok(Json(listener.service.fetch_node_files().await))
+}
+
+/// Reloads a node that no service manager runs. Returns `false` if that is not possible.
+async fn reload(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    payload: Payload,
+) -> Result<Json<bool>, AdminError> {
+    admit_this_machine(&request, &listener)?;
+    read::<()>(payload, REQUEST_LEN_MAX).await?;
+    // The signal would stop the demo, which has no other nodes.
+    let is_member = !listener.service.other_nodes().is_empty();
+    Ok(Json(is_member && kill_process(getpid(), Signal::HUP).is_ok()))
+}

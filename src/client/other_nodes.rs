@@ -1,0 +1,75 @@
+//! The requests by which `jeton cluster invite` and `jeton setup` add and mend nodes.
+
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_service::base::api::cluster::{Invite, NewInvite};
+use jeton_service::base::api::enforcement::LOCAL_CREDENTIAL;
+use jeton_service::base::node_files::{
+    COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
+};
+use jeton_service::node::config::Config;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use zeroize::Zeroizing;
+
+use super::{AdminClient, ClientError, Credential, own_node};
+
+impl AdminClient {
+    /// Invites a node that gets no secret of this machine.
+    pub(crate) fn invite(&self) -> Result<Invite, ClientError> {
+        self.post(AdminRole::Admin, "cluster/invites", &NewInvite {})
+    }
+
+    /// Invites a node that gets `enclosures`. Returns `None` if the service listens for no other node.
+    pub(crate) fn invite_with(
+        &self,
+        enclosures: &Enclosures,
+    ) -> Result<Option<Invite>, ClientError> {
+        self.post_beside_api(INVITATION_PATH, enclosures)
+    }
+
+    fn post_beside_api<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, ClientError> {
+        let request = self.agent.post(format!("{}{path}", self.endpoint.origin()));
+        self.send(AdminRole::Admin, request, body)
+    }
+}
+
+impl ClientError {
+    /// Returns `true` if an older service does not know a route. It answers as its admin pages do.
+    pub(crate) const fn is_unknown_route(&self) -> bool {
+        matches!(self, Self::NotAnAdminApi { .. } | Self::Refused { status: 404, .. })
+    }
+}
+
+/// Has the service of `config` compare itself with the other nodes, and fetch their files.
+pub(crate) fn compare(config: &Config) -> Result<NodeComparison, Failure> {
+    ask_own_service(config, COMPARISON_PATH)
+}
+
+/// Has the service of `config` reload its files.
+pub(crate) fn reload(config: &Config) -> Result<(), Failure> {
+    if ask_own_service(config, RELOAD_PATH)? {
+        return Ok(());
+    }
+    Err(Failure::say("the service cannot reload itself", "send it the signal HUP"))
+}
+
+/// Needs no admin key, which a node may lack.
+fn ask_own_service<T: DeserializeOwned>(config: &Config, path: &str) -> Result<T, Failure> {
+    let endpoint = own_node(config)?;
+    let credential = Credential::Token(Zeroizing::new(LOCAL_CREDENTIAL.to_owned()));
+    let client = AdminClient { agent: endpoint.agent(), endpoint, credential };
+    client.post_beside_api(path, &()).map_err(|error| {
+        if !error.is_unknown_route() {
+            return error.into();
+        }
+        Failure::say(
+            "the running service is an older jeton, which cannot compare nodes",
+            "restart it, so that it runs the installed version, and run this again",
+        )
+    })
+}

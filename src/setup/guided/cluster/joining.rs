@@ -1,0 +1,240 @@
+//! Creates a node that delivers the same profiles as the inviting node, completely or not at all.
+
+use std::net::SocketAddr;
+
+use jeton_core::failure::Failure;
+use jeton_core::keyring;
+use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::{durable, random};
+use jeton_core::token::url::PublicUrl;
+use jeton_core::token::{KeyPurpose, SigningKey};
+use jeton_ledger::NodeId;
+use jeton_ledger::raft::Identity;
+use jeton_service::base::node_files::{InvitationTerms, LINKS_KEY, OWN_KEY_PREFIX};
+use jeton_service::listeners::cluster::{self, Authority, JoinLine, NodeAddress, NodeSupplies};
+use jeton_service::node::config::{Config, Environment};
+use jeton_service::node::startup::runtime;
+use zeroize::Zeroizing;
+
+use super::inviting::{listener_for, port_is_taken};
+use super::node_settings::{CA_KEY, NodeSettings};
+use super::starting::{NodeStart, TEST_LINK};
+use crate::setup::guided::{firewall, proxy};
+use crate::setup::layout::Layout;
+use crate::setup::ledger::draw_node_id;
+use crate::setup::staging::Staging;
+use crate::setup::{certificate, join};
+
+/// What `jeton setup --join` will do.
+pub(crate) struct JoinPlan<'a> {
+    layout: &'a Layout,
+    line: &'a JoinLine,
+    address: NodeAddress,
+    url: PublicUrl,
+    terms: InvitationTerms,
+    settings: NodeSettings,
+    /// The configuration as it will be.
+    config: Config,
+}
+
+impl<'a> JoinPlan<'a> {
+    /// Asks the inviting node what this node will get. The invitation stays valid.
+    pub(crate) fn new(
+        layout: &'a Layout,
+        line: &'a JoinLine,
+        listen: Option<SocketAddr>,
+        address: Option<&str>,
+    ) -> Result<Self, Failure> {
+        let terms = runtime()?.block_on(cluster::invitation_terms(line));
+        let terms = terms.map_err(|error| join::explain(&error, NodeId::default()))?;
+        let url =
+            terms.settings.get("public_url").and_then(|url| url.as_str()?.trim().parse().ok());
+        let url: PublicUrl = url.ok_or_else(join::bad_answer)?;
+
+        let port = listen.map_or_else(|| line.address.port(), |listen| listen.port());
+        let address = address.map(|text| NodeAddress::with_default_port(text, port)).transpose();
+        let address = address.map_err(|error| Failure::new(&error, "correct --address"))?;
+        let (_, address) = join::addresses(line, listen, address)?;
+        let listen = listen.unwrap_or_else(|| listener_for(&address));
+        if proxy::is_taken(listen) {
+            return Err(port_is_taken(listen));
+        }
+
+        let settings = NodeSettings::new(&terms, &url, (listen, &address), proxy::is_taken);
+        let environment = Environment::from_variables(std::env::vars_os());
+        let (config, faults) =
+            Config::parse(&settings.to_toml(layout), &environment, &layout.path("jeton.toml"));
+        if let Some(fault) = faults.first() {
+            return Err(Failure::say(
+                format!("the settings of the inviting node do not work here: {}", fault.what),
+                "run `jeton config check` there, and the same version of jeton on both nodes",
+            ));
+        }
+        Ok(Self { layout, line, address, url, terms, settings, config })
+    }
+
+    pub(crate) const fn url(&self) -> &PublicUrl {
+        &self.url
+    }
+
+    /// Returns what was chosen and why, and what a firewall needs.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.settings.is_behind_web_server {
+            notes
+                .push("Another program has the port of the links, so jeton goes behind it.".into());
+        } else {
+            notes.extend(firewall::remedies(self.url.host(), self.config.public.listen.port()));
+        }
+        notes.extend(firewall::remedies(self.address.host(), self.address.port()));
+        notes
+    }
+
+    /// Returns what will change. It names each secret.
+    pub(crate) fn steps(&self) -> Vec<String> {
+        let (secret, public): (Vec<_>, Vec<_>) = self
+            .settings
+            .files
+            .iter()
+            .map(|file| (file.title, self.terms.secrets.contains(file.setting)))
+            .partition(|(_, is_secret)| *is_secret);
+        let titles = |files: Vec<(&str, bool)>| -> String {
+            files.into_iter().map(|(title, _)| format!(", the {title}")).collect()
+        };
+        let mut secrets = format!("the key of the cluster{}", titles(secret));
+        if self.terms.has_test_link {
+            secrets += ", one link for a test";
+        }
+        if self.terms.has_ca_key {
+            secrets +=
+                ",\n  and the key of the CA, whose holder can connect to the VPN as any user";
+        }
+
+        let mut steps = vec![
+            format!("join the cluster of {}, as the node {}", self.line.address, self.address),
+            format!(
+                "store in {}: the settings, the trusted keys{}",
+                self.layout.dir.display(),
+                titles(public)
+            ),
+            format!("store these secrets there: {secrets}"),
+            "create an admin key that only this node trusts".to_owned(),
+            format!("serve the links of {} on {}", self.url, self.config.public.listen),
+        ];
+        if let Some(acme) = &self.config.acme {
+            let server = &acme.directory;
+            steps.push(format!("share the certificate from {server}, and accept its terms"));
+        }
+        if self.terms.to_copy.is_empty() {
+            steps.extend(NodeStart::steps_for(self.layout, self.terms.has_test_link));
+        }
+        steps
+    }
+
+    /// Joins the cluster and creates the node. Returns what starts it.
+    pub(crate) fn carry_out(self) -> Result<NodeStart<'a>, Failure> {
+        let names = self.names();
+        let staging = Staging::begin(self.layout, &names)?;
+        let node_id = draw_node_id()?;
+        let runtime = runtime()?;
+        let version = env!("CARGO_PKG_VERSION");
+        let joining = cluster::join_with_files(self.line, node_id, &self.address, version);
+        let welcome = runtime.block_on(joining).map_err(|error| join::explain(&error, node_id))?;
+
+        let create = || {
+            runtime.block_on(join::write_member(&staging, self.line, &welcome, node_id))?;
+            self.write_files(&staging, welcome.supplies.as_ref().ok_or_else(join::bad_answer)?)?;
+            write_admin_key(&staging)?;
+            staging.write("jeton.toml", 0o644, &self.settings.to_toml(self.layout))?;
+            staging.publish(&names)
+        };
+        create().map_err(|failure| {
+            let hint =
+                "nothing was created here. Fix that, and run this again with a new invitation";
+            Failure::say(failure.reason(), hint)
+        })?;
+
+        let config = Config::load(Some(&self.layout.path("jeton.toml")))?;
+        Ok(NodeStart::new(self.layout, config).with_origins(self.terms.to_copy))
+    }
+
+    /// Returns the files and directories to create, in the order in which they move. The ledger is
+    /// first, so that an interrupted run never gets a new one. jeton.toml is last.
+    fn names(&self) -> Vec<&'static str> {
+        let mut places: Vec<_> = self.settings.files.iter().map(|file| file.place).collect();
+        places.extend(self.settings.has_tls().then_some(LINKS_KEY.place));
+        places.extend(self.terms.has_ca_key.then_some(CA_KEY));
+        places.extend(self.terms.has_test_link.then_some(TEST_LINK));
+
+        let mut names: Vec<_> = places.iter().filter_map(|place| place.split('/').next()).collect();
+        names.sort_unstable();
+        names.dedup();
+        ["ledger", "keys"].into_iter().chain(names).chain(["jeton.toml"]).collect()
+    }
+
+    /// Writes what the plan has named, and nothing else that was sent.
+    fn write_files(&self, staging: &Staging, supplies: &NodeSupplies) -> Result<(), Failure> {
+        for file in &self.settings.files {
+            let content = supplies.files.get(file.setting).and_then(|content| content.bytes());
+            staging.write_bytes(file.place, 0o600, &content.ok_or_else(join::bad_answer)?)?;
+        }
+        if self.settings.has_tls() && !self.settings.files.contains(&&LINKS_KEY) {
+            certificate::write(staging, &self.url, SystemClock.now())?;
+        }
+
+        let enclosed = [
+            (self.terms.has_ca_key, CA_KEY, &supplies.enclosures.ca_key),
+            (self.terms.has_test_link, TEST_LINK, &supplies.enclosures.test_link),
+        ];
+        for (_, place, text) in enclosed.into_iter().filter(|(is_named, ..)| *is_named) {
+            staging.write(place, 0o600, text.as_ref().ok_or_else(join::bad_answer)?)?;
+        }
+        Ok(())
+    }
+}
+
+fn write_admin_key(staging: &Staging) -> Result<(), Failure> {
+    let key = SigningKey::from_seed(&Zeroizing::new(random::bytes()?));
+    let (trusted, signing) = (staging.path("keys/trusted"), staging.path("keys/signing"));
+    let pair = keyring::write_new(&trusted, &signing, KeyPurpose::Admin, &key, None)?;
+    let name = format!("{OWN_KEY_PREFIX}{}.pem", key.verifying_key().id());
+    let unwritable = Failure::cannot("rename", &pair.public, "check that the disk is not full");
+    durable::rename(&pair.public, &pair.public.with_file_name(name)).map_err(unwritable)
+}
+
+/// Rejects an existing node that is not the result of an earlier run with an invitation of the same
+/// cluster, and with the same `address`.
+pub(crate) fn check_same_cluster(
+    config: &Config,
+    line: &JoinLine,
+    address: Option<&str>,
+) -> Result<(), Failure> {
+    let ledger = &config.ledger.dir;
+    let identity = Identity::read(ledger).ok();
+    let authority = identity.and_then(|known| Authority::read(ledger, known.ledger_id).ok()?);
+    let is_same = authority.is_some_and(|authority| authority.fingerprint() == line.fingerprint);
+    let again = format!(
+        "stop jeton, move the directory of {} and {} away, and run this again",
+        config.name(),
+        ledger.display()
+    );
+
+    let Some(own) = config.cluster.listener.as_ref().filter(|_| is_same) else {
+        return Err(Failure::say(
+            format!("{} exists, and is not a node of that cluster", config.name()),
+            format!("nothing was changed. To give up the links and keys of this machine: {again}"),
+        ));
+    };
+    if own.address == line.address {
+        let hint = "run this on the new machine";
+        return Err(Failure::say("this is the node that has made the invitation", hint));
+    }
+    let wanted = address.map(|text| NodeAddress::with_default_port(text, own.address.port()));
+    if wanted.is_some_and(|wanted| wanted.as_ref() != Ok(&own.address)) {
+        return Err(Failure::say(
+            format!("this node has joined with the address {}", own.address),
+            format!("to change that, remove the node with `jeton cluster remove`, {again}"),
+        ));
+    }
+    Ok(())
+}
