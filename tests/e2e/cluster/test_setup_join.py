@@ -1,0 +1,63 @@
+"""`jeton setup --join` and `jeton setup` on a member, without systemd."""
+
+import copy
+import shutil
+import tempfile
+from pathlib import Path
+
+from accounts import shared_server
+from cluster import ClusterCase, enable_cluster_listener
+from fixtures import World
+from operators import Operator
+from processes import Node, free_port, jeton, wait_until
+
+
+class Joining(ClusterCase):
+    def scratch(self):
+        return Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="jeton-e2e-")))
+
+    def join(self, first, line):
+        """Returns a running node that has joined with `line`, and the plan of that."""
+        node = copy.copy(first)
+        node.dir = self.scratch()
+        node.config, node.log = node.dir / "jeton.toml", node.dir / "serve.log"
+        options = ["--dir", node.dir, "--address", f"127.0.0.1:{free_port()}", "--yes"]
+        done = jeton("setup", "--join", "-", *options, input=line)
+        self.assertIn("Start jeton", done.stderr)
+        self.stack.callback(Node(node).kill)
+        wait_until("the node", lambda: node.jeton("healthcheck").returncode == 0)
+        return node, done.stdout
+
+    def differences(self, node):
+        return [line for line in node.jeton("status").stdout.splitlines() if "nodes-differ" in line]
+
+    def test_no_admin_token_and_no_member_fetches_a_key_that_signs(self):
+        server = shutil.copytree(shared_server(), self.scratch() / "server")
+        first = self.enter(World(init=["--openvpn", server, "--issue"])).with_signing_key()
+        enable_cluster_listener(first).serve()
+        keys = [first.dir / "ca/ca.key", first.key("profile"), first.key("admin")]
+        ca_key, *others = (key.read_text().splitlines()[1] for key in keys)
+
+        def stored_by(node):
+            files = (file for file in node.dir.rglob("*") if file.is_file())
+            return "".join(file.read_text(errors="replace") for file in files)
+
+        # The invitation with the key is open while the admin token makes another.
+        for_signer = first.must("cluster", "invite", "--signer")
+        line = Operator(first).must("POST", "cluster/invites", {})["line"]
+        plain, plan = self.join(first, line)
+        self.assertNotIn("the key of the CA", plan)
+        signer, plan = self.join(first, for_signer)
+        self.assertIn("the key of the CA", plan)
+        self.assertIn("A test download from this node has worked", signer.must("setup", "--yes"))
+
+        # A member that lacks its CA certificate fetches all that it can.
+        (plain.dir / "ca/ca.crt").unlink()
+        wait_until("the problem", lambda: self.differences(signer))
+        self.assertIn("write the CA certificate", plain.must("setup", "--yes"))
+        self.assertEqual(self.differences(signer), [])
+
+        self.assertNotIn(ca_key, stored_by(plain))
+        self.assertIn(ca_key, stored_by(signer))
+        for key in others:
+            self.assertNotIn(key, stored_by(plain) + stored_by(signer))

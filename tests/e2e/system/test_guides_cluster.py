@@ -1,0 +1,140 @@
+"""docs/guide/cluster.md: from one machine to three voters behind HAProxy, with the package."""
+
+import re
+import shutil
+import tempfile
+from pathlib import Path
+
+import installers
+import vpn
+from fixtures import Case
+from machine import NAME, Machine
+from processes import must, wait_until
+from test_guides import BLOCK, made_by, section
+from web import REST
+
+NODES = ("node1", "node2", "node3")
+HOSTS = "".join(f"192.0.2.{at} {name}.example.com\n" for at, name in enumerate(NODES, 1))
+TEMPLATE = "/etc/openvpn/server/client-template.txt"
+
+
+def block_of(heading):
+    return BLOCK.findall(section("cluster.md", heading))[0][2]
+
+
+class ThreeMachines(Case):
+    def setUp(self):
+        vpn.require_tunnel()
+        self.machines = {name: Machine(self) for name in NODES}
+        self.first, self.second, self.third = self.machines.values()
+        # The switch is in the third machine, which stays on.
+        self.third.must("ip link add switch up type bridge")
+        for at, machine in enumerate(self.machines.values(), 1):
+            peer = ["peer", "name", "eth0", "netns", machine.pid]
+            must(["ip", "link", "add", f"port{at}", "netns", self.third.pid, "type", "veth", *peer])
+            self.third.must(f"ip link set port{at} master switch up")
+            machine.must(f"ip address add 192.0.2.{at}/24 dev eth0; ip link set eth0 up")
+            machine.must("cat >> /etc/hosts", input=HOSTS)
+            machine.install_jeton()
+
+        server = self.first.file("/etc/openvpn/server")
+        shutil.copytree(made_by(installers.angristan), server, dirs_exist_ok=True)
+        server.chmod(0o755)
+        self.first.must("systemctl start openvpn-server@server")
+        self.first.must(f"jeton setup --yes --restart-openvpn --public-url https://{NAME}")
+
+    def follow_the_five_commands(self):
+        """Returns what each command has printed."""
+        commands = re.findall(
+            r"(?m)^(node\d)# (.+?)(?:   .*)?$", block_of("From one node to three")
+        )
+        self.assertEqual(len(commands), 5)
+        said = [""]
+        for name, command in commands:
+            machine = self.machines[name]
+            if "--join" not in command:
+                said.append(machine.must(command))
+                continue
+            line = said[-1]
+            self.assertIn("add --yes", machine.run(command, input=line).stderr)
+            if machine is self.third:
+                self.fail_half_way(f"{command} --yes", line)
+            said.append(machine.must(f"{command} --yes", input=line))
+        return said[1:]
+
+    def fail_half_way(self, command, line):
+        self.third.must("systemctl mask --quiet jeton")
+        self.assertIn("run this again", self.third.run(command, input=line).stderr)
+        self.third.must("systemctl unmask --quiet jeton")
+
+    def start_haproxy(self):
+        """Starts it on the third machine, beside the port of that node."""
+        settings = block_of("Ports and load balancers").replace("bind :443", "bind :8443")
+        self.third.must("cat >> /etc/haproxy/haproxy.cfg; systemctl start haproxy", input=settings)
+        self.third.file("/root/links.pem").write_text(
+            self.first.must("cat /etc/jeton/tls/cert.pem")
+        )
+
+    def download(self, token):
+        """Returns the profile that a link gives through HAProxy, if it gives one."""
+        url = f'url = "https://{NAME}:8443{REST}?token={token}"'
+        return self.third.run("curl -sf --cacert links.pem --config -", input=url).stdout
+
+    def mint(self, user, uses):
+        return self.first.must(f"jeton mint --user {user} --uses {uses} --format token").strip()
+
+    def assert_connects(self, profile):
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.ovpn"
+        file.write_text(profile)
+        network = ["nsenter", "--target", self.first.pid, "--net"]
+        must([*network, "bash", "-c", vpn.SOURCE + vpn.connects(file, "--tls-exit")])
+
+    def differences(self, machine):
+        return re.findall("(?m)nodes-differ: (.*)$", machine.run("jeton status").stdout)
+
+    def mend_a_new_key_and_template(self):
+        made = self.first.run("jeton key new")
+        key, command = made.stdout.strip(), made.stderr.splitlines()[-1]
+        self.first.must(f"echo 'verb 4' >> {TEMPLATE}; systemctl reload jeton")
+        for machine in self.machines.values():
+            wait_until("both differences of both", lambda m=machine: len(self.differences(m)) == 4)
+        self.assertIn(
+            f"192.0.2.2:7443 refuses the links of the key {key}", str(self.differences(self.third))
+        )
+
+        unconfirmed = self.second.run("jeton setup --yes")
+        self.assertIn("+ verb 4", unconfirmed.stdout)
+        self.assertEqual(unconfirmed.returncode, 1)
+        self.assertNotIn(key, self.second.must("jeton key list"))
+        for machine in self.second, self.third:
+            machine.must(f"{command} --yes")
+        self.assertEqual([self.differences(one) for one in self.machines.values()], [[]] * 3)
+        self.assertEqual(self.third.must("jeton setup 2>&1"), "Nothing needs to change.\n")
+
+    def test_five_commands_make_three_voters_that_survive_the_loss_of_the_first(self):
+        _, second, _, third, promoted = self.follow_the_five_commands()
+        for said in second, third:
+            self.assertIn("A test download from this node has worked.", said)
+        self.assertIn("the key of the CA", second)
+        self.assertRegex(promoted, r"\Apromoted \w{16}, \w{16}\n\Z")
+        private = (
+            "cd /etc/jeton; grep -rl 'PRIVATE KEY' * --exclude-dir jeton.copies | sed 's/-.*//'"
+        )
+        self.assertCountEqual(
+            self.third.must(private).split(), ["keys/signing/admin", "tls/key.pem"]
+        )
+
+        self.mend_a_new_key_and_template()
+        self.start_haproxy()
+        three = self.mint("mira", 3)
+        profiles = [self.download(three) for _ in range(5)]
+        self.assertEqual([bool(profile) for profile in profiles], [True] * 3 + [False] * 2)
+        for profile in profiles[:3]:
+            self.assertIn("verb 4", profile)
+            self.assert_connects(profile)
+
+        later = self.mint("noor", 100)
+        self.first.must("ip link set eth0 down")
+        wait_until("links without node1", lambda: all(self.download(later) for _ in range(3)))
+        self.assertIn("noor", self.third.run("jeton user block noor --wait 0 2>&1").stdout)
+        self.assertEqual([self.download(later) for _ in range(3)], [""] * 3)
