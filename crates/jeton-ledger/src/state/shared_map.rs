@@ -74,7 +74,10 @@ impl<K: Clone + Ord, V> SharedMap<K, V> {
     }
 
     /// Returns the entries from `start` on.
-    pub(crate) fn range_from(&self, start: K) -> impl Iterator<Item = &(K, V)> {
+    pub(crate) fn range_from(&self, start: K) -> impl Iterator<Item = &(K, V)>
+    where
+        K: Copy,
+    {
         let number = self.chunk_of(&start);
         let before = self
             .chunks
