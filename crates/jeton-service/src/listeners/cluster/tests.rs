@@ -27,7 +27,7 @@ use super::listener::{ISSUING_PATH, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
 use crate::base::node_files::Enclosures;
-use crate::base::nodes::NodeTopic;
+use crate::base::nodes::{NodeCallError, NodeCalls as _, NodeTopic};
 use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
 
 const LEDGER: [u8; 16] = [7; 16];
@@ -264,6 +264,21 @@ async fn a_list_of_revoked_certificates_may_be_longer_than_a_message() {
     let answer =
         network(&node.authority, 2).ask(&node.to(1), ISSUING_PATH, question, PATIENCE).await;
     assert!(answer.unwrap().len() > MESSAGE_LEN_MAX);
+}
+
+/// The test node has no answers, as a node of an older release has no such path.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_tells_an_older_node_from_one_that_refuses_and_can_still_send_messages() {
+    let node = TestNode::new();
+    let network = Arc::new(network(&node.authority, 2));
+    let others = OtherNodes { network, own: NodeId(2), membership: Arc::clone(&node.members) as _ };
+    let to = node.to(1);
+    let ask = || others.call(&to, NodeTopic::Access, Vec::new(), PATIENCE);
+    assert_eq!(ask().await.unwrap_err(), NodeCallError::NoAnswer);
+
+    node.members.added.lock().unwrap().push((NodeId(2), "two:7443".to_owned()));
+    assert_eq!(ask().await.unwrap_err(), NodeCallError::TooOld);
+    others.network.call(&to, b"beat".to_vec(), PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
