@@ -309,6 +309,7 @@ async fn open(
         authority,
         public_url: "https://vpn.example.com".to_owned(),
         trusted: Box::new(Vec::new),
+        files: Box::new(Arc::default),
     });
     let tls = certificate.server_config().unwrap();
     tokio::spawn(async move {

@@ -5,11 +5,11 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from accounts import shared_server
 from cluster import ClusterCase, enable_cluster_listener
 from fixtures import World
 from operators import Operator
 from processes import Node, free_port, jeton, wait_until
+from sites import shared_server
 
 
 class Joining(ClusterCase):
