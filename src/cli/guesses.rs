@@ -157,7 +157,7 @@ impl<'a> TypedLine<'a> {
                 || GUESSES.iter().any(|(_, words, _)| words.contains(&word))
         };
         self.operands.last().copied().filter(|word| {
-            word.len() <= NAME_LEN_MAX && !is_command(word) && NewUserName::new(word).is_ok()
+            word.len() <= NAME_LEN_MAX && !is_command(word) && NewUserName::new(*word).is_ok()
         })
     }
 }
