@@ -1,6 +1,7 @@
 //! The directory of a process in `/proc`. Source: proc(5).
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -47,7 +48,7 @@ impl ServerProcess {
         let mut found = Vec::new();
         for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
             if let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok())
-                && read(&entry.path(), "comm").starts_with(program)
+                && is_named(&entry.path(), program)
             {
                 found.extend(Self::open(pid).filter(|process| process.executes(program)));
             }
@@ -160,6 +161,14 @@ impl ServerProcess {
 pub(super) fn read(entry: &Path, name: &str) -> String {
     let bytes = input::bytes(&entry.join(name), input::LIST_MAX).unwrap_or_default();
     String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Returns `true` if the name of a process begins with `program`. Root asks that of each process every
+/// few seconds, so this is a single read.
+fn is_named(entry: &Path, program: &str) -> bool {
+    let mut name = [0; 16];
+    let len = File::open(entry.join("comm")).and_then(|mut file| file.read(&mut name));
+    name.get(..len.unwrap_or(0)).is_some_and(|name| name.starts_with(program.as_bytes()))
 }
 
 /// Converts ticks since the boot to milliseconds since 1970.
