@@ -278,7 +278,8 @@ impl Acme {
     /// Exchanges news with the other nodes. Returns `true` if no node with a lower id answers.
     async fn exchange(&self, challenge: ChallengeNews) -> bool {
         let Some((own, peers)) = &self.cluster else { return true };
-        let mut has_lowest_id = true;
+        // A new node would order a second certificate, and no other node would answer its challenge.
+        let mut has_lowest_id = peers.are_known();
         for (node, answer) in peers.tell(&self.news(challenge)).await {
             let Some(news) = self.decode(&answer) else { continue };
             self.merge(news);

@@ -22,6 +22,9 @@ pub type PeerAnswers<'a> =
 pub trait AcmePeers: Debug + Send + Sync {
     /// Sends `message` to all nodes, which pass it to [`Acme::answer`](super::Acme::answer).
     fn tell<'a>(&'a self, message: &'a [u8]) -> PeerAnswers<'a>;
+
+    /// Returns `false` until a node that has joined has learned who the members are.
+    fn are_known(&self) -> bool;
 }
 
 #[derive(Deserialize, Serialize)]

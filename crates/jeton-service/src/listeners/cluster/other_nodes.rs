@@ -47,6 +47,10 @@ impl AcmePeers for OtherNodes {
         });
         Box::pin(asked.collect::<FuturesUnordered<_>>().filter_map(std::future::ready).collect())
     }
+
+    fn are_known(&self) -> bool {
+        self.membership.members_known_here().members.iter().any(|one| one.node_id == self.own)
+    }
 }
 
 impl AccountPeers for OtherNodes {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::os::clock::{Clock as _, ManualClock};
+use jeton_ledger::NodeId;
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -14,7 +15,9 @@ use tokio::time::sleep;
 use super::mock_server::{Fault, MockClient, MockServer, problem};
 use super::{START, settings};
 use crate::certificates::acme::schedule::{DAY, HOUR, MINUTE, WEEK};
-use crate::certificates::acme::{Acme, AcmeSettings, AcmeStatus, ChallengeMethod};
+use crate::certificates::acme::{
+    Acme, AcmePeers, AcmeSettings, AcmeStatus, ChallengeMethod, PeerAnswers,
+};
 
 const ALWAYS: u32 = u32::MAX;
 
@@ -33,13 +36,17 @@ impl Site {
     }
 
     fn start_node(&self) -> Acme {
+        self.start_node_in(None)
+    }
+
+    fn start_node_in(&self, cluster: Option<(NodeId, Arc<dyn AcmePeers>)>) -> Acme {
         let provisional = || {
             let made = rcgen::generate_simple_self_signed(["vpn.test".to_owned()]).unwrap();
             Ok((made.signing_key.serialize_pem() + &made.cert.pem()).into())
         };
         let client = self.client.clone();
         let clock = Arc::clone(&client.clock);
-        let mut node = Acme::open(self.settings.clone(), provisional, None, clock).unwrap();
+        let mut node = Acme::open(self.settings.clone(), provisional, cluster, clock).unwrap();
         node.connector = Box::new(move |_| Ok(Arc::new(client.clone())));
         node
     }
@@ -339,5 +346,29 @@ async fn shows_the_whole_link_of_a_refusal() {
     ] {
         let fault = Fault { body: document.to_string(), ..Fault::http("new", 1, 403) };
         assert_says(&Site::new(MockServer::with_faults([fault])).run_until(0).await, &link);
+    }
+}
+
+/// Other nodes, of which none answers. The flag says whether this node knows them.
+#[derive(Debug)]
+struct SilentNodes(bool);
+
+impl AcmePeers for SilentNodes {
+    fn tell<'a>(&'a self, _: &'a [u8]) -> PeerAnswers<'a> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
+
+    fn are_known(&self) -> bool {
+        self.0
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_node_orders_nothing_before_it_knows_the_members() {
+    for are_known in [false, true] {
+        let site = Site::new(MockServer::default());
+        let node = site.start_node_in(Some((NodeId(1), Arc::new(SilentNodes(are_known)))));
+        Box::pin(node.tick()).await;
+        assert_eq!(!site.server().requests.is_empty(), are_known);
     }
 }
