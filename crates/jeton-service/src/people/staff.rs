@@ -88,7 +88,9 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
                 continue;
             }
         };
-        let other = mentions.other.filter(|_| reason == SparingReason::OtherName);
+        let is_renamed =
+            reason == SparingReason::LetterCase && mentions.in_any_case.entry().is_none();
+        let other = mentions.other.filter(|_| is_renamed);
         let listed_as = other.map(|(_, name)| name.clone());
         plan.spared.push(SparedUser { user, reason, listed_as });
     }
@@ -168,8 +170,9 @@ impl<'a> Mentions<'a> {
             (Some(entry), ..) => entry,
             // Signing in has put the name into lower case, and the list has the provider's spelling.
             (None, Some(entry), _) if person.is_bound() => entry,
-            (None, Some(_), _) => StaffEntry::Doubtful(SparingReason::LetterCase),
-            (None, None, Some(_)) => StaffEntry::Doubtful(SparingReason::OtherName),
+            (None, Some(_), _) | (None, None, Some(_)) => {
+                StaffEntry::Doubtful(SparingReason::LetterCase)
+            }
             (None, None, None) => StaffEntry::Missing,
         }
     }
@@ -246,8 +249,10 @@ mod tests {
 
     fn fates(plan: &StaffPlan) -> String {
         let blocked = plan.block.iter().map(|leaver| format!("{}:Block", leaver.user));
-        let spared =
-            plan.spared.iter().map(|spared| format!("{}:{:?}", spared.user, spared.reason));
+        let spared = plan.spared.iter().map(|spared| match (&spared.listed_as, spared.reason) {
+            (Some(_), SparingReason::LetterCase) => format!("{}:OtherName", spared.user),
+            (_, reason) => format!("{}:{reason:?}", spared.user),
+        });
         blocked.chain(spared).collect::<Vec<_>>().join(" ")
     }
 

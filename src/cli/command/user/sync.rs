@@ -210,8 +210,11 @@ fn describe(plan: &StaffPlan) -> String {
 fn warn(plan: &StaffPlan) {
     let by_name = "if they have left, run `jeton user block NAME`";
     for (reason, cause, remedy) in [
-        (SparingReason::LetterCase, "the list has their names in another letter case", by_name),
-        (SparingReason::OtherName, "the list may have them under another name", by_name),
+        (
+            SparingReason::LetterCase,
+            "the list has their names in another letter case or spelling",
+            by_name,
+        ),
         (SparingReason::ListedTwice, "the list has them both as enabled and as disabled", by_name),
         (
             SparingReason::PkiOnly,

@@ -146,7 +146,7 @@ pub struct Leaver {
 pub struct SparedUser {
     pub user: UserName,
     pub reason: SparingReason,
-    /// With the reason `other_name`, the name or the address that the list has.
+    /// With `letter_case`, the name or the address that the list has, if more than the case differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listed_as: Option<UserName>,
 }
@@ -157,11 +157,10 @@ pub struct SparedUser {
 pub enum SparingReason {
     /// A pattern of `keep` matches the name.
     Kept,
-    /// The list has the name only in another letter case.
+    /// The list has the name only in another spelling: in another letter case, with other accents or
+    /// a lost character, with or without a domain, or as a mail address. These share one word, because
+    /// the command of 0.3.0 cannot read a plan with a reason that it does not know.
     LetterCase,
-    /// The list has the name with other accents, with a lost character, with or without a domain,
-    /// or as a mail address.
-    OtherName,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,
     /// The user has only a certificate of the PKI.

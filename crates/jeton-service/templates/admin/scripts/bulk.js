@@ -13,9 +13,8 @@ const BLOCKS_MAX = 60;
 
 const SPARED = {
   kept: "Kept, as you asked",
-  letter_case: "Kept, because your list has the name in another letter case",
+  letter_case: "Kept, because your list has the name in another letter case or spelling",
   listed_twice: "Kept, because your list has them both as enabled and as disabled",
-  other_name: "Kept, because your list may have them under another name",
   pki_only: "Kept, because they only have a certificate of your PKI",
 };
 
