@@ -135,7 +135,8 @@ def a_copy_of_the_configuration_confirms_nothing(site: Site) -> None:
         site.init("--issue")
         site.serve()
         answer = revoke(site, 0)
-        assert re.search("not seen to refuse: jeton reaches no server at ", answer), answer
+        # A closed port on this machine says more than a silent `remote`.
+        assert "not seen to refuse: jeton reaches no server at 127.0.0.1 21194" in answer, answer
         far.start_vpn()
         assert re.search(f"not in effect at server.conf: .*{ACCEPTED}.* a copy", revoke(site, 1))
         assert site.doctor().results("revocation") == ["fault"]

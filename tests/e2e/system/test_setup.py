@@ -88,6 +88,8 @@ class Installed(Case):
         wait_until("a tunnel", lambda: log.exists() and "Sequence Completed" in log.read_text())
         answer = self.must("jeton user block alice 2>&1")
         self.assertRegex(answer, r"\Aalice is out: \d devices? revoked, 1 connection closed\.\s*\Z")
+        # Both are right. The revocation of a device restarts its client, and the watch on blocked users
+        # halts it. Whichever of the two sees the tunnel first closes it.
         wait_until("its end", lambda: re.search("SIGUSR1|SIGTERM", log.read_text()))
         client.kill()
 
