@@ -3,10 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use jeton_core::token::{UserName, skeleton};
+use jeton_core::token::UserName;
 
 use super::table_error::FirstFew;
+use crate::base::names::NameIndex;
 use crate::mint::order_check::OrderCheck;
+
+/// The most users whose names are compared with each other. Their index takes some megabytes.
+const COMPARED_MAX: usize = 10_000;
 
 /// The most users whose links are counted. Their names take some megabytes.
 const COUNTED_MAX: usize = 100_000;
@@ -44,20 +48,16 @@ impl NameRemarks {
 
     pub(super) fn remarks(self) -> impl Iterator<Item = String> {
         let mut repeated = FirstFew::default();
+        for (user, links) in self.links.iter().filter(|(_, links)| **links > 1) {
+            repeated.add(|| format!("{user} ({links})"));
+        }
+
         let mut alike = FirstFew::default();
-        // Only a name that is not its own skeleton needs a place here.
-        let mut by_skeleton = BTreeMap::new();
-        for (user, links) in &self.links {
-            if *links > 1 {
-                repeated.add(|| format!("{user} ({links})"));
-            }
-            let common = skeleton(user);
-            if common != user.as_str() {
-                let plain =
-                    UserName::new(&*common).ok().filter(|name| self.links.contains_key(name));
-                if let Some(other) = plain.or_else(|| by_skeleton.insert(common, user).cloned()) {
-                    alike.add(|| format!("{other} and {user}"));
-                }
+        let compared = || self.links.keys().take(COMPARED_MAX);
+        let index = NameIndex::of_names(compared());
+        for user in compared() {
+            if let Some(other) = index.namesakes(user.as_str()).find(|other| *other < user) {
+                alike.add(|| format!("{other} and {user}"));
             }
         }
 
@@ -98,7 +98,10 @@ mod tests {
 
     #[test]
     fn names_look_alikes_and_leftovers() {
-        assert!(remarks(["Eve", "eve"])[0].ends_with("different users: eve and Eve"));
+        assert!(remarks(["Eve", "eve"])[0].ends_with("different users: Eve and eve"));
+        let with_domain = remarks(["eve@example.com", "eve"]);
+        assert!(with_domain[0].ends_with("different users: eve and eve@example.com"));
+        assert!(remarks(["eve", "eve-phone", "joe@a.example", "joe@b.example"]).is_empty());
         assert!(remarks(["Eve", "EVE"])[0].ends_with("different users: EVE and Eve"));
         assert!(remarks(["ALICE"])[0].ends_with("ALICE is not the user alice"));
         assert!(remarks(["alice,bob"])[0].ends_with("as one user: `alice,bob`"));
