@@ -135,7 +135,8 @@ def the_script_stays_in_force_without_jeton(site: Site) -> None:
 
     site.public_program().unlink()
     site.public_program()
-    assert "DEVICES FROM JETON NO LONGER CONNECT" in pivpn.setup("--undo")
+    undone = pivpn.setup("--undo")
+    assert "DEVICES FROM JETON NO LONGER CONNECT" in undone and "connect only while" in undone, undone
     assert pivpn.conf.read_text() == original
 
 

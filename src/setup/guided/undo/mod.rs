@@ -64,16 +64,28 @@ impl BlockRemoval {
             self.server.file.display(),
             wording::indented(self.lines.iter().map(|line| gate_script::shown(line)))
         )];
-        if self.server.gate.handover.is_some()
-            && let Some(own) = self.server.own_key_check()
-        {
-            steps.push(format!(
-                "let {} judge all keys again. If it admits only the keys that it knows,\n  as \
-                 PiVPN's script does, DEVICES FROM JETON NO LONGER CONNECT",
-                own.value
-            ));
-        }
+        steps.extend(self.own_key_check().map(|own| {
+            format!(
+                "let {own} judge all keys again. If it admits only the keys that it knows,\n  as \
+                 PiVPN's script does, DEVICES FROM JETON NO LONGER CONNECT"
+            )
+        }));
         steps
+    }
+
+    /// Returns the server's own command, if jeton's block keeps it from judging jeton's keys.
+    fn own_key_check(&self) -> Option<String> {
+        self.server.gate.handover?;
+        Some(self.server.own_key_check()?.value.to_owned())
+    }
+
+    /// Returns the exception to the count of the devices that can still connect.
+    fn key_check_warning(&self) -> Option<String> {
+        let (own, name) = (self.own_key_check()?, self.server.name());
+        Some(format!(
+            "Those devices connect only while {name} has jeton's lines, unless {own} admits keys \
+             that it does not know. PiVPN's script does not."
+        ))
     }
 }
 
@@ -118,11 +130,15 @@ impl UndoPlan {
         }
 
         plan.ca_certificates = issued::ca_certificates(layout, &plan.config, &plan.servers);
+        let others = plan.warnings.len();
         plan.warn_of_issued_devices(passphrase);
         if let Some(ProfilesConfig::EasyRsa { .. } | ProfilesConfig::Directory { .. }) =
             plan.config.profiles
         {
             plan.warnings.extend(gated::report(&plan.config, &plan.servers));
+        }
+        if plan.warnings.len() > others {
+            plan.warnings.extend(plan.blocks.iter().filter_map(BlockRemoval::key_check_warning));
         }
         Ok(Some(plan))
     }
