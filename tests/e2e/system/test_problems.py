@@ -21,10 +21,7 @@ def levels(site: Site) -> dict[str, str]:
     problems = json.loads(done.stdout)["problems"]
     assert all(problem["name"] and problem["remedy"] for problem in problems), problems
     assert done.returncode == any(problem["level"] == "fault" for problem in problems), done
-    found = {problem["name"]: problem["level"] for problem in problems}
-    # The servers of the other stories have the same CA.
-    found.pop("server-not-named", None)
-    return found
+    return {problem["name"]: problem["level"] for problem in problems}
 
 
 def begin(site: Site) -> None:

@@ -113,7 +113,7 @@ impl ClusterLink {
         acme: Option<Arc<Acme>>,
         public_url: &PublicUrl,
     ) -> Arc<ClusterListener> {
-        let keys = Arc::clone(&service.keys);
+        let keys = Arc::clone(&service.redeemer.keys);
         let own = Arc::clone(service);
         Arc::new(ClusterListener {
             identity: self.identity,

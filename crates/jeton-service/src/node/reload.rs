@@ -48,7 +48,7 @@ impl Runner {
         });
         let wiping = async {
             loop {
-                service.issuing.forget();
+                service.redeemer.issuing.forget();
                 link.iter().for_each(|link| link.forget_invitations());
                 sleep(WIPED_EVERY).await;
             }
@@ -101,7 +101,7 @@ impl Runner {
         match opening::trusted_keys(&config) {
             Ok(keys) => {
                 tracing::info!(target: LOG_TARGET, keys = keys.len(), "trusted keys reloaded");
-                self.service.keys.replace(keys);
+                self.service.redeemer.keys.replace(keys);
             }
             Err(failure) => {
                 let error = failure.reason();
@@ -194,12 +194,12 @@ impl Runner {
         };
         let profiles = opening::profiles(config);
         if profiles.is_ok() || issuer.is_none() {
-            self.service.issuing.replace_issuer(issuer);
+            self.service.redeemer.issuing.replace_issuer(issuer);
         }
         match profiles {
             Ok(profiles) => {
                 tracing::info!(target: LOG_TARGET, "profiles reloaded");
-                self.service.profiles.replace(profiles);
+                self.service.redeemer.profiles.replace(profiles);
                 self.vpn_watch.follow(config);
                 self.service.share_files(config.file_sources());
                 *self.ca_cert.lock() = config.ca_cert().map(Into::into);
@@ -219,7 +219,7 @@ impl Runner {
     /// as well, but its tokens are rejected before they leave the node.
     fn reload_minter(&self, config: &Config) {
         self.service.mail_with(super::mailer::open(config, &self.public_url));
-        match minter::open(config, &self.service.keys.keyring(), &self.public_url) {
+        match minter::open(config, &self.service.redeemer.keys.keyring(), &self.public_url) {
             Ok(Some(minter)) => {
                 tracing::info!(
                     target: LOG_TARGET,

@@ -149,7 +149,7 @@ impl VpnWatch {
         let begun = Instant::now();
         let examining = spawn_blocking({
             let config = Arc::clone(&config);
-            let profiles = Arc::clone(&service.profiles);
+            let profiles = Arc::clone(&service.redeemer.profiles);
             // The VPN server goes by the clock of this machine, whatever the ledger says.
             let now = SystemClock.now();
             move || {
@@ -160,8 +160,8 @@ impl VpnWatch {
         });
 
         let mut result = examining.await.unwrap_or_default();
-        service.profiles.replace_stops(std::mem::take(&mut result.stops));
-        service.issuing.replace_curve(result.curve);
+        service.redeemer.profiles.replace_stops(std::mem::take(&mut result.stops));
+        service.redeemer.issuing.replace_curve(result.curve);
         let files = FileWatch::from_stamps(std::mem::take(&mut result.stamps));
         Compared { config, result, files, ended: Instant::now(), took: begun.elapsed() }
     }

@@ -36,7 +36,7 @@ impl Service {
     /// Tells the ledger the keys of links that this node trusts, unless it knows them. It can then
     /// end a download of which it has only the name.
     pub(crate) async fn note_keys(&self) -> Result<(), LedgerError> {
-        let trusted = self.keys.keyring();
+        let trusted = self.redeemer.keys.keyring();
         let state = self.ledger.copy().state;
         let trusted = trusted.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
         let ids = trusted.map(|(_, key)| key.key.id());

@@ -91,7 +91,7 @@ impl Service {
         read: fn(&FileSources, &Keyring) -> T,
     ) -> Option<T> {
         let sources = self.comparisons.sources.load_full();
-        let keys = self.keys.keyring();
+        let keys = self.redeemer.keys.keyring();
         spawn_blocking(move || read(&sources, &keys)).await.ok()
     }
 

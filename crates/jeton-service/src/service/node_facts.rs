@@ -25,7 +25,7 @@ impl Service {
             born_at: ledger.born_at,
             log_time: ledger.log_time,
             applied: ledger.applied,
-            keys: self.keys.keyring().iter().map(|(_path, key)| info(key)).collect(),
+            keys: self.redeemer.keys.keyring().iter().map(|(_path, key)| info(key)).collect(),
             certificate_expires_at: self.certificate_expires_at(),
             acme_next_attempt: renewal.as_ref().map(|renewal| renewal.next_attempt.max(self.now())),
             acme_last_error: renewal.and_then(|renewal| renewal.last_error),

@@ -15,8 +15,8 @@ use crate::base::metrics::{ClusterReadings, MemberReading, Readings};
 impl Service {
     pub(crate) fn readings(&self) -> Readings {
         let ledger = self.ledger.status();
-        let keys = self.keys.keyring();
-        let lookups = self.keys.cache_lookups();
+        let keys = self.redeemer.keys.keyring();
+        let lookups = self.redeemer.keys.cache_lookups();
         let count =
             |purpose| (purpose, keys.iter().filter(|(_path, key)| key.purpose == purpose).count());
         let (certificates, expiring) = self.count_downloads();

@@ -43,7 +43,7 @@ impl Service {
     pub async fn complete(&self, info: RevocationInfo, new: &NewRevocation) -> RevocationInfo {
         let state = self.ledger.copy().state;
         let now = self.now();
-        let has_index = self.profiles.serves_any_user();
+        let has_index = self.redeemer.profiles.serves_any_user();
         let downloads = {
             let rule = new.rule();
             let index = state.clone();
@@ -65,7 +65,7 @@ impl Service {
 
     /// Returns `true` if the revocation names a link, batch, user or key that this node knows.
     async fn names_known(&self, new: &NewRevocation, state: &State) -> bool {
-        let has_index = self.profiles.serves_any_user();
+        let has_index = self.redeemer.profiles.serves_any_user();
         let any = TokenQuery { state: StateFilter::All, limit: 1, ..TokenQuery::default() };
         let finds_link = async |query| !self.tokens(query).await.tokens.is_empty();
 
@@ -82,7 +82,9 @@ impl Service {
                 finds_link(TokenQuery { user: Some(user.clone()), ..any }).await
                     || (!has_index && self.lists_user(user).await)
             }
-            NewRevocation::Key(RevokeKey { key, .. }) => self.keys.keyring().find(*key).is_some(),
+            NewRevocation::Key(RevokeKey { key, .. }) => {
+                self.redeemer.keys.keyring().find(*key).is_some()
+            }
         }
     }
 
@@ -121,7 +123,7 @@ impl Service {
     }
 
     fn user_of_link(&self, state: &State, nonce: Nonce) -> Option<UserName> {
-        let keys = self.keys.keyring();
+        let keys = self.redeemer.keys.keyring();
         let link = keys
             .iter()
             .find_map(|(_path, key)| state.token(TokenId { key_id: key.key.id(), nonce }));
@@ -161,7 +163,7 @@ impl Service {
                 nearest(&download.to_string(), names)
             }
             NewRevocation::Key(RevokeKey { key, .. }) => {
-                let keys = self.keys.keyring();
+                let keys = self.redeemer.keys.keyring();
                 nearest(&key.to_string(), keys.iter().map(|(_path, one)| one.key.id().to_string()))
             }
             NewRevocation::User(RevokeUser { user, .. }) => {

@@ -25,7 +25,7 @@ impl Service {
 
     /// Loads the profiles of `users`, and adds what these can have.
     pub(crate) async fn with_readiness(&self, mut users: Vec<UserInfo>) -> Vec<UserInfo> {
-        let store = Arc::clone(&self.profiles);
+        let store = Arc::clone(&self.redeemer.profiles);
         let load = move || {
             // If each device gets a certificate, only the length of a user's name matters. A problem
             // may name its user, and is not reused.

@@ -17,22 +17,19 @@ use crate::base::metrics::Metrics;
 use crate::base::node_files::Comparisons;
 use crate::base::nodes::NodeCalls;
 use crate::certificates::acme::AcmeStatus;
-use crate::certificates::issuing::Issuing;
 use crate::enforce::coordinator::Coordinator;
 use crate::mail::Mailer;
 use crate::mint::Minter;
 use crate::people::connections::Intrusions;
 use crate::people::sources::PeopleSources;
-use crate::redeem::{KeyStore, ProfileStore, Redeemer};
+use crate::redeem::Redeemer;
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
 
 /// All that the listeners and the background work of a node share.
 #[derive(Debug)]
 pub struct Service {
+    /// Also has the trusted keys, the profiles and the issuing of certificates.
     pub redeemer: Arc<Redeemer>,
-    pub keys: Arc<KeyStore>,
-    pub profiles: Arc<ProfileStore>,
-    pub issuing: Arc<Issuing>,
     pub ledger: Arc<dyn Ledger>,
     pub cluster: Arc<dyn Membership>,
     /// Empty if this node has no cluster listener.
@@ -95,22 +92,19 @@ impl Service {
         metrics: Arc<Metrics>,
         certificate: Option<Arc<dyn ServedCertificate>>,
     ) -> Self {
-        let keys = Arc::clone(&redeemer.keys);
-        let profiles = Arc::clone(&redeemer.profiles);
-        let issuing = Arc::clone(&redeemer.issuing);
         let coordinator = Arc::new(Coordinator::new(
-            Arc::clone(&profiles),
-            Arc::clone(&issuing),
+            Arc::clone(&redeemer.profiles),
+            Arc::clone(&redeemer.issuing),
             Arc::clone(&ledger),
             Arc::clone(&cluster),
         ));
         let people_sources = Arc::new(PeopleSources::new(
-            Arc::clone(&profiles),
+            Arc::clone(&redeemer.profiles),
             Arc::clone(&ledger),
             Arc::clone(&activity),
         ));
         let sign_in = Arc::new(SignIn::new(AccountSources {
-            keys: Arc::clone(&keys),
+            keys: Arc::clone(&redeemer.keys),
             ledger: Arc::clone(&ledger),
             people: Arc::clone(&people_sources),
             activity: Arc::clone(&activity),
@@ -120,9 +114,6 @@ impl Service {
             block_cursor: BlockCursor::at_start(&ledger.copy().state, ledger.now()).into(),
             started_at: ledger.now(),
             redeemer,
-            keys,
-            profiles,
-            issuing,
             ledger,
             cluster,
             nodes: OnceLock::new(),

@@ -23,12 +23,12 @@ impl Service {
     /// Counts these users now and then. Never returns.
     pub(crate) async fn count_expiring_users(&self) {
         loop {
-            let profiles = Arc::clone(&self.profiles);
+            let profiles = Arc::clone(&self.redeemer.profiles);
             let users = spawn_blocking(move || profiles.users()).await;
             let mut expiring = 0;
             for user in users.ok().and_then(Result::ok).unwrap_or_default() {
                 let begun = Instant::now();
-                let profiles = Arc::clone(&self.profiles);
+                let profiles = Arc::clone(&self.redeemer.profiles);
                 let now = self.now();
                 let is_expiring = spawn_blocking(move || expires_soon(&profiles, &user, now)).await;
                 expiring += i64::from(is_expiring.unwrap_or_default());

@@ -37,7 +37,7 @@ impl Service {
         covered: &BTreeSet<NodeId>,
     ) -> Result<AccessView<'a>, ServiceError> {
         let sources = Arc::clone(&self.access_sources);
-        let store = Arc::clone(&self.profiles);
+        let store = Arc::clone(&self.redeemer.profiles);
         let now = people.now;
         let (mut facts, profiles) = spawn_blocking(move || {
             let with_profile = |user| read_profile(&store, &user).map(|profile| (user, profile));
@@ -46,7 +46,7 @@ impl Service {
         .await?;
 
         facts.assign_pkis(&people.pki_dirs);
-        facts.can_revoke_downloads = self.profiles.has_download_keys();
+        facts.can_revoke_downloads = self.redeemer.profiles.has_download_keys();
         facts.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
         facts.blind_spots.extend(people.pki_doubts.iter().cloned());
         if !self.known_witnesses().is_empty() {

@@ -79,7 +79,7 @@ impl Service {
             let revocation = NewRevocation::user(user.clone()).with_downloads();
             let info = BlockInfo {
                 blocked: true,
-                ends_downloads: self.profiles.has_download_keys(),
+                ends_downloads: self.redeemer.profiles.has_download_keys(),
                 certificates: own
                     .filter(|one| one.ended_at.is_none() && at < one.not_after)
                     .count(),

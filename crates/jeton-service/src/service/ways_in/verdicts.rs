@@ -102,7 +102,7 @@ impl Service {
     }
 
     async fn confirmation_by(&self, since: Option<u64>, deadline: Instant) -> ServerConfirmation {
-        if !self.profiles.has_download_keys() {
+        if !self.redeemer.profiles.has_download_keys() {
             return ServerConfirmation::default();
         }
         let last = self.ledger.copy().state.access().last_real_position();

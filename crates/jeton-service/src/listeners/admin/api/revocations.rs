@@ -54,7 +54,7 @@ pub(super) async fn revoke(
             return Err(AdminError::OwnKey);
         }
     }
-    if new.ends_downloads() && !listener.service.profiles.has_download_keys() {
+    if new.ends_downloads() && !listener.service.redeemer.profiles.has_download_keys() {
         return Err(AdminError::SharedTlsKey);
     }
     if new.ends_downloads() {
@@ -107,6 +107,7 @@ impl AdminListener {
             NewRevocation::Token(RevokeToken { token: nonce, .. }) => {
                 let id = |key: &TrustedKey| TokenId { key_id: key.key.id(), nonce: *nonce };
                 self.service
+                    .redeemer
                     .keys
                     .keyring()
                     .iter()

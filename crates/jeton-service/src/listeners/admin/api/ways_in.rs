@@ -126,7 +126,7 @@ pub(super) async fn revoke_device(
         DeviceRef::Pki(_) if role < AdminRole::Admin => {
             return Err(AdminError::AdminRole { has: role, needs: AdminRole::Admin });
         }
-        DeviceRef::Jeton(_) if !listener.service.profiles.has_download_keys() => {
+        DeviceRef::Jeton(_) if !listener.service.redeemer.profiles.has_download_keys() => {
             return Err(AdminError::SharedTlsKey);
         }
         DeviceRef::Jeton(_) if role < AdminRole::Admin => {

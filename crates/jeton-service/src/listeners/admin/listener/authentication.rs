@@ -145,7 +145,7 @@ impl AdminListener {
         text: &str,
         knowledge: Knowledge,
     ) -> Result<Operator, AdminError> {
-        let token = self.service.keys.verify(text).map_err(|_| AdminError::NotAdmitted)?;
+        let token = self.service.redeemer.keys.verify(text).map_err(|_| AdminError::NotAdmitted)?;
         Ok(self.admit(request, &token, knowledge)?)
     }
 
@@ -156,7 +156,7 @@ impl AdminListener {
     ) -> Result<Operator, AdminError> {
         let session = self.sessions.find(request, self.service.now()).ok_or(AdminError::NoToken)?;
         if let Session::Token { key, .. } = &session
-            && self.service.keys.keyring().find(key.key.id()) != Some(&**key)
+            && self.service.redeemer.keys.keyring().find(key.key.id()) != Some(&**key)
         {
             return Err(AdminError::NotAdmitted);
         }
@@ -205,9 +205,9 @@ impl AdminListener {
         request: &HttpRequest,
         text: &str,
     ) -> Result<(StaleViewer, Session), TokenFault> {
-        let token = self.service.keys.verify(text).map_err(|_| TokenFault::Unverified)?;
+        let token = self.service.redeemer.keys.verify(text).map_err(|_| TokenFault::Unverified)?;
         let viewer = StaleViewer(self.admit(request, &token, Knowledge::LastKnown)?);
-        let key = self.service.keys.keyring().find(token.id().key_id).copied();
+        let key = self.service.redeemer.keys.keyring().find(token.id().key_id).copied();
         Ok((viewer, Session::Token { token, key: Box::new(key.ok_or(TokenFault::Unverified)?) }))
     }
 
@@ -252,7 +252,7 @@ impl AdminListener {
             ledger: Arc::clone(&self.service.ledger),
             holder,
             client: client_address(request),
-            keys: Arc::clone(&self.service.keys),
+            keys: Arc::clone(&self.service.redeemer.keys),
             activity: Arc::clone(&self.service.activity),
             user: None,
         }

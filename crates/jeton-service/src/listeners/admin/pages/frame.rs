@@ -72,7 +72,7 @@ impl Frame {
             expires,
             now,
             is_alone,
-            has_passwords: listener.service.profiles.passwords() != Passwords::None,
+            has_passwords: listener.service.redeemer.profiles.passwords() != Passwords::None,
         })
     }
 

@@ -32,11 +32,11 @@ impl LinkForm {
     pub(super) const HOURS_MAX: u32 = Lifetime::MAX.seconds() / 3_600;
 
     pub(super) fn new(listener: &AdminListener) -> Self {
-        let passwords = listener.service.profiles.passwords();
+        let passwords = listener.service.redeemer.profiles.passwords();
         let kinds = ProfileKind::ALL.into_iter().filter(|kind| passwords.allow(*kind));
         Self {
             minting: Minting::new(listener),
-            serves_any_user: listener.service.profiles.serves_any_user(),
+            serves_any_user: listener.service.redeemer.profiles.serves_any_user(),
             kinds: kinds.map(|kind| (kind, KindWords::new(kind))).collect(),
             mail_language: listener.service.mailer.load().as_ref().map(|mailer| mailer.language()),
             account_page: listener.service.account_page(),
@@ -52,7 +52,7 @@ impl Minting {
     pub(super) fn new(listener: &AdminListener) -> Self {
         match listener.service.mints_with() {
             None => Self::NoKey,
-            Some(key_id) if listener.service.keys.keyring().find(key_id).is_none() => {
+            Some(key_id) if listener.service.redeemer.keys.keyring().find(key_id).is_none() => {
                 Self::Untrusted
             }
             Some(_) => Self::Possible,

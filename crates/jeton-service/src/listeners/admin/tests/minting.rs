@@ -24,7 +24,7 @@ async fn a_minted_token_verifies_and_is_listed() {
     let (status, answer) = mint(&world, request).await;
     assert_eq!(status, StatusCode::CREATED, "{answer}");
     let text = answer["token"].as_str().unwrap();
-    let verified = world.listener.service.keys.verify(text).unwrap();
+    let verified = world.listener.service.redeemer.keys.verify(text).unwrap();
     let claims = verified.claims();
     assert_eq!(claims.purpose, Purpose::Profile(ProfileKind::ServerLocked));
     assert_eq!(claims.lifetime.seconds(), 7200);
@@ -90,7 +90,7 @@ async fn a_token_that_would_give_no_profile_is_not_minted() {
     world.ledger.revoke(Revocation::Key(key_id)).await.unwrap();
     let (status, answer) = mint(&world, json!({ "user": "alice" })).await;
     assert_eq!((status, &answer["error"]["code"]), (StatusCode::CONFLICT, &json!("dead")));
-    world.listener.service.keys.replace(
+    world.listener.service.redeemer.keys.replace(
         Keyring::new([(
             "a".into(),
             TrustedKey { purpose: KeyPurpose::Admin, key: *key(KeyPurpose::Admin).verifying_key() },

@@ -17,7 +17,7 @@ async fn a_wrong_expiry_does_not_end_a_revocation() {
     for request in [request, other] {
         world.post("/api/v1/revocations", &bearer, request).await;
     }
-    let verified = world.listener.service.keys.verify(&token(&profile)).unwrap();
+    let verified = world.listener.service.redeemer.keys.verify(&token(&profile)).unwrap();
     assert!(world.ledger.standing(&verified).unwrap().revoked);
 }
 

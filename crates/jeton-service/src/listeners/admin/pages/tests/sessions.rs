@@ -72,7 +72,7 @@ async fn a_failed_sign_in_says_why() {
 async fn a_session_ends_with_its_token_and_with_the_trust_in_its_key() {
     let ends: [fn(&World); 2] = [
         |world| world.clock.set(UnixSeconds::new(NOW + 60)),
-        |world| world.listener.service.keys.replace(Keyring::new([]).unwrap()),
+        |world| world.listener.service.redeemer.keys.replace(Keyring::new([]).unwrap()),
     ];
     for end in ends {
         let world = world();
