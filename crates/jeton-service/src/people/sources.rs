@@ -173,7 +173,7 @@ impl PeopleSources {
         let Some(some) = some else { return self.profiles.users() };
         let mut users = Vec::new();
         for user in &some.users {
-            if self.profiles.with_source(|source| source.lists_user(user))? {
+            if self.profiles.lists_user(user)? {
                 users.push(user.clone());
             }
         }

@@ -55,6 +55,11 @@ impl ProfileStore {
         self.rendered.load().source.users()
     }
 
+    /// Returns `true` if [`Self::users`] has `user`. Looks at no other user's files.
+    pub(crate) fn lists_user(&self, user: &UserName) -> Result<bool, ProfileError> {
+        self.rendered.load().source.lists_user(user)
+    }
+
     /// Returns `true` if every user can have a profile.
     #[must_use]
     pub fn serves_any_user(&self) -> bool {

@@ -101,7 +101,7 @@ pub(super) async fn show(
         !found.is_empty()
             || !in_other_state.is_empty()
             || listener.service.ledger.autologin_users().contains(user)
-            || listener.service.redeemer.profiles.users().is_ok_and(|users| users.contains(user))
+            || listener.service.redeemer.profiles.lists_user(user).unwrap_or(false)
     };
     let batch = filter.batch.or_else(|| listing.q.trim().parse().ok()).filter(|batch| {
         frame.is_operator() && known.any(|record| record.token.nonce.batch() == *batch)
