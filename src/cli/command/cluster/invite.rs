@@ -1,5 +1,7 @@
 //! `jeton cluster invite`: prints a join line for one new node.
 
+use std::io::{self, IsTerminal as _};
+
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_service::base::api::cluster::Invite;
@@ -59,9 +61,12 @@ pub(super) fn run(args: &InviteArgs, global: &Global) -> Result<(), Failure> {
     let json = json!({ "line": line.as_str(), "expires_at": expires_at.to_string() });
     output::show_change(args.format, &*line, &json)?;
     if args.format == ChangeFormat::Text {
+        // A script, such as that of the Helm chart, gets the text that it always got.
+        let is_guided = args.address.is_some() || args.signer || io::stdout().is_terminal();
+        let command = if is_guided { "setup --join" } else { "cluster join" };
         output::remark(&format!(
             "This line works once, until {expires_at}. On the new machine, paste it into:\n  jeton \
-             setup --join -"
+             {command} -"
         ));
     }
     Ok(())

@@ -154,8 +154,9 @@ impl NodeOptions {
             dialog.follow(&plan)?;
             dialog.conclude(&plan)?;
         }
-        if self.trust_key.is_empty() {
-            dialog.say("Run this again to check the VPN server, too.");
+        let has_more = dialog.public_url.is_some() || dialog.request.organization.is_some();
+        if self.trust_key.is_empty() || has_more {
+            dialog.say("This run was about keys only. Run it again for the rest.");
         }
         Ok(true)
     }
