@@ -359,7 +359,7 @@ class Commands(Case):
                 found |= {part for line in lines for part in re.split(r" [|>]|; ", line)}
             # One has texts that begin with the program's name, and the other is its own help.
             if page.name not in ("token.md", "commands.md"):
-                found |= set(re.findall(r"`(jeton [^`]+)`", text))
+                found |= set(re.findall(r"`(jeton [^`|]+)[`|]", text))
         found = {" ".join(one.split()) for one in found}
         found = sorted(one for one in found if re.match("jeton [a-z]", one))
         self.assertGreater(len(found), 50)
