@@ -39,6 +39,7 @@ def usage(world: World, load: Callable[[], int]) -> Usage:
     def applied() -> int:
         return int(json.loads(world.must("ledger", "hash", "--format", "json"))["applied"])
 
+    assert world.node
     first, before = applied(), thread_seconds([world.node.pid])
     uses = load()
     nanoseconds: Counter[str] = Counter()
