@@ -146,7 +146,10 @@ async function compareStaff(page, options) {
   await dialog.getByLabel('"Sorti"').selectOption('leaving');
   await auditState(page, options, 'staff-question');
   await dialog.getByRole('button', { name: 'Compare' }).click();
+  await dialog.getByText(/^Blocked before, but not known to be out:\s*mira$/).waitFor();
   await dialog.getByRole('button', { name: 'Block 1 user' }).click();
-  await close(await outcome(page));
+  const result = await outcome(page);
+  assert.match(await result.innerText(), /mira can STILL connect/);
+  await close(result);
   await row(page, 'finn').getByText('Blocked', { exact: true }).waitFor();
 }

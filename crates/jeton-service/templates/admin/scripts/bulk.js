@@ -77,25 +77,28 @@ function showStaffPlan(opener, plan, remarks) {
   const details = [
     ...listed("Not on your list", users.filter((_, index) => !plan.block[index].disabled), "problem"),
     ...listed("Marked as having left", users.filter((_, index) => plan.block[index].disabled), "problem"),
+    ...listed("Blocked before, but not known to be out", plan.unfinished, "problem"),
     ...remarks.map((remark) => message("p", "soft", remark)),
     ...byReason(SPARED, plan.spared.map(({ user, reason }) => [user, reason])),
     ...listed("On your list, but still blocked", plan.listed_but_blocked),
     ...listed("No user matches", plan.unused_patterns),
     ...listed("Warning", plan.warnings),
   ];
-  if (users.length === 0) {
+  // A repeated block finishes what the first one has left.
+  const all = [...users, ...plan.unfinished];
+  if (all.length === 0) {
     showOutcome(opener, "No user needs to be blocked", details);
     return;
   }
 
-  const count = withUnit(users.length, "user");
+  const action = users.length ? `Block ${withUnit(users.length, "user")}` : `Finish ${withUnit(all.length, "block")}`;
   ask(opener, {
-    title: `Block ${count}?`,
+    title: `${action}?`,
     text: "jeton refuses their links and revokes their devices. Unblocking does not bring the devices back.",
     details,
-    action: `Block ${count}`,
-    send: () => blockAll(users),
-    report: (results) => reportRevocation(opener, { users }, results),
+    action,
+    send: () => blockAll(all),
+    report: (results) => reportRevocation(opener, { users: all }, results),
   });
 }
 
