@@ -3,7 +3,8 @@
 use jeton_core::text::percent;
 use jeton_core::token::{AdminRole, UserName};
 use jeton_service::base::api::people::{
-    ChangedUserSettings, DeviceInfo, DeviceList, NewLabel, NewUserSettings,
+    ChangedUserSettings, ChangedUsers, DeviceInfo, DeviceList, NewLabel, NewLastDay, NewLastDays,
+    NewUserSettings,
 };
 use jeton_service::base::api::renewals::NewReminder;
 use jeton_service::base::api::users::{UserDetails, UserList};
@@ -35,6 +36,10 @@ impl AdminClient {
     ) -> Result<ChangedUserSettings, ClientError> {
         let path = format!("users/{}/settings", percent::encode(user.as_str()));
         self.post(AdminRole::Admin, &path, new)
+    }
+
+    pub(crate) fn set_last_days(&self, days: &[NewLastDay]) -> Result<ChangedUsers, ClientError> {
+        self.post(AdminRole::Admin, "last-days", &NewLastDays { last_days: days.to_vec() })
     }
 
     pub(crate) fn devices(&self, filter: &DeviceFilter) -> Result<DeviceList, ClientError> {

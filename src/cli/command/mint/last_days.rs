@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_service::base::api::people::{ChangedUserSettings, NewUserSettings};
+use jeton_service::base::api::people::{
+    ChangedUserSettings, LAST_DAYS_MAX, NewLastDay, NewUserSettings,
+};
 use jeton_service::base::humanize::local_time;
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::bulk::orders_csv::Orders;
@@ -37,16 +39,26 @@ pub(super) fn store(
     last_days: &BTreeMap<UserName, UnixSeconds>,
     node: &AdminClient,
 ) -> Result<(), Failure> {
-    for (user, until) in last_days {
-        let new = NewUserSettings { until: Some(Some(*until)), ..NewUserSettings::default() };
-        let stored = node.set_user(user, &new).map_err(|error| not_stored(&error.into()))?;
-        let until = local_time::local(*until);
-        output::remark(&format!("The access of {user} ends at {until}{}.", revoked_then(&stored)));
-
-        // A first link makes a new user, which is no sign of a typing error here.
-        warnings(&ChangedUserSettings { is_new: false, ..stored }).iter().for_each(output::report);
+    let days =
+        last_days.iter().map(|(user, until)| NewLastDay { user: user.clone(), until: *until });
+    for part in Vec::from_iter(days).chunks(LAST_DAYS_MAX) {
+        // An older jeton lacks this request. After any other error, single requests show how far it got.
+        let mut together = node.set_last_days(part).into_iter().flat_map(|changed| changed.users);
+        for NewLastDay { user, until } in part {
+            let new = NewUserSettings { until: Some(Some(*until)), ..NewUserSettings::default() };
+            let stored = together.next().map_or_else(|| node.set_user(user, &new), Ok);
+            name(stored.map_err(|error| not_stored(&error.into()))?, *until);
+        }
     }
     Ok(())
+}
+
+fn name(stored: ChangedUserSettings, until: UnixSeconds) {
+    let (user, until) = (&stored.user, local_time::local(until));
+    output::remark(&format!("The access of {user} ends at {until}{}.", revoked_then(&stored)));
+
+    // A first link makes a new user, which is no sign of a typing error here.
+    warnings(&ChangedUserSettings { is_new: false, ..stored }).iter().for_each(output::report);
 }
 
 /// Says what [`store`] would do.

@@ -139,6 +139,33 @@ pub struct NewUserSettings {
     pub account: Option<Option<String>>,
 }
 
+/// The most last days in one request. They then fit into its body, even with escapes.
+pub const LAST_DAYS_MAX: usize = 50;
+
+/// Last days of access for several users.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewLastDays {
+    #[schema(min_items = 1, max_items = 50)]
+    pub last_days: Vec<NewLastDay>,
+}
+
+/// The last day of access of one user.
+#[derive(Clone, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewLastDay {
+    pub user: UserName,
+    /// The first second without access.
+    pub until: UnixSeconds,
+}
+
+/// The settings of several users after a change.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct ChangedUsers {
+    /// In the order of the request.
+    pub users: Vec<ChangedUserSettings>,
+}
+
 /// The settings of a user after a change.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub struct ChangedUserSettings {

@@ -50,6 +50,8 @@ errors! {
     SettingErrors = BODY, PROFILES,
         ("404", "There is nothing at this path, or no such user to unbind"),
         ("409", "The date is past, no new user can have this name, or the account cannot be bound");
+    /// The failures of a change of several last days.
+    LastDayErrors = BODY, PROFILES, ("409", "A date is past, or no new user can have a name");
     /// The failures of a list of devices.
     DeviceListErrors = READ,
         ("404", "No device has this name"),

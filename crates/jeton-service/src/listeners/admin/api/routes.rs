@@ -71,6 +71,7 @@ routes! {
     POST "/api/v1/ways-in" => ways_in::list;
     POST "/api/v1/verdicts" => ways_in::verdicts;
     POST "/api/v1/devices/revocations" => ways_in::revoke_device;
+    POST "/api/v1/last-days" => user_settings::set_last_days;
     POST "/api/v1/last-days/confirmations" => ways_in::confirm_last_days;
     GET "/api/v1/status" => status::show;
     GET "/api/v1/overview" => overview::show;

@@ -1,19 +1,27 @@
 //! `POST /api/v1/users/{user}/settings`: a user's last day of access, mail address and account.
+//! `POST /api/v1/last-days`: the last days of several users.
+
+use std::collections::BTreeMap;
 
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
-use jeton_core::token::{AdminRole, NewUserName, UserName};
+use futures_util::future::try_join_all;
+use jeton_core::token::{AdminRole, NewUserName, UnixSeconds, UserName};
 use jeton_ledger::RegistryChange;
 
 use super::body::RequestBody;
-use super::error_responses::SettingErrors;
+use super::error_responses::{LastDayErrors, SettingErrors};
 use super::fields::Fields;
 use super::users::user_in_path;
-use crate::base::api::people::{ChangedUserSettings, DeviceSource, NewUserSettings};
+use crate::base::api::people::{
+    ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
+    NewUserSettings,
+};
+use crate::base::names::NameIndex;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 use crate::people::binding::{self, AdoptionError};
-use crate::people::{Device, PeopleError};
+use crate::people::{Device, People, PeopleError};
 use crate::sign_in::AccountCode;
 
 /// Change the settings of a user
@@ -48,15 +56,7 @@ pub(super) async fn set(
     } else {
         listener.service.people_around(users).await?
     };
-    let before = people.user(&user);
-    if before.is_none() || user.is_doctor() {
-        NewUserName::try_from(user.clone()).map_err(AdminError::UnsafeName)?;
-    }
-    if let Some(Some(until)) = new.until
-        && until <= people.now
-    {
-        return Err(PeopleError::PastDate(until).into());
-    }
+    check(&people, &user, new.until.flatten())?;
 
     // The binding comes first, so that its refusal leaves all settings as they are.
     match &new.account {
@@ -67,19 +67,92 @@ pub(super) async fn set(
         None => {}
     }
 
-    // One change at a time, because a new last day resets `closed_elsewhere`.
-    let (changes, descriptions): (Vec<_>, Vec<_>) = changes(&user, new).into_iter().unzip();
-    if !changes.is_empty() {
-        let register = |node: Changeable| async move {
-            for change in changes {
-                node.ledger.register(vec![change]).await?;
-            }
-            Ok::<_, AdminError>(())
-        };
-        let what = format!("set for {user}: {}", descriptions.join(", "));
-        listener.change(operator, what, register).await?;
-    }
+    store(&listener, operator, &user, new).await?;
+    Ok(Json(changed(&listener, &people, &people.name_index(), user)))
+}
 
+/// Set the last days of access of several users
+///
+/// This does for each user what `until` of `POST /api/v1/users/{user}/settings` does. If a name or a
+/// date is refused, no last day is set. Role: admin.
+#[utoipa::path(
+    post,
+    path = "/api/v1/last-days",
+    operation_id = "set_last_days",
+    request_body = NewLastDays,
+    responses((status = 200, description = "What applies now", body = ChangedUsers), LastDayErrors),
+)]
+pub(super) async fn set_last_days(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    body: RequestBody,
+) -> Result<Json<ChangedUsers>, AdminError> {
+    let operator = listener.enter(&request, AdminRole::Admin)?;
+    let days = Fields::from_body(&request, &body)?.read(|fields| {
+        fields.objects("last_days", LAST_DAYS_MAX, |fields| {
+            Ok(NewLastDay { user: fields.required("user")?, until: fields.required("until")? })
+        })
+    })?;
+    // Of two dates for one user, the later in the request counts.
+    let last_days: BTreeMap<_, _> = days.iter().map(|day| (&day.user, day.until)).collect();
+    let users: Vec<_> = days.iter().map(|day| day.user.clone()).collect();
+    let people = listener.service.people_around(&users).await?;
+    days.iter().try_for_each(|day| check(&people, &day.user, Some(day.until)))?;
+
+    // Changes that wait together share an entry of the log.
+    let set = last_days.into_iter().map(|(user, until)| {
+        let new = NewUserSettings { until: Some(Some(until)), ..NewUserSettings::default() };
+        store(&listener, operator.clone().about(user), user, new)
+    });
+    try_join_all(set).await?;
+
+    let names = people.name_index();
+    let users = users.into_iter().map(|user| changed(&listener, &people, &names, user));
+    Ok(Json(ChangedUsers { users: users.collect() }))
+}
+
+/// Checks that `user` can get settings, and that a new last day ends `until` a time to come.
+fn check(people: &People, user: &UserName, until: Option<UnixSeconds>) -> Result<(), AdminError> {
+    if people.user(user).is_none() || user.is_doctor() {
+        NewUserName::try_from(user.clone()).map_err(AdminError::UnsafeName)?;
+    }
+    match until {
+        Some(until) if until <= people.now => Err(PeopleError::PastDate(until).into()),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Stores the `new` settings, apart from an account to bind.
+async fn store(
+    listener: &AdminListener,
+    operator: Operator,
+    user: &UserName,
+    new: NewUserSettings,
+) -> Result<(), AdminError> {
+    let (changes, descriptions): (Vec<_>, Vec<_>) = changes(user, new).into_iter().unzip();
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let register = |node: Changeable| async move {
+        // One change at a time, because a new last day resets `closed_elsewhere`.
+        for change in changes {
+            node.ledger.register(vec![change]).await?;
+        }
+        Ok::<_, AdminError>(())
+    };
+    listener
+        .change(operator, format!("set for {user}: {}", descriptions.join(", ")), register)
+        .await
+}
+
+/// Returns the settings that `user` has now. `people` and their `names` are from before the change.
+fn changed(
+    listener: &AdminListener,
+    people: &People,
+    names: &NameIndex,
+    user: UserName,
+) -> ChangedUserSettings {
+    let before = people.user(&user);
     let state = listener.service.ledger.copy().state;
     let settings = state.registry().user(&user).cloned().unwrap_or_default();
     let until = state.registry().access_until(&user);
@@ -89,18 +162,19 @@ pub(super) async fn set(
     let revokes_in_pki = listener.service.access_sources.revokes_in_pki();
     let (revocable, others): (Vec<_>, Vec<_>) =
         outlasting.partition(|device| revokes_in_pki || device.source() == DeviceSource::Jeton);
-    Ok(Json(ChangedUserSettings {
+    let namesakes = names.namesakes(user.as_str()).cloned().collect();
+    ChangedUserSettings {
         until,
         email: settings.email,
         closed_elsewhere: settings.closed_elsewhere,
         account: settings.account.map(|account| AccountCode(account).to_string()),
         is_new: before.is_none(),
-        namesakes: people.namesakes(&user).iter().map(|person| person.name.clone()).collect(),
+        namesakes,
         ending_early: ending_early.map(Device::name).collect(),
         will_revoke: revocable.into_iter().map(Device::name).collect(),
         cannot_revoke: others.into_iter().map(Device::name).collect(),
         user,
-    }))
+    }
 }
 
 /// Binds the account with this `code` to `user`.

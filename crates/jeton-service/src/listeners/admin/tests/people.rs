@@ -55,3 +55,23 @@ async fn a_request_changes_only_the_settings_that_it_names() {
         assert_eq!(json!([alice["until"], alice["email"]]), expected, "{body}");
     }
 }
+
+#[actix_web::test]
+async fn sets_all_last_days_of_a_request_or_none() {
+    let world = world();
+    let bearer = admin(AdminRole::Admin);
+    let [past, soon, later] = [NOW, NOW + 60, NOW + 120].map(UnixSeconds::new);
+    for (days, status, expected) in [
+        ([("ann", soon), ("bob", past)], 409, json!([null, null])),
+        ([("ann", soon), ("b  ob", soon)], 409, json!([null, null])),
+        ([("ann", soon), ("bob", later)], 200, json!([soon, later])),
+        ([("bob", later), ("bob", soon)], 200, json!([soon, soon])),
+    ] {
+        let days = days.map(|(user, until)| json!({ "user": user, "until": until }));
+        let answer = world.post("/api/v1/last-days", &bearer, json!({ "last_days": days })).await;
+        assert_eq!(answer.0, status, "{days:?}");
+        let (_, ann) = world.get("/api/v1/users/ann", &bearer).await;
+        let (_, bob) = world.get("/api/v1/users/bob", &bearer).await;
+        assert_eq!(json!([ann["until"], bob["until"]]), expected, "{days:?}");
+    }
+}

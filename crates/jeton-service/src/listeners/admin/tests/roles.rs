@@ -54,7 +54,9 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::POST, "/api/v1/revocations", json!({ "batch": "08080808" })),
         (Method::POST, "/api/v1/revocations", json!({ "user": "bob" })),
     ];
+    let last_day = json!({ "user": "erin", "until": UnixSeconds::new(2 * NOW) });
     let admin_only = [
+        (Method::POST, "/api/v1/last-days", json!({ "last_days": [last_day] })),
         (Method::POST, "/api/v1/staff-tables", json!({ "table": "user\nalice" })),
         (Method::POST, "/api/v1/staff-plans", json!({ "staff": ["alice"] })),
         (Method::POST, "/api/v1/users/alice/settings", json!({ "email": null })),
