@@ -1,5 +1,6 @@
 """docs/guide/cluster.md: from one machine to three voters behind HAProxy, with the package."""
 
+import json
 import re
 import shutil
 import tempfile
@@ -81,7 +82,8 @@ class ThreeMachines(Case):
         return self.third.run("curl -sf --cacert links.pem --config -", input=url).stdout
 
     def mint(self, user, uses):
-        return self.first.must(f"jeton mint --user {user} --uses {uses} --format token").strip()
+        minted = self.first.must(f"jeton mint --user {user} --uses {uses} --format json")
+        return json.loads(minted)["token"]
 
     def assert_connects(self, profile):
         file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.ovpn"
