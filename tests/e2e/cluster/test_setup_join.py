@@ -8,8 +8,9 @@ from pathlib import Path
 from cluster import ClusterCase, enable_cluster_listener
 from fixtures import World
 from operators import Operator
-from processes import Node, free_port, jeton, wait_until
+from processes import ENVIRONMENT, JETON, Node, free_port, jeton, wait_until
 from sites import shared_server
+from terminal import converse
 
 
 class Joining(ClusterCase):
@@ -31,10 +32,31 @@ class Joining(ClusterCase):
     def differences(self, node):
         return [line for line in node.jeton("status").stdout.splitlines() if "nodes-differ" in line]
 
-    def test_no_admin_token_and_no_member_fetches_a_key_that_signs(self):
+    def first_with_ca(self):
         server = shutil.copytree(shared_server(), self.scratch() / "server")
         first = self.enter(World(init=["--openvpn", server, "--issue"])).with_signing_key()
         enable_cluster_listener(first).serve()
+        return first
+
+    def test_a_signer_takes_a_typed_key_and_gives_up_a_replaced_ca(self):
+        first = self.first_with_ca()
+        signer, _ = self.join(first, first.must("cluster", "invite", "--signer"))
+        key = first.must("key", "new").strip()
+        first.must("ca", "new", "--dir", first.dir / "ca2")
+        for name in "ca.crt", "ca.key":
+            first.change(f'"ca/{name}"', f'"ca2/{name}"')
+        first.node.send_sighup()
+        wait_until("both differences", lambda: len(self.differences(first)) == 2)
+
+        dialogue = [("or press Enter: ", f"{key}\n"), ("[y/N] ", "y\n")]
+        code, screen = converse([JETON, "setup", "--config", signer.config], ENVIRONMENT, dialogue)
+        self.assertEqual(code, 0, screen)
+        self.assertIn("no longer sign here", screen)
+        self.assertEqual(self.differences(first), [])
+        self.assertNotRegex(signer.config.read_text(), "(?m)^ca_key")
+
+    def test_no_admin_token_and_no_member_fetches_a_key_that_signs(self):
+        first = self.first_with_ca()
         keys = [first.dir / "ca/ca.key", first.key("profile"), first.key("admin")]
         ca_key, *others = (key.read_text().splitlines()[1] for key in keys)
 

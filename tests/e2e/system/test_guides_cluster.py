@@ -12,6 +12,7 @@ from fixtures import Case
 from machine import NAME, Machine
 from processes import must, wait_until
 from test_guides import BLOCK, made_by, section
+from tiers import long_story
 from web import REST
 
 NODES = ("node1", "node2", "node3")
@@ -113,6 +114,7 @@ class ThreeMachines(Case):
         self.assertEqual([self.differences(one) for one in self.machines.values()], [[]] * 3)
         self.assertEqual(self.third.must("jeton setup 2>&1"), "Nothing needs to change.\n")
 
+    @long_story
     def test_five_commands_make_three_voters_that_survive_the_loss_of_the_first(self):
         _, second, _, third, promoted = self.follow_the_five_commands()
         for said in second, third:

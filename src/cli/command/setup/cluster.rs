@@ -119,6 +119,10 @@ impl NodeOptions {
         // A test that has failed may need the files of the other nodes.
         let plan = self.follow_plan(config, dialog)?;
         let all = [plan.steps(), steps.clone()].concat();
+        if all.is_empty() && plan.has_no_answer() {
+            let hint = "start or upgrade another node, and run this again";
+            return Err(Failure::say("there is no node to compare this one with", hint));
+        }
         if all.is_empty() && !plan.left().is_empty() {
             return dialog.conclude(&plan);
         }

@@ -94,6 +94,11 @@ impl<'a> FollowPlan<'a> {
         &self.comparison.unanswered
     }
 
+    /// Returns `true` if there are other nodes, and none could be asked. Each node trusts a key.
+    pub(crate) fn has_no_answer(&self) -> bool {
+        !self.comparison.unanswered.is_empty() && self.comparison.keys.is_empty()
+    }
+
     /// Returns the differences that stay, in sentences.
     pub(crate) fn left(&self) -> Vec<String> {
         let other = self.followed().unwrap_or_default();
