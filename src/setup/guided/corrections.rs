@@ -13,7 +13,6 @@ use jeton_service::base::net::tls::{CertificateFault, fault_of_file};
 use jeton_service::certificates::acme::LETS_ENCRYPT;
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
 
-use super::node::SetupRequest;
 use super::plan_step::{PlanStep, StepTopic};
 use super::public_host::is_public;
 use super::{managed, proxy};
@@ -40,9 +39,9 @@ struct OutdatedCertificate {
 }
 
 impl Corrections {
-    /// Returns what `config` needs for links at `url`, and for the organization of `request`.
+    /// Returns what `config` needs for links at `url`, and for the name `organization`.
     pub(super) fn new(
-        request: &SetupRequest<'_>,
+        organization: Option<&str>,
         url: &PublicUrl,
         config: &Config,
     ) -> Result<Self, Failure> {
@@ -59,7 +58,7 @@ impl Corrections {
             all.plan_certificate(config, url);
         }
 
-        if let Some(name) = request.organization.as_deref()
+        if let Some(name) = organization
             && config.share.name.as_deref() != Some(name)
         {
             all.values.push((ORGANIZATION, name.to_owned()));

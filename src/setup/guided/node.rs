@@ -374,7 +374,7 @@ impl NodePlan {
         }
 
         let file = request.file();
-        let corrections = Corrections::new(request, &url, config)?;
+        let corrections = Corrections::new(request.organization.as_deref(), &url, config)?;
         let corrected = corrections.applied_to(&settings(&file)?, &file)?;
         let config = request.preview(&corrected);
         if config.public_url.as_ref() != Some(&url) {

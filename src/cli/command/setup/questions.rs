@@ -4,7 +4,7 @@
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
 
-use super::say;
+use crate::cli::terminal::output::remark;
 use crate::cli::terminal::question;
 use crate::setup::guided::parse_organization;
 
@@ -21,18 +21,20 @@ fn ask_until<T>(
         let answer = question::ask(&format!("{subject}{shown}:"))?;
         match (question::parse_yes_or_no(&answer, true), proposal) {
             (Some(true), Some(_)) => return Ok(None),
-            (Some(false), Some(_)) => say("Then type what you want instead."),
-            (Some(_), None) => say("This question has no default: type the answer."),
+            (Some(false), Some(_)) => remark("Then type what you want instead."),
+            (Some(_), None) => remark("This question has no default: type the answer."),
             (None, _) => match parse(&answer) {
                 Ok(value) => return Ok(Some(value)),
-                Err(why) => say(&why),
+                Err(why) => remark(&why),
             },
         }
     }
 }
 
 pub(super) fn ask_for_vpn_port() -> Result<Option<u16>, Failure> {
-    say("The VPN server runs in a container. `docker ps` shows under which port it is published.");
+    remark(
+        "The VPN server runs in a container. `docker ps` shows under which port it is published.",
+    );
     ask_until("Port that VPN clients connect to", None, |answer| match answer.parse() {
         Ok(port @ 1..) => Ok(port),
         Ok(0) | Err(_) => Err("expected a number from 1 to 65535".to_owned()),
