@@ -27,7 +27,8 @@ from web import REST, Response, request
 ROOT = Path(__file__).resolve().parents[1]
 IMAGES = ROOT / "docs" / "images"
 SCENARIO = ROOT / "tests" / "e2e" / "browser" / "manual.mjs"
-PUBLIC_URL = "https://vpn.example.com"
+HOST = "vpn.example.com"
+PUBLIC_URL = f"https://{HOST}"
 START_S = 60
 COLORS = 128
 USERS = 300
@@ -70,6 +71,7 @@ class Node:
 
         server = ["--openvpn", "vpn/openvpn/server.conf", "--issue"]
         self.run("init", "--dir", "node", *server, "--public-url", PUBLIC_URL)
+        self.certify_links()
         self.environment |= {
             "JETON_CONFIG": str(directory / "node" / "jeton.toml"),
             "JETON_PUBLIC_LISTEN": self.public,
@@ -87,6 +89,17 @@ class Node:
         self.processes.enter_context(process)
         self.processes.callback(process.terminate)
         return process
+
+    def certify_links(self) -> None:
+        """Has a throwaway CA sign the certificate of the links. A self-signed one is a problem."""
+        ca = "-subj /CN=CA -newkey rsa:2048 -nodes -keyout ca.key -out ca.pem"
+        ca += " -addext keyUsage=keyCertSign"
+        links = f"-subj /CN={HOST} -key node/tls/key.pem -out node/tls/cert.pem"
+        links += " -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:false"
+        links += f" -addext subjectAltName=DNS:{HOST}"
+        for options in (ca, links):
+            command = ["openssl", "req", "-x509", "-days", "90", *options.split()]
+            subprocess.run(command, cwd=self.directory, check=True, capture_output=True)
 
     def start_vpn_server(self) -> None:
         port = free_address().partition(":")[2]
@@ -118,7 +131,7 @@ class Node:
 
     def send(self, message: bytes) -> Response:
         """Sends a request to the public listener."""
-        context = ssl.create_default_context(cafile=self.directory / "node" / "tls" / "cert.pem")
+        context = ssl.create_default_context(cafile=self.directory / "ca.pem")
         context.check_hostname = False
         host, _, port = self.public.partition(":")
         with context.wrap_socket(socket.create_connection((host, int(port)), START_S)) as tls:

@@ -11,8 +11,11 @@ const options = JSON.parse(readFileSync(0, 'utf8'));
 /** Saves the page from its top to the end of the last element that `selector` finds. */
 async function save(page, name, selector) {
   const box = await page.locator(selector).last().boundingBox();
-  const clip = { x: 0, y: 0, width: page.viewportSize().width, height: box.y + box.height + MARGIN };
-  await page.screenshot({ path: join(options.directory, `${name}.png`), fullPage: true, clip });
+  // For a picture of the full page, Chromium would stop emulating the touch screen of a phone.
+  const usual = page.viewportSize();
+  await page.setViewportSize({ ...usual, height: Math.ceil(box.y + box.height + MARGIN) });
+  await page.screenshot({ path: join(options.directory, `${name}.png`) });
+  await page.setViewportSize(usual);
 }
 
 const browser = await launch();
