@@ -82,8 +82,13 @@ impl NodeVerdict {
         if !failures.is_empty() {
             facts.pki_certificate = facts.pki_certificate.filter(|is_valid| *is_valid);
             // The PKI of such a node may have the name.
-            if let VerdictSubject::User(user) = &mut subject {
-                user.is_known |= user.related.is_empty() && user.near.is_empty();
+            if let VerdictSubject::User(user) = &mut subject
+                && !user.is_known
+                && user.related.is_empty()
+            {
+                user.is_known = true;
+                let doubt = format!("no node that has answered knows the name {}", user.name);
+                facts.doubts.push(user.with_near_names(doubt));
             }
         }
         let tunnels_left = (!tunnels.is_empty()).then(|| tunnels.join(". "));
@@ -187,6 +192,7 @@ mod tests {
                 let judged = found(mira(is_known), facts).combine(&[], &[(NODE, error)]);
                 assert_eq!((judged.verdict, judged.pki_certificate), (Verdict::Unchecked, None));
                 assert_eq!(judged.summary, "mira is blocked, but jeton could not check everything");
+                assert_eq!(judged.doubts.len(), if is_known { 1 } else { 2 });
                 assert!(judged.doubts[0].starts_with(&format!("the node {NODE} {error},")));
             }
         }

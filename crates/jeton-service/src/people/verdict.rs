@@ -57,6 +57,14 @@ impl JudgedUser {
             near: Vec::new(),
         }
     }
+
+    /// Adds to a `doubt` about the name the users whom it may have meant.
+    pub(super) fn with_near_names(&self, doubt: String) -> String {
+        if self.near.is_empty() {
+            return doubt;
+        }
+        format!("{doubt}; did you mean {}?", listed(&self.near, " or "))
+    }
 }
 
 /// What one server's list of connections says about the subject.
@@ -146,14 +154,11 @@ struct Reasons {
 
 impl Reasons {
     fn add_other_names(&mut self, user: &JudgedUser) {
-        let JudgedUser { name, related, near, .. } = user;
+        let JudgedUser { name, related, .. } = user;
         if related.is_empty() {
             if !user.is_known {
-                let mut doubt = format!("no profile or device has the name {name}");
-                if !near.is_empty() {
-                    doubt = format!("{doubt}; did you mean {}?", listed(near, " or "));
-                }
-                self.doubts.insert(0, doubt);
+                let doubt = format!("no profile or device has the name {name}");
+                self.doubts.insert(0, user.with_near_names(doubt));
             }
             return;
         }
