@@ -168,7 +168,8 @@ class ThreeCommands(Installed):
         self.install(installers.nyr, "/etc/openvpn", edit)
         alice = self.download(self.set_up(NAME))
         events = map(json.loads, self.must("cat /var/log/jeton/audit.jsonl").splitlines())
-        of_alice = {event["client"] for event in events if event.get("user") == "alice"}
+        requests = (event for event in events if event["event"] != "operation")
+        of_alice = {event["client"] for event in requests if event.get("user") == "alice"}
         self.assertEqual(of_alice, {"127.0.0.9"})
         bob = self.download(self.must("jeton mint --user bob --format share").strip(), "bob")
         self.block_while_connected(alice)
