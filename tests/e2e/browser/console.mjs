@@ -60,7 +60,8 @@ export async function confirm(scope, name) {
 /** Opens the page of a user from the list of users, and blocks the user. Returns the result. */
 export async function block(page, user) {
   await row(page, user).getByRole('link', { name: user }).click();
-  await page.getByRole('heading', { name: user, level: 1 }).waitFor();
+  // This also waits for the scripts, without which the button does nothing.
+  await page.waitForURL(`**/users/${user}`);
   await confirm(page.getByRole('main'), /^block/i);
   return outcome(page);
 }

@@ -23,6 +23,7 @@ await runScenario(async (browser, options) => {
   await page.goto(`${adminUrl}/downloads`);
   for (const number of [2, 3]) {
     await page.getByRole('link', { name: 'Next page' }).click();
+    await page.waitForURL(new RegExp(`page=${number}`));
     await page.getByText(`Page ${number} of 3`).waitFor();
   }
   assert.equal(await page.getByRole('rowheader').count(), 20);
@@ -34,11 +35,11 @@ async function assertWorksOnPhone(page) {
   const screen = { width: 360, height: 740 };
   await page.setViewportSize(screen);
   await page.getByRole('link', { name: 'Sort by User' }).click();
-  await row(page, 'user1999').waitFor();
+  await page.waitForURL(/sort=-user/);
   const fifth = await row(page, 'user1995').boundingBox();
   assert.ok(fifth.y + fifth.height <= screen.height, `the fifth user ends at ${fifth.y + fifth.height}`);
 
   await page.getByLabel('Search').fill('777');
-  await page.getByText('2 users', { exact: true }).waitFor();
+  await page.getByRole('main').getByText('2 users', { exact: true }).waitFor();
   assert.deepEqual(await page.getByRole('rowheader').allInnerTexts(), ['user1777', 'user0777']);
 }
