@@ -49,7 +49,7 @@ fn problems(stalled: &[StalledMember], list: &MemberList) -> Vec<Problem> {
             member.address
         );
         let remedy = "check its disk, and that the line from the leader carries large packets and \
-                      at least 256 kbit/s";
+                      at least 300 kbit/s";
         Some(Problem::fault(cause).named("node-stalled").with_remedy(remedy))
     };
     stalled.iter().filter_map(problem).collect()
