@@ -1,5 +1,5 @@
-"""Schemathesis hooks: a generator for the `ip-network` format, and a filter for
-limits on user names and bodies that the schema cannot express.
+"""Schemathesis hooks: a generator for the `ip-network` format, a filter for
+limits on user names and bodies that the schema cannot express, and short waits.
 """
 
 import ipaddress
@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 NAME_BYTES_MAX = 128
 BODY_BYTES_MAX = 16 * 1024
+WAIT_MAX_S = 30
 NAME_FIELDS = {"user", "username", "users", "staff", "disabled", "addresses", "keep"}
 ADDRESS_FIELDS = {"email", "mailed_to"}
 INVISIBLE = re.compile("[\U0001bca0-\U0001bca3\U0001d173-\U0001d17a\U000e0000-\U000e0fff]")
@@ -46,6 +47,15 @@ def filter_case(context, case):
         if field in ADDRESS_FIELDS and INVISIBLE.search(text):
             return False
     return not is_too_large(case.body)
+
+
+@schemathesis.hook
+def map_case(context, case):
+    """Shortens a valid `wait`. The servers that earlier cases added never report, so jeton
+    would wait for all of it, and schemathesis gives up after ten seconds."""
+    if isinstance(case.body, dict) and case.body.get("wait") in range(2, WAIT_MAX_S + 1):
+        case.body["wait"] = 1
+    return case
 
 
 def texts(value, field=None):
