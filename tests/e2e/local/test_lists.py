@@ -208,7 +208,7 @@ class Lists(Case):
         self.assertIn(f"end of that day: {self.day:%F}T21:59:59Z", done.stderr)
 
     def test_names_that_may_be_mistakes_get_a_remark(self):
-        self.assertIn("alice and Alice", self.mint("user\nalice\nAlice\n").stderr)
+        self.assertIn("Alice and alice", self.mint("user\nalice\nAlice\n").stderr)
         done = self.world.jeton("mint", "--unchecked", "--user", "alice,bob")
         self.assertIn("each is read as one user: `alice,bob`", done.stderr)
 
