@@ -6,6 +6,7 @@
 Directories run on all processors, one file on each, if this user may create network namespaces.
 The last line is `N passed, N failed`. Skipped tests are listed before it.
 A few lines on each failure are added to the file that E2E_SUMMARY names.
+A run of directories leaves out the files that E2E_LEAVE_OUT names.
 """
 
 import os
@@ -113,6 +114,7 @@ def main(names):
     loader = unittest.TestLoader()
     directories = {path.parent.name for path in FILES.values()}
     files = [path for path in FILES.values() if path.parent.name in (names or directories)]
+    files = [path for path in files if path.stem not in os.environ.get("E2E_LEAVE_OUT", "").split()]
     can_isolate = subprocess.run([*IN_ITS_OWN_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0
     # A node that runs as root probes the `remote` of its profiles, which must not leave the test.
     if not can_isolate and os.geteuid() == 0:
