@@ -64,9 +64,6 @@ pub use key::{
 };
 pub use network::{IpNetwork, NetworkError};
 #[cfg(feature = "program")]
-#[doc(hidden)]
-pub use new_user::skeleton;
-#[cfg(feature = "program")]
 pub use new_user::{NewUserName, look_alike};
 pub use nonce::{Batch, Nonce, NonceError, TokenId};
 #[cfg(feature = "program")]

@@ -44,8 +44,7 @@ pub fn look_alike(one: &UserName, other: &UserName) -> bool {
 }
 
 /// Returns the text that names have in common if they [`look_alike`].
-#[doc(hidden)]
-pub fn skeleton(name: &UserName) -> String {
+fn skeleton(name: &UserName) -> String {
     if name.as_str().bytes().all(|byte| byte.is_ascii_graphic()) {
         return name.as_str().to_ascii_lowercase();
     }
