@@ -98,4 +98,6 @@ pub(crate) enum HeldProfile {
     },
     /// The profile has no certificate that jeton can read.
     Opaque,
+    /// The certificate is revoked or has expired, so there is nothing to download.
+    Withdrawn,
 }

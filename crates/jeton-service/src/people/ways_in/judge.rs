@@ -296,7 +296,7 @@ fn fingerprint_ways(server: &ServerAdmission, holdings: &Holdings) -> Vec<WayIn>
     let user = &holdings.user;
     let in_profile = match &holdings.profile {
         Some(HeldProfile::Certificate { fingerprint, .. }) => Some(fingerprint),
-        Some(HeldProfile::Opaque) | None => None,
+        Some(HeldProfile::Opaque | HeldProfile::Withdrawn) | None => None,
     };
 
     let mut ways = Vec::new();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
+use jeton_core::profile::ProfileError;
 use jeton_core::token::{ProfileKind, UserName};
 use jeton_core::x509::Certificate;
 use jeton_ledger::{DeviceId, DownloadRecord, NodeId, PkiDevice, PkiSerial};
@@ -188,7 +189,16 @@ pub(super) fn read_profile(store: &ProfileStore, user: &UserName) -> Option<Held
 
     let mut held = None;
     for kind in ProfileKind::ALL {
-        let Ok(profile) = store.load(user, kind) else { continue };
+        let profile = match store.load(user, kind) {
+            Ok(profile) => profile,
+            Err(
+                ProfileError::CertificateRevoked { .. } | ProfileError::CertificateExpired { .. },
+            ) => {
+                held.get_or_insert(HeldProfile::Withdrawn);
+                continue;
+            }
+            Err(_) => continue,
+        };
         if let Some((_, block)) = profile.text().rsplit_once("<cert>")
             && let Some(Ok(certificate)) = Certificate::parse_pem(block.as_bytes()).next()
             && let Some(serial) = PkiSerial::from_bytes(certificate.serial())

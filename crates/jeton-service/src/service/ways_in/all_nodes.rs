@@ -1,6 +1,7 @@
 //! The verdicts of the whole cluster: what this node finds, and what it hears from the nodes beside
 //! the VPN servers.
 
+use std::iter;
 use std::time::Duration;
 
 use jeton_core::token::UserName;
@@ -39,7 +40,7 @@ pub(crate) struct VerdictQuestion {
     wait_ms: u64,
 }
 
-/// The verdicts of all nodes, and what the other nodes know of each judged user's name.
+/// The verdicts of all nodes, and what each node knows of each judged user's name.
 pub(super) type ClusterVerdicts = (VerdictList, Vec<Vec<JudgedUser>>);
 
 impl Service {
@@ -74,7 +75,8 @@ impl Service {
                 .iter()
                 .filter_map(|(node, all)| Some((node.address.as_str(), all.verdicts.get(number)?)))
                 .collect();
-            names.push(others.iter().filter_map(|(_, other)| other.user().cloned()).collect());
+            let all = iter::once(&verdict).chain(others.iter().map(|(_, other)| *other));
+            names.push(all.filter_map(NodeVerdict::user).cloned().collect());
             verdicts.push(verdict.combine(&others, &failures));
         }
 

@@ -12,6 +12,7 @@ use super::access_view::{AccessView, OtherNames};
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::ways_in::{WayIn, WayInKind};
 use crate::people::verdict::{VerdictFacts, VerdictSubject};
+use crate::people::ways_in::HeldProfile;
 use crate::service::Service;
 
 /// What to judge.
@@ -108,8 +109,9 @@ fn user_case(view: &AccessView<'_>, names: &OtherNames<'_>, user: &UserName) -> 
     facts.devices_revoked = devices.filter(|device| view.people.now < device.expires_at).count();
 
     let mut judged = names.judged_user(user);
-    // A fingerprint shows that the name is right, although no list has that user.
-    judged.is_known |= facts.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
+    // These show that the name is right, although no list has that user.
+    judged.is_known |= matches!(view.profiles.get(user), Some(HeldProfile::Withdrawn))
+        || facts.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
     Case { subject: VerdictSubject::User(judged), facts, tunnels_of: Some(user.clone()) }
 }
 

@@ -14,7 +14,7 @@ use super::access_view::{OtherNames, pki_certificates};
 use super::cases::Judged;
 use crate::base::api::revocations::NewRevocation;
 use crate::base::api::users::BlockInfo;
-use crate::base::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess, WayInKind};
+use crate::base::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess};
 use crate::people::{Device, People};
 use crate::service::{Service, ServiceError};
 
@@ -113,14 +113,11 @@ impl Service {
         let since = blocks.first().and_then(|info| info.since);
         let (list, names) = self.verdicts_and_names(&users, since, deadline).await?;
 
-        for ((info, judged), elsewhere) in blocks.iter_mut().zip(list.verdicts).zip(names) {
+        for ((info, judged), at_nodes) in blocks.iter_mut().zip(list.verdicts).zip(names) {
             if info.did_you_mean.is_none() && info.known == Some(false) {
-                info.did_you_mean = elsewhere.iter().find_map(|it| it.related.first()).cloned();
+                info.did_you_mean = at_nodes.iter().find_map(|it| it.related.first()).cloned();
             }
-            // A fingerprint shows that the name is right, although no list has that user.
-            let has_fingerprint =
-                judged.open_ways.iter().any(|way| way.kind == WayInKind::Fingerprint);
-            if has_fingerprint || elsewhere.iter().any(|it| it.is_known) {
+            if at_nodes.iter().any(|it| it.is_known) {
                 (info.known, info.did_you_mean) = (Some(true), None);
             }
             (info.verdict, info.summary) = (Some(judged.verdict), Some(judged.summary));
