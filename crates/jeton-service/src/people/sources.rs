@@ -56,7 +56,7 @@ pub(crate) struct ViewWatch {
 }
 
 /// What the view needs of the configuration and of the servers.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Eq, PartialEq)]
 pub struct PeopleSettings {
     pub pki_places: PkiPlaces,
     /// The file in which root publishes the PKIs for the service.
@@ -195,7 +195,7 @@ impl PeopleSources {
         let has_changed = state.have_users_changed(&mut watch.state)
             || settings.has_profile_files
             || values != watch.values
-            || !Arc::ptr_eq(&settings, &watch.settings)
+            || settings != watch.settings
             || !Arc::ptr_eq(&pkis, &watch.pkis)
             || !Arc::ptr_eq(&clients, &watch.clients);
         (watch.values, watch.settings, watch.pkis, watch.clients) =

@@ -23,7 +23,7 @@
 //! ```
 
 mod error;
-mod health;
+pub(crate) mod health;
 mod last_day;
 pub(crate) mod link_records;
 mod lists;

@@ -3,6 +3,7 @@
 //! An administrator who asks gets a survey of their own. The metrics and `jeton healthcheck` ask
 //! often, and get the last one that the service has made in the background.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,8 +15,10 @@ use tokio::time::{Instant, sleep};
 use super::disks;
 use super::survey::Survey;
 use crate::people::findings::check_people;
-use crate::people::{People, ViewScope};
-use crate::service::Service;
+use crate::people::sources::ViewWatch;
+use crate::people::{People, ViewOf, ViewScope};
+use crate::service::ways_in::review::may_have_faults;
+use crate::service::{Service, ServiceError};
 
 /// The bounds of the pause between two surveys in the background.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
@@ -23,6 +26,13 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// Within these bounds, a pause is this many times as long as a survey, because downloads come first.
 const PAUSE_FACTOR: u32 = 200;
+
+/// The users who may have faults, by the last view of all users.
+#[derive(Default)]
+pub(crate) struct SurveyedUsers {
+    names: Vec<UserName>,
+    watch: ViewWatch,
+}
 
 impl Service {
     /// Returns a survey for an administrator, for whom the sign-in provider was asked, too.
@@ -40,13 +50,14 @@ impl Service {
     /// Repeats the survey in the background. Never returns.
     pub(crate) async fn keep_surveying(&self) {
         let mut took_before = Duration::ZERO;
+        let mut surveyed = SurveyedUsers::default();
         loop {
             sleep(PAUSE_MIN).await;
             let begun = Instant::now();
             // A survey closes the tunnels of blocked users, and a stale node may be wrong about them.
             if self.ledger.status().staleness.is_stale() {
                 self.surveys.latest.store(Arc::default());
-            } else if let Ok(people) = self.people_within(ViewScope::Devices).await {
+            } else if let Ok(people) = self.people_to_survey(&mut surveyed).await {
                 let faults = self.unasked_access_faults(&people).await;
                 self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
             }
@@ -59,8 +70,25 @@ impl Service {
         }
     }
 
+    /// Returns a new view. While its sources are unchanged, it has only the users who may have faults.
+    pub(crate) async fn people_to_survey(
+        &self,
+        surveyed: &mut SurveyedUsers,
+    ) -> Result<People, ServiceError> {
+        let SurveyedUsers { names, mut watch } = mem::take(surveyed);
+        let sources = Arc::clone(&self.people_sources);
+        let (has_changed, watch) =
+            spawn_blocking(move || (sources.has_changed(&mut watch), watch)).await?;
+
+        let of = if has_changed { ViewOf::All } else { ViewOf::users(&names) };
+        let people = self.people_of(ViewScope::Devices, of).await?;
+        let names = people.users().filter(|it| may_have_faults(it)).map(|it| it.name.clone());
+        *surveyed = SurveyedUsers { names: names.collect(), watch };
+        Ok(people)
+    }
+
     async fn survey(&self, people: &People, faults: Vec<(Option<UserName>, Problem)>) -> Survey {
-        self.note_device_connections(people);
+        self.note_device_connections(people).await;
 
         let mut user_problems: Vec<_> = faults.into_iter().map(|(_, fault)| fault).collect();
         let remedy = "check `pki` in [openvpn], and run `jeton config grant` as root";

@@ -40,8 +40,10 @@ impl Service {
     }
 
     /// Remembers when a device from jeton last began a connection at each server.
-    pub(super) fn note_device_connections(&self, people: &People) {
-        for list in self.people_sources.connections.tunnels(None) {
+    pub(super) async fn note_device_connections(&self, people: &People) {
+        let lists = self.people_sources.connections.tunnels(None);
+        let people = &*self.tunnel_owners(people, &lists).await;
+        for list in lists {
             let mut found = DeviceConnections::default();
             for tunnel in list.tunnels.as_deref().unwrap_or_default() {
                 let devices = devices_named(people, tunnel.name.as_deref().unwrap_or_default());

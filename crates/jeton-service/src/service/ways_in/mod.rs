@@ -19,7 +19,7 @@ pub(crate) mod cases;
 pub(crate) mod changes;
 mod net;
 mod pki_requests;
-mod review;
+pub(super) mod review;
 pub(crate) mod sources;
 pub(crate) mod verdicts;
 mod witnesses;

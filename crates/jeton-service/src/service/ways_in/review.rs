@@ -277,7 +277,7 @@ fn standing(person: &Person) -> String {
 }
 
 /// Returns `false` if nothing was revoked or is to be revoked for `person`.
-fn may_have_faults(person: &Person) -> bool {
+pub(crate) fn may_have_faults(person: &Person) -> bool {
     person.must_be_out()
         || person.settings.last_day.is_some_and(|day| day.state == LastDayState::Held)
         || revoked_devices(person).next().is_some()
