@@ -52,13 +52,13 @@ struct Costs {
 }
 
 const MEASURED: Costs = Costs {
-    download: 266 * MICRO,
-    entry: 89 * MICRO,
-    spend: 7 * MICRO,
-    message: 60 * MICRO,
-    message_spend: MICRO,
-    write: 45 * MICRO,
-    sync: 135 * MICRO,
+    download: 503_607,
+    entry: 105_217,
+    spend: 20_782,
+    message: 80_823,
+    message_spend: 8_794,
+    write: 108_742,
+    sync: 131_897,
     message_len: 105,
     spend_len: 55,
 };
