@@ -43,7 +43,9 @@ pub(super) async fn check_without_one(world: &World, injector: &FaultInjector) -
     }
     let voters = &world.voters() - &BTreeSet::from([faulty]);
     let granting = select_all(voters.iter().map(|node| Box::pin(grant(world, *node))));
-    let is_granted = timeout(CATCHES_UP_WITHIN, granting).await.is_ok();
+    // A late heartbeat hides the pause of a faulty leader, so that fault lasts until it has arrived.
+    let within = world.time_to_last_late_message() + CATCHES_UP_WITHIN;
+    let is_granted = timeout(within, granting).await.is_ok();
     let statuses = || world.all(|ledger| format!("{:?}", ledger.status()));
     assert!(is_granted, "none of {voters:?} grants uses without node {faulty}: {:#?}", statuses());
     true

@@ -205,6 +205,12 @@ impl World {
         }
     }
 
+    /// Returns how long [`Self::last_late_message`] would wait.
+    pub(super) fn time_to_last_late_message(&self) -> Duration {
+        let quiet_at = self.inner().network.quiet_at;
+        quiet_at.map_or(Duration::ZERO, |at| at.saturating_duration_since(Instant::now()))
+    }
+
     async fn deliver(
         &self,
         from: u64,
