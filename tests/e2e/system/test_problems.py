@@ -1,6 +1,7 @@
 """`jeton status` says "No problems." only with evidence, and shows what the other commands know."""
 
 import json
+import time
 from collections.abc import Callable
 
 import sites
@@ -60,6 +61,8 @@ def a_real_device_outweighs_a_check_of_names(site: Site) -> None:
     site.add("script-security 2", f"tls-verify {check}")
     begin(site)
     wait_until("the warning", lambda: levels(site).get(REFUSED) == "warning", 60)
+    # Only a connection from a later second than the server's start counts.
+    time.sleep(1)
     assert site.dial(site.download("mira")).is_up
     wait_until("the end of the warning", lambda: REFUSED not in levels(site))
 

@@ -105,7 +105,8 @@ fn judge(server: &str, failure: &ControlFailure, clients: RealClients) -> Option
     // A user who has the installer's profile, too, may have connected with that.
     let DeviceConnections { certain, possible } = clients.latest;
     let connected_at = if level == Level::Fault { certain } else { possible };
-    if connected_at.is_some() && failure.since <= connected_at {
+    // A connection in the second of the change may have begun before it.
+    if failure.since < connected_at {
         return None;
     }
     let cause = format!(
@@ -128,7 +129,8 @@ mod tests {
         for (stage, max_clients, connected_at, count, expected) in [
             (Refused, None, None, None, Some(Fault)),
             (Refused, None, Some(99), Some(1), Some(Fault)),
-            (Refused, None, Some(100), Some(0), None),
+            (Refused, None, Some(100), Some(1), Some(Fault)),
+            (Refused, None, Some(101), Some(0), None),
             (Refused, Some(10), None, Some(10), Some(Fault)),
             (MaybeRefusedName, None, None, Some(0), Some(Warning)),
             (MaybeRefusedName, None, Some(101), Some(1), None),
@@ -151,7 +153,7 @@ mod tests {
     #[test]
     fn a_user_with_both_kinds_of_profile_ends_only_a_warning() {
         let since = Some(UnixSeconds::new(100));
-        let latest = DeviceConnections { certain: None, possible: since };
+        let latest = DeviceConnections { certain: None, possible: Some(UnixSeconds::new(101)) };
         for (stage, expected) in [(Refused, Some(Fault)), (MaybeRefusedName, None)] {
             let failure =
                 ControlFailure { address: String::new(), stage, max_clients: None, since };
