@@ -1,6 +1,7 @@
 //! Looks at the users and devices after each change: for the findings, for the metrics, and to record
 //! who was connected.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +27,11 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 /// Within these bounds, a pause is this many times as long as a look, because downloads come first.
 const PAUSE_FACTOR: u32 = 100;
 
+/// A command for many users makes many changes, and a look in between would be outdated at once. So a
+/// look waits this many times as long as the last one took, but at most [`SETTLE_MAX`].
+const SETTLE_FACTOR: u32 = 10;
+const SETTLE_MAX: Duration = Duration::from_secs(2);
+
 impl Runner {
     /// Watches the users and the servers' connections until the future is dropped.
     pub(super) async fn watch_people(&self) {
@@ -49,19 +55,18 @@ impl Runner {
         let mut took_before = Duration::ZERO;
         let mut watch = ViewWatch::default();
         loop {
+            while !self.have_people_changed(&mut watch).await {
+                sleep(PAUSE_MIN).await;
+            }
+            sleep((took_before * SETTLE_FACTOR).min(SETTLE_MAX)).await;
+            // The look covers the changes since then, too.
+            self.have_people_changed(&mut watch).await;
+
             let begun = Instant::now();
             let sources = Arc::clone(&self.service.people_sources);
             let ledger = Arc::clone(&self.service.ledger);
-            let look_if_changed = move || {
-                let sightings = sources.has_changed(&mut watch).then(|| look(&sources, &*ledger));
-                (sightings, watch)
-            };
-            let (sightings, next_watch) = spawn_blocking(look_if_changed).await.unwrap_or_default();
-            watch = next_watch;
-            let Some(sightings) = sightings else {
-                sleep(PAUSE_MIN).await;
-                continue;
-            };
+            let sightings =
+                spawn_blocking(move || look(&sources, &*ledger)).await.unwrap_or_default();
             let took = begun.elapsed();
 
             if !sightings.is_empty()
@@ -71,10 +76,19 @@ impl Runner {
                 watch = ViewWatch::default();
             }
 
-            // A single slow look, such as the first reading of the PKI, causes no long pause.
+            // A single slow look, such as the first, which builds the index, causes no long pause.
             sleep((took.min(took_before) * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
             took_before = took;
         }
+    }
+
+    async fn have_people_changed(&self, watch: &mut ViewWatch) -> bool {
+        let sources = Arc::clone(&self.service.people_sources);
+        let mut seen = mem::take(watch);
+        let checked = spawn_blocking(move || (sources.has_changed(&mut seen), seen)).await;
+        let (has_changed, seen) = checked.unwrap_or_default();
+        *watch = seen;
+        has_changed
     }
 
     fn spawn_reporter(&self, reporter: ConnectionReporter, stop: &CancellationToken) {
@@ -97,10 +111,12 @@ impl Runner {
 fn look(sources: &PeopleSources, ledger: &dyn Ledger) -> Vec<RegistryChange> {
     let Ok(people) = sources.view(ViewScope::Devices, &ViewOf::All) else { return Vec::new() };
     let count = |state| people.devices().filter(|device| device.state == state).count();
+    let with_faults = people.users().filter(|person| person.may_have_faults());
     sources.summary.store(Arc::new(PeopleSummary {
         findings: check_people(&people, &sources.settings.load().ignore),
         devices: DeviceState::ALL.map(|state| (state.as_str(), count(state))).into(),
         devices_due: people.devices().filter(|device| device.is_due).count(),
+        may_have_faults: with_faults.map(|person| person.name.clone()).collect(),
     }));
 
     let state = ledger.copy().state;

@@ -98,6 +98,21 @@ impl Person {
         self.devices.iter().filter(|device| device.is_working())
     }
 
+    /// Returns the devices that were revoked through jeton. A finding covers what only the PKI revoked.
+    pub(crate) fn revoked_devices(&self) -> impl Iterator<Item = &Device> {
+        self.devices.iter().filter(|device| {
+            device.revocation_request.is_some()
+                || (device.revoked_at.is_some() && device.created_at.is_some())
+        })
+    }
+
+    /// Returns `false` if nothing was revoked or is to be revoked for the user.
+    pub(crate) fn may_have_faults(&self) -> bool {
+        self.must_be_out()
+            || self.settings.last_day.is_some_and(|day| day.state == LastDayState::Held)
+            || self.revoked_devices().next().is_some()
+    }
+
     /// Returns `true` if the user was given a link, and has no profile yet that works.
     pub(crate) fn is_invited(&self) -> bool {
         // The uses of an unlimited link may not be counted.

@@ -70,13 +70,15 @@ pub struct PeopleSettings {
     pub ignore: Vec<String>,
 }
 
-/// What the findings and the metrics take from the view.
+/// What the findings, the metrics and the surveys take from the view.
 #[derive(Debug, Default)]
 pub struct PeopleSummary {
     pub findings: Vec<VpnFinding>,
     /// The number of devices in each state.
     pub devices: Vec<(&'static str, usize)>,
     pub(crate) devices_due: usize,
+    /// The users for whom something was revoked, or is to be revoked.
+    pub(crate) may_have_faults: Vec<UserName>,
 }
 
 impl PeopleSources {

@@ -18,7 +18,7 @@ mod disks;
 mod node;
 mod stalls;
 pub(super) mod survey;
-pub(crate) mod surveying;
+mod surveying;
 mod test_device;
 
 use jeton_core::problem::{Problem, Topic};

@@ -3,7 +3,6 @@
 //! An administrator who asks gets a survey of their own. The metrics and `jeton healthcheck` ask
 //! often, and get the last one that the service has made in the background.
 
-use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,9 +14,7 @@ use tokio::time::{Instant, sleep};
 use super::disks;
 use super::survey::Survey;
 use crate::people::findings::check_people;
-use crate::people::sources::ViewWatch;
 use crate::people::{People, ViewOf, ViewScope};
-use crate::service::ways_in::review::may_have_faults;
 use crate::service::{Service, ServiceError};
 
 /// The bounds of the pause between two surveys in the background.
@@ -26,13 +23,6 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// Within these bounds, a pause is this many times as long as a survey, because downloads come first.
 const PAUSE_FACTOR: u32 = 200;
-
-/// The users who may have faults, by the last view of all users.
-#[derive(Default)]
-pub(crate) struct SurveyedUsers {
-    names: Vec<UserName>,
-    watch: ViewWatch,
-}
 
 impl Service {
     /// Returns a survey for an administrator, for whom the sign-in provider was asked, too.
@@ -50,14 +40,13 @@ impl Service {
     /// Repeats the survey in the background. Never returns.
     pub(crate) async fn keep_surveying(&self) {
         let mut took_before = Duration::ZERO;
-        let mut surveyed = SurveyedUsers::default();
         loop {
             sleep(PAUSE_MIN).await;
             let begun = Instant::now();
             // A survey closes the tunnels of blocked users, and a stale node may be wrong about them.
             if self.ledger.status().staleness.is_stale() {
                 self.surveys.latest.store(Arc::default());
-            } else if let Ok(people) = self.people_to_survey(&mut surveyed).await {
+            } else if let Ok(people) = self.people_to_survey().await {
                 let faults = self.unasked_access_faults(&people).await;
                 self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
             }
@@ -70,21 +59,10 @@ impl Service {
         }
     }
 
-    /// Returns a new view. While its sources are unchanged, it has only the users who may have faults.
-    pub(crate) async fn people_to_survey(
-        &self,
-        surveyed: &mut SurveyedUsers,
-    ) -> Result<People, ServiceError> {
-        let SurveyedUsers { names, mut watch } = mem::take(surveyed);
-        let sources = Arc::clone(&self.people_sources);
-        let (has_changed, watch) =
-            spawn_blocking(move || (sources.has_changed(&mut watch), watch)).await?;
-
-        let of = if has_changed { ViewOf::All } else { ViewOf::users(&names) };
-        let people = self.people_of(ViewScope::Devices, of).await?;
-        let names = people.users().filter(|it| may_have_faults(it)).map(|it| it.name.clone());
-        *surveyed = SurveyedUsers { names: names.collect(), watch };
-        Ok(people)
+    /// Returns a new view of the users who may have faults, by the node's last look at all users.
+    async fn people_to_survey(&self) -> Result<People, ServiceError> {
+        let of = ViewOf::users(&self.people_sources.summary.load().may_have_faults);
+        self.people_of(ViewScope::Devices, of).await
     }
 
     async fn survey(&self, people: &People, faults: Vec<(Option<UserName>, Problem)>) -> Survey {

@@ -19,7 +19,7 @@ pub(crate) mod cases;
 pub(crate) mod changes;
 mod net;
 mod pki_requests;
-pub(super) mod review;
+mod review;
 pub(crate) mod sources;
 pub(crate) mod verdicts;
 mod witnesses;

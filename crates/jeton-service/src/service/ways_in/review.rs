@@ -21,7 +21,7 @@ use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
 use crate::people::node_verdict::at_node;
 use crate::people::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
 use crate::people::ways_in::NAME_IT;
-use crate::people::{Device, People, Person, ViewOf, ViewScope};
+use crate::people::{People, Person, ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 
 /// How long a list of problems waits for the closing of a tunnel.
@@ -91,7 +91,7 @@ impl Service {
         people: &People,
         person: &Person,
     ) -> Vec<(Option<UserName>, Problem)> {
-        if !may_have_faults(person) {
+        if !person.may_have_faults() {
             return Vec::new();
         }
         let mut faults = self.faults_on_all_nodes(people, Some(&person.name)).await;
@@ -166,7 +166,7 @@ impl Service {
         let survey = TunnelSurvey::new(&owners, &lists);
 
         let mut problems = Vec::new();
-        for person in people.users().filter(|person| may_have_faults(person)) {
+        for person in people.users().filter(|person| person.may_have_faults()) {
             let own = open_way_faults(&view, person).into_iter();
             let own = own.chain(self.connection_fault(&survey, person));
             let own = own.chain(held_last_day(&view, person));
@@ -276,27 +276,12 @@ fn standing(person: &Person) -> String {
     format!("{} is {state}, but", person.name)
 }
 
-/// Returns `false` if nothing was revoked or is to be revoked for `person`.
-pub(crate) fn may_have_faults(person: &Person) -> bool {
-    person.must_be_out()
-        || person.settings.last_day.is_some_and(|day| day.state == LastDayState::Held)
-        || revoked_devices(person).next().is_some()
-}
-
-/// Returns the devices that were revoked through jeton. A finding covers what only the PKI revoked.
-fn revoked_devices(person: &Person) -> impl Iterator<Item = &Device> {
-    person.devices.iter().filter(|device| {
-        device.revocation_request.is_some()
-            || (device.revoked_at.is_some() && device.created_at.is_some())
-    })
-}
-
 fn open_way_faults(view: &AccessView<'_>, person: &Person) -> Vec<Problem> {
     let user = &person.name;
     let mut ways = if person.must_be_out() {
         view.judge(user).open_ways
     } else {
-        revoked_devices(person).flat_map(|device| view.judge_device(user, device.id)).collect()
+        person.revoked_devices().flat_map(|device| view.judge_device(user, device.id)).collect()
     };
     ways.dedup();
     ways.retain(|way| !view.is_relayed || way.kind == WayInKind::UnnamedServer);

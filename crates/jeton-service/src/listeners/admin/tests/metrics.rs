@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::base::api::connections::ConnectionReport;
 use crate::listeners::admin::listener::Exposed;
-use crate::people::sources::PeopleSummary;
-use crate::service::health::surveying::SurveyedUsers;
+use crate::people::sources::{PeopleSummary, ViewWatch};
 
 /// Returns the names of all metrics in a text. The parts of a histogram have one name.
 fn metric_names(text: &str) -> BTreeSet<&str> {
@@ -81,32 +80,20 @@ async fn other_machines_need_a_token_for_the_metrics() {
 }
 
 #[actix_web::test]
-async fn a_survey_of_unchanged_sources_looks_only_at_the_users_who_may_have_faults() {
+async fn only_a_change_of_its_sources_calls_for_a_new_view_of_all_users() {
     let world = world();
-    let service = &world.listener.service;
-    let block = async |user: &str| {
-        let body = json!({ "users": [user], "wait": 0 });
-        let (status, _) = world.post("/api/v1/blocks", &admin(AdminRole::Admin), body).await;
-        assert!(status.is_success());
-    };
-    let mut surveyed = SurveyedUsers::default();
-    let mut next_names = async || {
-        let people = service.people_to_survey(&mut surveyed).await.unwrap();
-        people.users().map(|person| person.name.to_string()).collect::<Vec<_>>()
-    };
-    for user in ["alice", "bob", "carol"] {
-        world.issue(user, 30).await;
-    }
-
-    block("alice").await;
-    assert_eq!(next_names().await, ["alice", "bob", "carol"]);
-    assert_eq!(next_names().await, ["alice"]);
+    let sources = &world.listener.service.people_sources;
+    let mut watch = ViewWatch::default();
+    let mut next_two = || [sources.has_changed(&mut watch), sources.has_changed(&mut watch)];
+    world.issue("alice", 30).await;
+    assert_eq!(next_two(), [true, false]);
 
     // Each comparison with the servers stores the settings again.
-    service.people_sources.settings.store(Arc::default());
-    assert_eq!(next_names().await, ["alice"]);
+    sources.settings.store(Arc::default());
+    assert_eq!(next_two(), [false, false]);
 
-    block("bob").await;
-    assert_eq!(next_names().await, ["alice", "bob", "carol"]);
-    assert_eq!(next_names().await, ["alice", "bob"]);
+    let body = json!({ "users": ["alice"], "wait": 0 });
+    let (status, _) = world.post("/api/v1/blocks", &admin(AdminRole::Admin), body).await;
+    assert!(status.is_success());
+    assert_eq!(next_two(), [true, false]);
 }
