@@ -390,6 +390,26 @@ def a_second_server(site: Site) -> None:
     assert (site.vpn / "own.pem").read_text().count("BEGIN") == 1
 
 
+def a_second_server_that_jeton_cannot_read(site: Site) -> None:
+    text = (site.vpn / "server.conf").read_text().replace("10.77", "10.78")
+    start(site, "--issue")
+    site.download("nora")
+    text = re.sub(r"(?m)^(ca|cert|key|crl-verify) .*\n", "", text)
+    files = ["-in", site.vpn / "gateway.crt", "-inkey", site.vpn / "gateway.key", "-certfile", site.vpn / "ca.crt"]
+    said(site.run("openssl", "pkcs12", "-export", "-passout", "pass:", *files, "-out", site.vpn / "all.p12"), 0)
+    second = site.write("second.conf", f"{text}port 21195\npkcs12 all.p12\n")
+    server = site.start_vpn("second")
+
+    for change in (second.touch, lambda: second.write_text("config missing.conf\n"), second.unlink):
+        change()
+        answer = block(site, "nora", 0)
+        assert answer["verdict"] == "unchecked", answer
+        assert any("second.conf" in doubt for doubt in answer["doubts"]), answer
+        assert "may trust the same CA" in faults(site, "server-not-named")[0]["cause"]
+    server.stop()
+    assert_shut_out(site, "nora")
+
+
 def a_repeated_sync_finishes_the_block(site: Site) -> None:
     start(site)
     sync: list[Word] = ["user", "sync", site.write("staff.csv", "user\nnoor\n"), "--include-pki", "--yes"]
@@ -416,6 +436,7 @@ class WaysIn(unittest.TestCase):
             a_certificate_that_only_a_file_shows,
             a_certificate_that_jeton_cannot_know,
             a_second_server,
+            a_second_server_that_jeton_cannot_read,
             a_repeated_sync_finishes_the_block,
         ]
         each(self, {story.__name__: story for story in stories})

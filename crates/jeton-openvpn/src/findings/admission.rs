@@ -27,7 +27,7 @@ const CRL_LAG_S: u64 = 180;
 pub struct Admissions {
     /// The servers whose configuration could be read.
     pub servers: Vec<ServerAdmission>,
-    /// The running servers that trust the same CA, and that no setting names.
+    /// The running servers that may trust the same CA, and that no setting names.
     pub unnamed: Vec<UnnamedServer>,
     /// The servers that jeton cannot see, each as a sentence.
     pub blind_spots: Vec<String>,
@@ -108,7 +108,8 @@ pub fn read_admission(
     let published =
         publication.filter(|_| !geteuid().is_root()).and_then(published::unnamed_servers);
     let named: Vec<_> = loaded.inspections.iter().collect();
-    facts.unnamed = published.unwrap_or_else(|| UnnamedServer::find_all(&named, &mut Vec::new()));
+    facts.unnamed =
+        published.unwrap_or_else(|| UnnamedServer::find_all(files, &named, &mut Vec::new()));
 
     if let Some((ca, file)) = ca.as_ref().zip(ca_file) {
         let replaced = replaced_certificates(file);

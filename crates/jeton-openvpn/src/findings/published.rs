@@ -188,7 +188,7 @@ impl Publisher {
             servers.push((key(file), inspection));
         }
         let named: Vec<_> = servers.iter().filter_map(|(_, read)| read.as_ref().ok()).collect();
-        let unnamed = UnnamedServer::find_all(&named, &mut stamps);
+        let unnamed = UnnamedServer::find_all(&self.servers, &named, &mut stamps);
         let publication = Publication { version: VERSION, servers, pkis: pkis.to_vec(), unnamed };
         let text = serde_json::to_vec(&publication)?;
         let is_changed = !self.has(&text);

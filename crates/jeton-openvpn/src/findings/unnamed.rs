@@ -1,16 +1,18 @@
-//! The running OpenVPN servers that trust a CA of the named servers, although no setting names them.
+//! The running OpenVPN servers that may trust a CA of the named servers, although no setting names
+//! them.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use jeton_core::os::durable;
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use serde::{Deserialize, Serialize};
 
 use super::inspection::ServerInspection;
 use crate::pki::share_a_key;
-use crate::server::{CrlVerify, VpnServer};
+use crate::server::{CrlVerify, OtherProcess, VpnServer};
 
 /// A server for which jeton writes nothing, and at which it closes no tunnel.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -21,11 +23,19 @@ pub struct UnnamedServer {
     /// The only certificates that it refuses. It is `None` if jeton cannot tell, or if the server
     /// reads the files of a named server.
     pub refuses_only: Option<BTreeSet<PkiSerial>>,
+    /// Whether jeton cannot read which CAs it trusts.
+    #[serde(default)]
+    pub has_unknown_cas: bool,
 }
 
 impl UnnamedServer {
-    /// Returns the servers beside the `named` ones. Adds the files that it reads to `watched`.
-    pub(super) fn find_all(named: &[&ServerInspection], watched: &mut Vec<FileStamp>) -> Vec<Self> {
+    /// Returns the servers beside those with the configuration `files`, of which the `named` ones could
+    /// be read. Adds the files that it reads to `watched`.
+    pub(super) fn find_all(
+        files: &[PathBuf],
+        named: &[&ServerInspection],
+        watched: &mut Vec<FileStamp>,
+    ) -> Vec<Self> {
         let known: Vec<_> = named.iter().map(|inspection| &inspection.server).collect();
         let owners = known.iter().filter_map(|server| server.file.metadata().ok());
         let owners: Vec<_> = owners.map(|file| file.uid()).collect();
@@ -35,22 +45,59 @@ impl UnnamedServer {
         }
 
         let mut found = Vec::new();
-        for (pid, server) in VpnServer::running_beside(&known, &owners) {
-            let inspection = ServerInspection::read(server);
-            if !accepts_clients_of(&trusted_cas(&inspection), &cas) {
-                continue;
+        for (pid, other) in VpnServer::running_beside(&known, &owners) {
+            match other {
+                OtherProcess::Server(server) => {
+                    let inspection = ServerInspection::read(*server);
+                    watched.extend(inspection.stamps.iter().cloned());
+                    found.extend(Self::judge(pid, inspection, &known, &cas));
+                }
+                // Elsewhere, it is more likely a client whose profile jeton cannot see.
+                OtherProcess::Unreadable(file) if lies_beside(&file, files) => {
+                    watched.push(FileStamp::new(&file));
+                    found.push(Self::with_unknown_cas(file, pid));
+                }
+                OtherProcess::Unreadable(_) => {}
             }
-            watched.extend(inspection.stamps.iter().cloned());
-            let refuses_only = own_revocations(&inspection, &known);
-            found.push(Self { file: inspection.server.file, pid, refuses_only });
         }
         found
+    }
+
+    /// Returns `None` if the server is known to accept no client of `cas`.
+    fn judge(
+        pid: u32,
+        inspection: ServerInspection,
+        named: &[&VpnServer],
+        cas: &[Certificate],
+    ) -> Option<Self> {
+        if inspection.trusted_cas.is_none() {
+            return Some(Self::with_unknown_cas(inspection.server.file, pid));
+        }
+        accepts_clients_of(&trusted_cas(&inspection), cas).then(|| Self {
+            refuses_only: own_revocations(&inspection, named),
+            file: inspection.server.file,
+            pid,
+            has_unknown_cas: false,
+        })
+    }
+
+    const fn with_unknown_cas(file: PathBuf, pid: u32) -> Self {
+        Self { file, pid, refuses_only: None, has_unknown_cas: true }
     }
 
     /// Returns what a message calls the server.
     pub fn label(&self) -> String {
         format!("the OpenVPN server of {} (process {})", self.file.display(), self.pid)
     }
+}
+
+/// Returns `true` if `file` is in the directory of one of the `named` files, and is none of them.
+fn lies_beside(file: &Path, named: &[PathBuf]) -> bool {
+    let directory = |file: &Path| durable::parent(file).canonicalize().ok();
+    let Some(own) = directory(file) else { return false };
+    let neighbors = named.iter().filter(|named| directory(named).as_ref() == Some(&own));
+    let names: Vec<_> = neighbors.map(|named| named.file_name()).collect();
+    !names.is_empty() && !names.contains(&file.file_name())
 }
 
 fn trusted_cas(inspection: &ServerInspection) -> Vec<Certificate> {
@@ -81,4 +128,24 @@ fn own_revocations(
 
     let crls = Crl::decode(inspection.crls.as_deref().unwrap_or_default());
     Some(crls.iter().flat_map(Crl::serials).filter_map(PkiSerial::from_bytes).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn takes_an_unreadable_file_for_a_server_only_beside_a_named_one() {
+        let temp = tempfile::tempdir().unwrap();
+        std::fs::create_dir(temp.path().join("server")).unwrap();
+        let named = ["server/udp.conf", "server/tcp.conf"].map(|name| temp.path().join(name));
+        for (file, expected) in [
+            ("server/removed.conf", true),
+            ("server/tcp.conf", false),
+            ("client.ovpn", false),
+            ("hidden/client.ovpn", false),
+        ] {
+            assert_eq!(lies_beside(&temp.path().join(file), &named), expected, "{file}");
+        }
+    }
 }

@@ -35,6 +35,7 @@ pub use key_digest::key_digest;
 pub use management_settings::{ManagementChoice, ManagementSettings};
 pub use pool::{AddressPool, FixedAddress, MovedPool, PoolObstacle};
 pub use running::IMAGE_SETTINGS;
+pub(crate) use running::OtherProcess;
 pub use transport::{DEFAULT_MTU, port_number};
 pub(crate) use transport::{DEFAULT_PORT, compresses, offered_ciphers, parse_version};
 pub use tunnel_names::{TunnelName, TunnelNames};

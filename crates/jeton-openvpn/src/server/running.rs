@@ -46,10 +46,26 @@ impl VpnServer {
     }
 }
 
+/// An OpenVPN process that is, or may be, a server.
+pub(crate) enum OtherProcess {
+    Server(Box<VpnServer>),
+    /// Its configuration is gone, or cannot be read.
+    Unreadable(PathBuf),
+}
+
+impl OtherProcess {
+    fn server(server: VpnServer) -> Option<Self> {
+        server.is_multi_client.then(|| Self::Server(Box::new(server)))
+    }
+}
+
 impl VpnServer {
-    /// Returns the servers that run on this machine beside the `known` ones, each with the number of
-    /// its process. Only root and the `administrators` are believed.
-    pub(crate) fn running_beside(known: &[&Self], administrators: &[u32]) -> Vec<(u32, Self)> {
+    /// Returns the servers that may run on this machine beside the `known` ones, each with the number
+    /// of its process. Only root and the `administrators` are believed.
+    pub(crate) fn running_beside(
+        known: &[&Self],
+        administrators: &[u32],
+    ) -> Vec<(u32, OtherProcess)> {
         // A plugin may leave a fork of the server behind, which has the same command line.
         let same =
             |file: &Path, process: &ServerProcess| (file.canonicalize().ok(), process.arguments());
@@ -66,16 +82,18 @@ impl VpnServer {
         let mut found = Vec::new();
         for (process, source) in processes {
             let pid = process.id().pid;
-            let server = match source {
+            let other = match source {
                 _ if known_ids.contains(&process.id()) => continue,
                 OptionSource::File(file) if seen.contains(&same(&file, &process)) => continue,
                 OptionSource::File(file) => {
                     seen.push(same(&file, &process));
                     read_as_run_by(&file, process)
                 }
-                OptionSource::CommandLine(start) => read_command_line(&process, &start),
+                OptionSource::CommandLine(start) => {
+                    read_command_line(&process, &start).and_then(OtherProcess::server)
+                }
             };
-            found.extend(server.filter(|server| server.is_multi_client).map(|it| (pid, it)));
+            found.extend(other.map(|other| (pid, other)));
         }
         found
     }
@@ -87,14 +105,21 @@ impl VpnServer {
     }
 }
 
-fn read_as_run_by(file: &Path, process: ServerProcess) -> Option<VpnServer> {
-    let stopped = read_stopped(file, |_| {}).ok();
+fn read_as_run_by(file: &Path, process: ServerProcess) -> Option<OtherProcess> {
+    if !file.exists() {
+        return Some(OtherProcess::Unreadable(file.to_owned()));
+    }
+    let stopped = read_stopped(file, |_| {});
     let blank = VpnServer { file: file.to_owned(), ..VpnServer::default() };
     let known = stopped.as_ref().unwrap_or(&blank);
     let launch =
         ServerLaunch::examine(process, &wanted(known)).filter(|launch| launch.is_trusted)?;
     let running = read_running(file, &launch, |_| {}).ok();
-    running.filter(|running| is_credible(running, known, &launch)).or(stopped)
+    match (running.filter(|running| is_credible(running, known, &launch)), stopped) {
+        (Some(server), _) | (None, Ok(server)) => OtherProcess::server(server),
+        (None, Err(ServerError::NotAServer(_))) => None,
+        (None, Err(_)) => Some(OtherProcess::Unreadable(file.to_owned())),
+    }
 }
 
 fn read_command_line(process: &ServerProcess, start: &StartOptions) -> Option<VpnServer> {

@@ -144,7 +144,7 @@ fn is_trusted(process: &ServerProcess, wanted: &WantedServer<'_>) -> bool {
 
 /// Where an OpenVPN process has its options.
 pub(crate) enum OptionSource {
-    /// In this file of this machine, and on its command line.
+    /// In this file of this machine, which may be gone by now, and on its command line.
     File(PathBuf),
     /// Only on its command line.
     CommandLine(StartOptions),
@@ -195,8 +195,8 @@ fn option_source(process: &ServerProcess) -> Option<OptionSource> {
     directories.extend(current.iter().flat_map(|dir| dir.ancestors().take(2)).map(Path::to_owned));
     let view = FileView::new(process, Path::new("/"));
     let inside = directories.iter().map(|dir| dir.join(&command.config));
-    let mut files = inside.flat_map(|file| [locate(view.as_ref(), &file), file]);
-    files.find(|file| file.is_file()).map(OptionSource::File)
+    let files: Vec<_> = inside.flat_map(|file| [locate(view.as_ref(), &file), file]).collect();
+    files.iter().find(|file| file.is_file()).or(files.first()).cloned().map(OptionSource::File)
 }
 
 /// The configuration of an OpenVPN process in a container.

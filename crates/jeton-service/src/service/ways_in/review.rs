@@ -174,7 +174,8 @@ impl Service {
         }
         let doubts = self.doubt_warnings(&view, &survey, &shut_out);
         let unnamed = view.facts.unnamed.iter().map(|server| {
-            let cause = format!("{} trusts the same CA, but no setting names it", server.label());
+            let trusts = if server.has_unknown_cas { "may trust" } else { "trusts" };
+            let cause = format!("{} {trusts} the same CA, but no setting names it", server.label());
             named(NOT_NAMED, Problem::warning(cause), NAME_IT)
         });
         problems.extend(doubts.into_iter().chain(unnamed).map(|problem| (None, problem)));
