@@ -79,6 +79,11 @@ def faults(site: Site, name: str = "way-in-open") -> list[dict[str, str]]:
     return [problem for problem in problems if problem.get("name") == name]
 
 
+def metrics(site: Site) -> str:
+    site.get("http://127.0.0.1:8444/metrics", to=site.dir / "metrics")
+    return (site.dir / "metrics").read_text()
+
+
 def revoked(site: Site) -> list[str]:
     return re.findall(r"(?m)^R.*/CN=(.*)", (site.pki / "index.txt").read_text())
 
@@ -348,13 +353,41 @@ def a_certificate_that_only_a_file_shows(site: Site) -> None:
     assert_shut_out(site, "mira", profile)
 
 
-def a_certificate_that_jeton_cannot_know(site: Site) -> None:
-    """The net closes the connection, and the fault stays until the user is unblocked."""
+def profile_without_a_trace(site: Site, user: str) -> Path:
+    """Returns a profile whose certificate the PKI has lost, as after a restore."""
     shutil.copytree(site.pki, site.dir / "pki")
-    site.easy_rsa("build-client-full", "nora", "nopass")
-    hidden = site.by_hand("nora")
+    site.easy_rsa("build-client-full", user, "nopass")
+    profile = site.by_hand(user)
     shutil.rmtree(site.pki)
     shutil.copytree(site.dir / "pki", site.pki)
+    return profile
+
+
+def a_certificate_that_only_a_tunnel_shows(site: Site) -> None:
+    hidden = profile_without_a_trace(site, "nora")
+    start(site, "--issue")
+    site.download("nora")
+    assert site.dial(hidden).is_up
+    answer = block(site, "nora", 0)
+    assert answer["verdict"] == "unchecked", answer
+    assert "that the PKI does not list" in answer["doubts"][0], answer
+    assert "that the PKI does not list" in faults(site, "block-unchecked")[0]["cause"]
+
+    certificate = site.write("nora.crt", re.findall(r"(?s)<cert>(.*)</cert>", hidden.read_text())[0])
+    serial = site.run("openssl", "x509", "-in", certificate, "-noout", "-serial").stdout.strip().split("=")[1]
+    site.add(f"V\t490101000000Z\t\t{serial}\tunknown\t/CN=nora", to=site.pki / "index.txt")
+    answer = block(site, "nora", 1)
+    assert [way["way_type"] for way in answer["open_ways"]] == ["pki_certificate"], answer
+    assert not answer["doubts"], answer
+    # On a busy machine, only the first survey in the background comes soon.
+    site.node.stop()
+    site.serve()
+    wait_until("the fault in the metrics", lambda: 'jeton_faults{name="way-in-open"} 1' in metrics(site))
+
+
+def a_certificate_that_jeton_cannot_know(site: Site) -> None:
+    """The net closes the connection, and the fault stays until the user is unblocked."""
+    hidden = profile_without_a_trace(site, "nora")
     start(site, "--issue")
     site.download("nora")
     other = site.dial(site.by_hand("noor"))
@@ -434,6 +467,7 @@ class WaysIn(unittest.TestCase):
             one_device_and_then_the_last_day,
             a_last_day_in_a_leap_needs_a_confirmation,
             a_certificate_that_only_a_file_shows,
+            a_certificate_that_only_a_tunnel_shows,
             a_certificate_that_jeton_cannot_know,
             a_second_server,
             a_second_server_that_jeton_cannot_read,

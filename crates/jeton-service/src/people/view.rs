@@ -123,6 +123,13 @@ impl People {
         self.unindexed.iter().any(|file| file.certificate.user == *user)
     }
 
+    /// Returns `true` if a device or file that jeton knows may have `user` as its common name.
+    pub(crate) fn has_plain_certificate(&self, user: &UserName) -> bool {
+        let mut devices = self.user(user).into_iter().flat_map(|person| &person.devices);
+        self.has_unindexed_file(user)
+            || devices.any(|device| self.has_plain_names || !device.is_from_jeton())
+    }
+
     /// Returns `true` if the source of profiles has files of `person`.
     pub(crate) const fn has_own_profile(&self, person: &Person) -> bool {
         person.has_profile && !self.serves_any_user

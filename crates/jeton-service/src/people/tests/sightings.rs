@@ -90,3 +90,19 @@ fn drops_a_saved_time_that_can_no_longer_advance() {
         assert_eq!(time, expected);
     }
 }
+
+#[test]
+fn knows_which_users_may_be_listed_under_their_own_name() {
+    for (has_plain_names, expected) in [(false, [false, true, false]), (true, [true, true, false])]
+    {
+        let mut office = Office::new();
+        office.has_plain_names = has_plain_names;
+        office.issue("alice", 900);
+        // The tunnel of an expired certificate can last.
+        office.pki("mira", 1, None);
+        office.now = day(2);
+        let people = office.view();
+        let found = ["alice", "mira", "noor"].map(|name| people.has_plain_certificate(&user(name)));
+        assert_eq!(found, expected);
+    }
+}

@@ -76,6 +76,20 @@ impl AccessFacts {
         })
     }
 
+    /// Returns the doubt about a user who has connected under a common name that no known certificate
+    /// has. Where jeton does not list all certificates anyway, there are other doubts.
+    pub(crate) fn unknown_certificate_doubt(&self, holdings: &Holdings) -> Option<String> {
+        let needs_ca = |server: &ServerAdmission| server.has_ca && server.password_line.is_none();
+        let lists_all = self.knows_pki && self.servers.iter().all(needs_ca);
+        (lists_all && holdings.profile.is_none()).then(|| {
+            format!(
+                "{} has connected with a certificate that the PKI does not list; add it to index.txt, \
+                 and repeat the block",
+                holdings.user
+            )
+        })
+    }
+
     /// Judges a certificate that the PKI has only as a file. Root revokes no such certificate, so the
     /// way has no serial number.
     fn file_way(&self, unindexed: &UnindexedCertificate) -> Option<WayIn> {

@@ -12,6 +12,7 @@ use tokio::task::spawn_blocking;
 use crate::base::api::servers::node_beside;
 use crate::base::api::ways_in::{UserAccess, WayIn};
 use crate::base::names::NameIndex;
+use crate::people::connections::ServerTunnels;
 use crate::people::verdict::{JudgedUser, NO_SERVER};
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People};
@@ -62,6 +63,23 @@ impl Service {
         }
         let is_relayed = !covered.is_empty() && !self.access_sources.is_beside_server();
         Ok(AccessView { people, facts, is_relayed, profiles })
+    }
+
+    /// Returns a doubt if a server has listed `user` as the common name of a certificate that jeton
+    /// does not know. `lists` show how the servers name their tunnels.
+    pub(super) fn unknown_certificate_doubt(
+        &self,
+        view: &AccessView<'_>,
+        lists: &[ServerTunnels],
+        user: &UserName,
+    ) -> Option<String> {
+        let name = user.as_str();
+        let was_listed = self.people_sources.connections.names().last_listed.contains_key(name);
+        let is_common_name = lists.iter().all(|list| list.naming.is_exact(name));
+        if !was_listed || !is_common_name || view.people.has_plain_certificate(user) {
+            return None;
+        }
+        view.facts.unknown_certificate_doubt(&view.holdings(user))
     }
 }
 

@@ -215,11 +215,10 @@ impl Service {
         let mut users_by_doubt = BTreeMap::<String, Vec<&UserName>>::new();
         for user in shut_out.iter().map(|person| &person.name) {
             let doubts = if self.is_recently_revoked(user) {
-                recent_doubts(
-                    view,
-                    survey,
-                    JudgedUser { is_known: true, ..names.judged_user(user) },
-                )
+                let judged = JudgedUser { is_known: true, ..names.judged_user(user) };
+                let mut doubts = recent_doubts(view, survey, judged);
+                doubts.extend(self.unknown_certificate_doubt(view, survey.servers, user));
+                doubts
             } else {
                 Vec::from_iter(view.shared_profile_doubt(user))
             };

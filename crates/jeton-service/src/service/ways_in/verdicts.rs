@@ -141,6 +141,7 @@ impl Service {
             let mut closed = 0;
             if let (VerdictSubject::User(_), Some(user)) = (&subject, &tunnels_of) {
                 let revoked_at = self.revoked_at(user).unwrap_or(now);
+                facts.doubts.extend(self.unknown_certificate_doubt(view, &lists, user));
                 let intrusions = self.intrusions.lock();
                 let came_back = intrusions.after_block(user, now);
                 facts.doubts.extend(came_back.map(|intrusion| intrusion.describe(user)));

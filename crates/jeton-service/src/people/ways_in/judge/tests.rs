@@ -386,3 +386,21 @@ fn doubts_a_crl_only_for_a_blind_spot_or_a_server_that_needs_a_restart() {
     facts.blind_spots.push("unreadable".to_owned());
     assert_eq!(facts.pki_doubts().count(), 2);
 }
+
+#[test]
+fn doubts_an_unknown_certificate_only_where_nothing_else_explains_the_tunnel() {
+    let plain = server("a", "/a", &[]);
+    let optional = ServerAdmission { password_line: Some("a:9".to_owned()), ..plain.clone() };
+    let fingerprints = ServerAdmission { has_ca: false, ..plain.clone() };
+    let without_pki = AccessFacts { knows_pki: false, ..facts([plain.clone()]) };
+    let usual = || facts([plain.clone()]);
+    for (case, facts, holdings, is_doubted) in [
+        ("a device from jeton", usual(), with_device(), true),
+        ("a profile of her own", usual(), Holdings { profile: profile(1), ..mira() }, false),
+        ("a password is enough", facts([plain.clone(), optional]), mira(), false),
+        ("a fingerprint is enough", facts([fingerprints]), mira(), false),
+        ("no PKI is known", without_pki, mira(), false),
+    ] {
+        assert_eq!(facts.unknown_certificate_doubt(&holdings).is_some(), is_doubted, "{case}");
+    }
+}
