@@ -196,7 +196,12 @@ fn option_source(process: &ServerProcess) -> Option<OptionSource> {
     let view = FileView::new(process, Path::new("/"));
     let inside = directories.iter().map(|dir| dir.join(&command.config));
     let files: Vec<_> = inside.flat_map(|file| [locate(view.as_ref(), &file), file]).collect();
-    files.iter().find(|file| file.is_file()).or(files.first()).cloned().map(OptionSource::File)
+    files
+        .iter()
+        .find(|file| file.is_file())
+        .or_else(|| files.first())
+        .cloned()
+        .map(OptionSource::File)
 }
 
 /// The configuration of an OpenVPN process in a container.
