@@ -15,7 +15,7 @@ from unittest import mock
 from cluster import ClusterCase, alarms
 from fixtures import World
 from pebble import Pebble, loopback_certificate
-from processes import ENVIRONMENT, TIMEOUT_S, free_port, must, wait_until
+from processes import ENVIRONMENT, TIMEOUT_S, file_contents, free_port, must, wait_until
 from tiers import long_story
 
 NAME = "vpn.test"
@@ -274,8 +274,9 @@ class Acme(ClusterCase):
         self.assertEqual(pebble.count("accounts in memory"), 1)
 
         key = (nodes[0].dir / "ledger/acme/certificate.pem").read_text().splitlines()[3].encode()
-        for file in (file for node in nodes for file in node.dir.rglob("*") if file.is_file()):
-            self.assertEqual(key in file.read_bytes(), file.name == "certificate.pem", file)
+        for node in nodes:
+            for file, content in file_contents(node.dir).items():
+                self.assertEqual(key in content, file.name == "certificate.pem", file)
 
     def test_says_what_is_wrong_with_its_settings(self):
         before = self.world.config.read_text()

@@ -8,7 +8,7 @@ from pathlib import Path
 from cluster import ClusterCase, enable_cluster_listener
 from fixtures import World
 from operators import Operator
-from processes import ENVIRONMENT, JETON, Node, free_port, jeton, wait_until
+from processes import ENVIRONMENT, JETON, Node, file_contents, free_port, jeton, wait_until
 from sites import shared_server
 from terminal import converse
 
@@ -61,8 +61,7 @@ class Joining(ClusterCase):
         ca_key, *others = (key.read_text().splitlines()[1] for key in keys)
 
         def stored_by(node):
-            files = (file for file in node.dir.rglob("*") if file.is_file())
-            return "".join(file.read_text(errors="replace") for file in files)
+            return b"".join(file_contents(node.dir).values()).decode(errors="replace")
 
         # The invitation with the key is open while the admin token makes another.
         for_signer = first.must("cluster", "invite", "--signer")

@@ -13,7 +13,7 @@ import socket
 import subprocess
 import time
 import unittest
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 HARNESS = Path(__file__).resolve().parent
@@ -93,9 +93,26 @@ def run(command, **options):
 
 
 def copy_directory(source, target, **options):
-    """Copies a directory of a node, which may be running: without its socket, which
-    cannot be copied."""
-    return shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.sock"), **options)
+    """Copies a directory of a node, which may be running: without its socket, which cannot be
+    copied, and without the files that it renames or removes meanwhile."""
+
+    def copy(file, to):
+        with suppress(FileNotFoundError):
+            shutil.copy2(file, to)
+
+    sockets = shutil.ignore_patterns("*.sock")
+    return shutil.copytree(source, target, ignore=sockets, copy_function=copy, **options)
+
+
+def file_contents(directory):
+    """Returns the bytes of each file below a directory, by its path. A node may be running there,
+    so a file may be gone between the listing and the reading."""
+    contents = {}
+    for path in filter(Path.is_file, directory.rglob("*")):
+        with suppress(FileNotFoundError):
+            contents[path] = path.read_bytes()
+    assert contents, f"{directory} has no files"
+    return contents
 
 
 def must(command, **options):

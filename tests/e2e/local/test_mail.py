@@ -24,7 +24,7 @@ from mail_servers import (
     tls_context,
 )
 from operators import Operator
-from processes import ENVIRONMENT, JETON, ROOT, TIMEOUT_S, free_port, wait_until
+from processes import ENVIRONMENT, JETON, ROOT, TIMEOUT_S, file_contents, free_port, wait_until
 from tiers import long_story
 
 PASSWORD = "correct horse 1"
@@ -351,7 +351,7 @@ class Runs(MailCase):
         )
         process.kill()
         self.assertEqual(process.wait(TIMEOUT_S), -9)
-        left = b"".join(path.read_bytes() for path in self.world.dir.rglob("*") if path.is_file())
+        left = b"".join(file_contents(self.world.dir).values())
         done = self.mail_table("--format", "json")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(

@@ -163,7 +163,8 @@ class Durability(Case):
         the others."""
         ledger = world.dir / "ledger"
         paths = {one for one in self.existing(world) if not one.is_relative_to(ledger)}
-        paths -= {self.log, world.log, *self.server.dir.glob("*crl.pem*")}
+        lists = {one for one in paths if one.parent == self.server.dir and "crl.pem" in one.name}
+        paths -= {self.log, world.log, *lists}
         return {(one, one.stat().st_ino) for one in paths}
 
     def test_finds_what_is_not_synced(self):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import sites
 from fixtures import Case
-from processes import must
+from processes import file_contents, must
 from sites import Site, Word, said
 
 PAM = "/usr/lib/openvpn/openvpn-plugin-auth-pam.so"
@@ -38,16 +38,12 @@ def assert_refused(site: Site, profile: Path, reason: str) -> None:
     client.kill()
 
 
-def pki_files(site: Site) -> dict[Path, bytes]:
-    return {file: file.read_bytes() for file in site.pki.rglob("*") if file.is_file()}
-
-
 def client_sends_no_chain(site: Site) -> None:
     site.edit("ca ", f"ca {site.pki}/ca.crt")
     original = (site.vpn / "server.conf").read_text()
-    before = pki_files(site)
+    before = file_contents(site.pki)
     assert re.search(r"after a restart:\n +capath jeton-cas", setup(site))
-    assert pki_files(site) == before
+    assert file_contents(site.pki) == before
 
     mira = without_chain(first_profile(site))
     assert site.connects(mira)

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 import sites
-from processes import must, wait_until
+from processes import file_contents, must, wait_until
 from sites import Site, said
 from tiers import long_story
 
@@ -92,13 +92,10 @@ def setup_checks_the_template_before_any_change(site: Site) -> None:
     script = "/etc/openvpn/update-resolv-conf"
     site.add("script-security 2", f"up {script}", f"down {script}", "nobnid", to="client-common.txt")
 
-    def files() -> dict[Path, bytes]:
-        return {file: file.read_bytes() for file in site.vpn.rglob("*") if file.is_file()}
-
-    before = files()
+    before = file_contents(site.vpn)
     for done in site.run(site.program, *setup), site.try_init("--issue"):
         assert "`nobnid`" in said(done, 1)
-    assert files() == before
+    assert file_contents(site.vpn) == before
     assert not site.config.parent.exists()
 
     site.edit("nobnid", "", of="client-common.txt")

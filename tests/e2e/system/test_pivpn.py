@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 import sites
-from processes import ENVIRONMENT, must, wait_until
+from processes import ENVIRONMENT, file_contents, must, wait_until
 from sites import Site, Word, said
 from terminal import converse
 
@@ -160,10 +160,10 @@ def follows_a_change_of_the_own_line(site: Site) -> None:
 def refuses_a_server_that_cannot_run_the_gate(site: Site) -> None:
     pivpn = PiVpn(site)
     site.add("chroot .")
-    before = {file: file.read_bytes() for file in site.vpn.rglob("*") if file.is_file()}
+    before = file_contents(site.vpn)
     failure = pivpn.setup(code=1)
     assert str(pivpn.script) in failure and "`chroot`" in failure, failure
-    assert {file: file.read_bytes() for file in site.vpn.rglob("*") if file.is_file()} == before
+    assert file_contents(site.vpn) == before
     assert not site.config.parent.exists()
 
 
