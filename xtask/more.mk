@@ -49,7 +49,7 @@ model: ## explore all states of small clusters, and plant faults into their rule
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B xtask/planted/run.py $(or $(SEEDS),1000)
 
-planted-sample: ## plant a third of the known faults, as CI does
+planted-sample: ## plant a third of the known faults, as CI does on a fast machine
 	python3 -B xtask/planted/run.py --sample
 
 crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
