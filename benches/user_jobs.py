@@ -26,8 +26,9 @@ from web import REST
 NAME = "user{:06}"
 QUIET = ("--log-level", "warn")
 TIMEOUT_S = 3_600
-# A node is idle while it uses less than this share of a processor.
-IDLE_SHARE = 0.1
+# A node is idle while it uses less than this share of a processor. The hourly count of expiring
+# certificates takes a tenth, for minutes with 20,000 users, and is not waited for.
+IDLE_SHARE = 0.15
 IDLE_WAIT_S = 120
 # A job is repeated for this long, but no more often than a signed-in user may ask in all rounds.
 MEASURED_S, RUNS_MAX = 1, 50
