@@ -22,18 +22,28 @@ const PIECE_LEN_MIN: usize = 20;
 const ID_MARK: &str = "id:";
 
 /// Adds a prefix to ids that begin with a hyphen, as one in 64 does, so that clap does not mistake
-/// them for options. [`read`] removes it.
+/// them for options. Each argument that takes an id must remove it, with [`read`] or [`unmarked`].
 pub(crate) fn mark_ids(mut args: Vec<OsString>) -> Vec<OsString> {
     for arg in args.iter_mut().skip(1) {
-        let is_id = |text: &str| {
-            let is_name = text.parse::<Nonce>().is_ok() || text.parse::<DownloadName>().is_ok();
-            text.starts_with('-') && is_name
-        };
-        if arg.to_str().is_some_and(is_id) {
+        if arg.to_str().is_some_and(looks_like_option) {
             *arg = [OsStr::new(ID_MARK), arg].into_iter().collect();
         }
     }
     args
+}
+
+/// Returns `argument` as it was typed, before [`mark_ids`].
+pub(crate) fn unmarked(argument: &str) -> &str {
+    argument.strip_prefix(ID_MARK).filter(|id| looks_like_option(id)).unwrap_or(argument)
+}
+
+/// Returns `true` if `text` is an id that begins with a hyphen.
+fn looks_like_option(text: &str) -> bool {
+    text.starts_with('-') && is_bare_id(text)
+}
+
+fn is_bare_id(text: &str) -> bool {
+    text.parse::<Nonce>().is_ok() || text.parse::<DownloadName>().is_ok()
 }
 
 /// Returns the text that `argument` stands for. An id loses the quotes and punctuation around it.
@@ -80,8 +90,7 @@ fn split(text: &str) -> Result<Vec<String>, Failure> {
 }
 
 fn is_id(text: &str) -> bool {
-    let text = pasted::trimmed(text);
-    text.parse::<Nonce>().is_ok() || text.parse::<DownloadName>().is_ok()
+    is_bare_id(pasted::trimmed(text))
 }
 
 /// Returns `true` if `text` is an id, or has a token with all its characters.
@@ -192,6 +201,14 @@ mod tests {
             assert_eq!(marked[2], *format!("id:{id}"));
             assert_eq!(marked[3..], typed[3..]);
             assert_eq!(read(marked[2].to_str().unwrap()).unwrap(), id);
+        }
+    }
+
+    #[test]
+    fn an_unmarked_argument_is_the_typed_one() {
+        for typed in ["-T3cgGZ1YSY-MJCwbrhQYw/1", "T3cgGZ1YSY-MJCwbrhQYww/1", "id:alice", "id:-1"] {
+            let marked = mark_ids(vec!["jeton".into(), typed.into()]);
+            assert_eq!(unmarked(marked[1].to_str().unwrap()), typed);
         }
     }
 

@@ -1,8 +1,11 @@
 """Revoked tokens are refused from the next request on, also after a crash."""
 
+import json
+
 import forge
 from fixtures import Case, World
 from processes import must
+from sites import shared_server
 
 REVOKED = "revoked"
 
@@ -50,6 +53,30 @@ class Revocation(Case):
         self.restart()
         self.assert_revoked(*revoked)
         self.assert_profile(self.world.download(other.token))
+
+    def test_each_command_takes_an_id_that_begins_with_a_hyphen(self):
+        world = self.enterContext(World(init=["--openvpn", shared_server(), "--issue"]))
+        world.serve()
+
+        def labels():
+            devices = json.loads(world.must("device", "list", "--user=alice", "--format=json"))
+            return {one["download"]: one["label"] for one in devices if one["download"]}
+
+        for link, separator in ("-T3cgGZ1YSY-MJCwbrhQYw", []), ("--3cgGZ1YSY-MJCwbrhQYw", ["--"]):
+            with self.subTest(link):
+                token = forge.token(world.key("profile"), uses=9, nonce=forge.decode(link))
+                for _ in range(2):
+                    self.assert_profile(world.download(token))
+                first, second = f"{link}/1", f"{link}/2"
+                self.assertIn(second, world.must("downloads", "--format=csv", *separator, link))
+                world.must("device", "label", *separator, first, "phone")
+                self.assertEqual(labels(), {first: "phone", second: ""})
+                world.must("device", "revoke", *separator, first)
+                self.assertEqual(labels(), {second: ""})
+                world.must("revoke", "--downloads", *separator, second)
+                self.assertEqual(labels(), {})
+                world.must("revoke", *separator, link)
+                self.assert_refused(world.download(token), 410, REVOKED)
 
     def test_revokes_an_unused_token(self):
         minted = self.world.mint(uses="unlimited")

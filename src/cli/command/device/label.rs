@@ -5,6 +5,7 @@ use jeton_core::failure::Failure;
 use jeton_ledger::Note;
 use jeton_service::base::api::people::NewLabel;
 
+use super::choice::DeviceChoice;
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
@@ -20,9 +21,8 @@ A new device has the --note of its link as its label.";
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct LabelArgs {
-    /// The device: its name in `jeton device list`, its serial number, or a common name that no
-    /// other device has
-    name: String,
+    #[command(flatten)]
+    device: DeviceChoice,
 
     /// The new label
     text: Note,
@@ -33,7 +33,8 @@ pub(super) struct LabelArgs {
 }
 
 pub(super) fn run(args: LabelArgs, node: &AdminClient) -> Result<(), Failure> {
-    let device = node.label_device(&NewLabel { name: args.name, label: args.text })?;
+    let name = args.device.name().to_owned();
+    let device = node.label_device(&NewLabel { name, label: args.text })?;
     let text = match device.label.as_str() {
         "" => format!("{} has no label", device.name),
         label => format!("{} has the label \"{label}\"", device.name),

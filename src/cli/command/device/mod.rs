@@ -1,5 +1,6 @@
 //! `jeton device`: the certificates with which users connect.
 
+mod choice;
 mod label;
 pub(super) mod list;
 mod remind;

@@ -7,6 +7,7 @@ use jeton_service::base::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
 use jeton_service::people::verdict::VerdictSubject;
 
+use super::choice::DeviceChoice;
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout};
 use crate::cli::terminal::format::ChangeFormat;
@@ -30,9 +31,8 @@ still connect, or the revocation failed.";
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RevokeDeviceArgs {
-    /// The device: its name in `jeton device list`, its serial number, or a common name that no
-    /// other device has
-    name: String,
+    #[command(flatten)]
+    device: DeviceChoice,
 
     #[command(flatten)]
     wait: WaitArgs,
@@ -48,7 +48,7 @@ pub(super) fn run(
     config: &Config,
 ) -> Result<(), Failure> {
     let shutout = Shutout::begin(node, config, args.wait);
-    let recorded = client::blocks::revoke_device(node, &args.name)?;
+    let recorded = client::blocks::revoke_device(node, args.device.name())?;
 
     // Root must not revoke several certificates on the word of the service.
     let serials: BTreeSet<_> = recorded.open_ways.iter().filter_map(|way| way.serial).collect();
