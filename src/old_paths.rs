@@ -9,12 +9,13 @@ pub use jeton_ledger as ledger;
 #[cfg(feature = "server")]
 pub use {
     jeton_core::failure,
-    jeton_service::base::net::{self, tls},
-    jeton_service::base::{activity, metrics, qr},
+    jeton_service::activity::{self, metrics},
     jeton_service::certificates::{acme, ca, issuing},
     jeton_service::listeners::{admin, cluster, public},
+    jeton_service::net::{self, tls},
     jeton_service::node::config,
     jeton_service::redeem::{self, cache},
+    jeton_service::texts::qr,
     jeton_service::{mail, mint, sign_in},
 };
 

@@ -34,11 +34,11 @@ const TARGETS: &[(&str, Body)] = &[
     #[cfg(feature = "server")]
     ("config", jeton_service::node::config::fuzzing::config),
     #[cfg(feature = "server")]
-    ("http_framing", jeton_service::base::net::fuzzing::framing),
+    ("http_framing", jeton_service::net::fuzzing::framing),
     #[cfg(feature = "server")]
     ("node_message", jeton_ledger::raft::fuzzing::message),
     #[cfg(feature = "server")]
-    ("orders_csv", jeton_service::mint::bulk::fuzzing::orders),
+    ("orders_csv", jeton_service::tables::fuzzing::orders),
     #[cfg(feature = "server")]
     ("server_config", jeton_service::node::config::fuzzing::server_config),
     #[cfg(feature = "server")]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
-use jeton_service::base::api::enforcement::EnforcementReport;
+use jeton_service::api::enforcement::EnforcementReport;
 use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
 use tokio_util::sync::CancellationToken;
 

@@ -9,12 +9,12 @@ use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{Batch, KeyPurpose, Lifetime, UnixSeconds, UseLimit};
 use jeton_ledger::Note;
-use jeton_service::mint::bulk::orders_csv::Orders;
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minter, users_file};
 use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};

@@ -4,9 +4,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use jeton_core::token::{AdminRole, UserName};
-use jeton_service::base::api::servers::WAIT_MAX_S;
-use jeton_service::base::api::users::{BlockInfo, BlockList};
-use jeton_service::base::api::ways_in::{
+use jeton_service::api::servers::WAIT_MAX_S;
+use jeton_service::api::users::{BlockInfo, BlockList};
+use jeton_service::api::ways_in::{
     DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccess,
     UserAccessList, UserSelection,
 };

@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use jeton_core::token::AdminRole;
-use jeton_service::base::api::servers::{ServerConfirmation, WAIT_MAX_S};
-use jeton_service::base::api::verdict::{VerdictList, VerdictQuery};
-use jeton_service::base::api::ways_in::USERS_MAX;
+use jeton_service::api::servers::{ServerConfirmation, WAIT_MAX_S};
+use jeton_service::api::verdict::{VerdictList, VerdictQuery};
+use jeton_service::api::ways_in::USERS_MAX;
 
 use super::{AdminClient, ClientError};
 

@@ -8,13 +8,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::token::AdminRole;
 use jeton_ledger::RevocationPosition;
-use jeton_service::base::api::connections::{ConnectionOrders, ConnectionReport};
-use jeton_service::base::api::enforcement::{
+use jeton_service::api::connections::{ConnectionOrders, ConnectionReport};
+use jeton_service::api::enforcement::{
     AdoptionRequest, CREDENTIAL_PREFIX, DesiredState, DesiredStateQuery, ENFORCE_PATH,
     EnforcementReport, LOCAL_CREDENTIAL,
 };
-use jeton_service::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use jeton_service::base::api::ways_in::{PkiQuery, PkiRequests};
+use jeton_service::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use jeton_service::api::ways_in::{PkiQuery, PkiRequests};
 use jeton_service::enforce::{EnforcementSettings, ProbeSource, ReportDelivery, StateSource};
 use jeton_service::node::config::Config;
 use serde::Serialize;

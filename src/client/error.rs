@@ -3,7 +3,7 @@
 use std::io;
 
 use jeton_core::failure::{Failure, SUDO};
-use jeton_service::base::api::error::ErrorBody;
+use jeton_service::api::error::ErrorBody;
 use jeton_service::mint::MintError;
 use thiserror::Error;
 

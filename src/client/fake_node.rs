@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 
 use jeton_core::token::SigningKey;
-use jeton_service::base::api::tokens::TokenInfo;
+use jeton_service::api::tokens::TokenInfo;
 
 use super::AdminClient;
 use super::endpoint::Endpoint;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_ledger::{MemberRole, NodeId};
-use jeton_service::base::api::cluster::{MemberInfo, Members};
+use jeton_service::api::cluster::{MemberInfo, Members};
 
 use crate::client::AdminClient;
 

@@ -48,11 +48,11 @@ use jeton_core::token::{
     AdminRole, KeyId, KeyPurpose, Lifetime, NewUserName, Nonce, SigningKey, Token, UserName,
 };
 use jeton_ledger::{Cursor, DownloadCursor, Note, StateFilter};
-use jeton_service::base::api::downloads::DownloadList;
-use jeton_service::base::api::inspection::{Forecast, Question};
-use jeton_service::base::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
-use jeton_service::base::api::tokens::{NewRecords, TokenInfo, TokenList};
-use jeton_service::base::api::users::{BlockInfo, NewBlock, Permission, UserList};
+use jeton_service::api::downloads::DownloadList;
+use jeton_service::api::inspection::{Forecast, Question};
+use jeton_service::api::revocations::{EndedDownloads, NewRevocation, RevocationInfo};
+use jeton_service::api::tokens::{NewRecords, TokenInfo, TokenList};
+use jeton_service::api::users::{BlockInfo, NewBlock, Permission, UserList};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::signing::signing_key;
 use jeton_service::mint::{self, MintError};
@@ -205,7 +205,7 @@ impl AdminClient {
     }
 
     /// Records tokens that were minted here, so that they are listed before their first use: at most
-    /// [`RECORDS_MAX`](jeton_service::base::api::tokens::RECORDS_MAX).
+    /// [`RECORDS_MAX`](jeton_service::api::tokens::RECORDS_MAX).
     pub(crate) fn record(&self, tokens: &[Token], note: Option<&Note>) -> Result<(), ClientError> {
         let tokens = tokens.iter().map(|token| token.as_str().to_owned()).collect();
         let records = NewRecords { tokens, note: note.cloned() };

@@ -2,12 +2,12 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::base::api::cluster::{Invite, NewInvite};
-use jeton_service::base::api::enforcement::LOCAL_CREDENTIAL;
-use jeton_service::base::node_files::{
+use jeton_service::api::cluster::{Invite, NewInvite};
+use jeton_service::api::enforcement::LOCAL_CREDENTIAL;
+use jeton_service::node::config::Config;
+use jeton_service::peers::node_files::{
     COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
 };
-use jeton_service::node::config::Config;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;

@@ -2,12 +2,12 @@
 
 use jeton_core::text::percent;
 use jeton_core::token::{AdminRole, UserName};
-use jeton_service::base::api::people::{
+use jeton_service::api::people::{
     ChangedUserSettings, ChangedUsers, DeviceInfo, DeviceList, NewLabel, NewLastDay, NewLastDays,
     NewUserSettings,
 };
-use jeton_service::base::api::renewals::NewReminder;
-use jeton_service::base::api::users::{UserDetails, UserList};
+use jeton_service::api::renewals::NewReminder;
+use jeton_service::api::users::{UserDetails, UserList};
 use serde::de::IgnoredAny;
 
 use super::query::DeviceFilter;

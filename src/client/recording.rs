@@ -7,8 +7,8 @@ use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::token::{AdminRole, Token};
 use jeton_ledger::Note;
-use jeton_service::base::api::inspection::Forecast;
-use jeton_service::base::api::tokens::{
+use jeton_service::api::inspection::Forecast;
+use jeton_service::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, RECORDS_MAX, RecordedToken,
 };
 use jeton_service::mint::Minted;

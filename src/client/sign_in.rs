@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::base::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest, SignInTestResult};
+use jeton_service::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest, SignInTestResult};
 use serde_json::json;
 
 use super::{AdminClient, ClientError};

@@ -2,11 +2,11 @@
 
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
-use jeton_service::base::api::revocations::{
+use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use jeton_service::base::api::users::UserInfo;
-use jeton_service::base::names::NameIndex;
+use jeton_service::api::users::UserInfo;
+use jeton_service::names::NameIndex;
 
 /// Returns a warning if `user` may be the login of another known user.
 pub(crate) fn alike_warning(users: &[UserInfo], user: &UserName) -> Option<Problem> {

@@ -11,7 +11,7 @@ use jeton_core::os::random;
 use jeton_core::text::shell;
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
-use jeton_service::base::net::listener;
+use jeton_service::net::listener;
 use jeton_service::node::config::ADMIN_LISTEN;
 use zeroize::Zeroizing;
 

@@ -38,8 +38,9 @@ const OPENVPN: &Layers = &[
 ];
 
 const SERVICE: &Layers = &[
-    &[("base", &[])],
-    &[("certificates", &[]), ("mint", &[])],
+    &[("digest_cache", &[]), ("names", &[]), ("net", &[]), ("peers", &[]), ("texts", &[])],
+    &[("activity", &[]), ("api", &["activity"])],
+    &[("certificates", &[]), ("mint", &[]), ("tables", &["mint"])],
     &[("redeem", &[]), ("mail", &[])],
     &[("people", &[]), ("enforce", &["people"])],
     &[("sign_in", &[])],

@@ -14,10 +14,16 @@
 //! | [`enforce`] | makes revocations take effect at the VPN servers |
 //! | [`people`] | the one view of users and devices |
 //! | [`mail`] | mails links |
-//! | [`mint`] | turns requests and tables into tokens and links |
+//! | [`tables`] | reads CSV files and workbooks |
+//! | [`mint`] | turns requests into tokens and links |
 //! | [`redeem`] | turns a token into a profile |
 //! | [`certificates`] | jeton's CA, a certificate for each device, and ACME |
-//! | [`base`] | the JSON of the API, HTTP and TLS, the audit log, metrics, and texts for people |
+//! | [`api`] | defines the JSON of the admin API |
+//! | [`activity`] | keeps recent events, the audit log and metrics |
+//! | [`peers`] | asks other nodes |
+//! | [`net`] | serves HTTP and TLS |
+//! | [`names`] | decides which users a name may mean |
+//! | [`texts`] | words things for people |
 //!
 //! This crate is internal to jeton, and may change with every version.
 
@@ -31,14 +37,21 @@
 #[cfg(test)]
 extern crate self as jeton_service;
 
-pub mod base;
+pub mod activity;
+pub mod api;
 pub mod certificates;
+pub(crate) mod digest_cache;
 pub mod enforce;
 pub mod listeners;
 pub mod mail;
 pub mod mint;
+pub mod names;
+pub mod net;
 pub mod node;
+pub mod peers;
 pub mod people;
 pub mod redeem;
 pub mod service;
 pub mod sign_in;
+pub mod tables;
+pub mod texts;

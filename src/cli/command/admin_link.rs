@@ -12,11 +12,11 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::random;
 use jeton_core::token::{AdminRole, KeyPurpose, NewUserName, Token, UnixSeconds, url};
-use jeton_service::base::humanize::local_time;
 use jeton_service::mint;
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
+use jeton_service::texts::humanize::local_time;
 use serde_json::{Value, json};
 
 use crate::cli::choice::one_of;

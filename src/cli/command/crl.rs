@@ -8,7 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::input;
 use jeton_core::text::encoding;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::base::api::enforcement::{DesiredState, DesiredStateQuery};
+use jeton_service::api::enforcement::{DesiredState, DesiredStateQuery};
 use jeton_service::enforce::{CrlWriter, EnforcementSettings, StateSource, open_untrusted};
 use parking_lot::Mutex;
 

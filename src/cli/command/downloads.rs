@@ -7,7 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::profile::DownloadName;
 use jeton_core::token::{Batch, UserName};
-use jeton_service::base::api::downloads::{DownloadInfo, DownloadList};
+use jeton_service::api::downloads::{DownloadInfo, DownloadList};
 use jeton_service::mint::expiry::Expiry;
 use serde_json::Value;
 
@@ -252,9 +252,9 @@ mod tests {
 
     use jeton_core::token::UnixSeconds;
     use jeton_service::mint::Order;
-    use jeton_service::mint::bulk::orders_csv;
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
+    use jeton_service::tables::orders_csv;
 
     use super::*;
     use crate::client::fake_node::FakeNode;
@@ -306,8 +306,7 @@ mod tests {
         fs::write(&file, csv).unwrap();
         let check = OrderCheck::offline(Permissions::Unknown);
         let order_for = |user: &jeton_core::token::NewUserName| order(user.name().as_str());
-        let (options, now) =
-            (jeton_service::mint::bulk::TableOptions::default(), UnixSeconds::new(9));
+        let (options, now) = (jeton_service::tables::TableOptions::default(), UnixSeconds::new(9));
         let orders = orders_csv::read(&file, &options, order_for, &check, now).unwrap();
         assert!(orders.other_columns.is_empty(), "{:?}", orders.other_columns);
         let fields = |order: &Order| {

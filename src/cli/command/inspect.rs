@@ -9,10 +9,10 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{
     Claims, KeyId, Purpose, TimeError, UnixSeconds, UntrustedToken, VerifyError, verify,
 };
-use jeton_service::base::api::inspection::{Forecast, Would};
-use jeton_service::base::humanize::{Moment, local_time};
+use jeton_service::api::inspection::{Forecast, Would};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
+use jeton_service::texts::humanize::{Moment, local_time};
 use serde_json::{Value, json};
 
 use crate::cli::global::Global;

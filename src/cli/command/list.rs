@@ -7,8 +7,8 @@ use jeton_core::os::processors;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, ProfileKind, UserName};
 use jeton_ledger::{StateFilter, TokenState};
-use jeton_service::base::api::tokens::{TokenInfo, TokenList};
-use jeton_service::base::humanize::local_time;
+use jeton_service::api::tokens::{TokenInfo, TokenList};
+use jeton_service::texts::humanize::local_time;
 
 use crate::cli::choice::one_of;
 use crate::cli::global::Global;

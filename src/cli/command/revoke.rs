@@ -13,11 +13,11 @@ use jeton_core::text::shell;
 use jeton_core::token::{
     Batch, KeyId, KeyPurpose, Nonce, ProfileKind, TrustedKeys as _, UnixSeconds, UserName, verify,
 };
-use jeton_service::base::api::revocations::{
+use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
 };
-use jeton_service::base::api::verdict::VerdictQuery;
-use jeton_service::base::api::ways_in::WayIn;
+use jeton_service::api::verdict::VerdictQuery;
+use jeton_service::api::ways_in::WayIn;
 use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 

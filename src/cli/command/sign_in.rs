@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::visible_json;
-use jeton_service::base::api::sign_in::SignInTestResult;
+use jeton_service::api::sign_in::SignInTestResult;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::{SignInSettings, user_callback};

@@ -4,8 +4,8 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::text::counted;
-use jeton_service::base::api::people::{Overview, ProblemInfo, ServerOverview};
-use jeton_service::base::api::servers::ServerState;
+use jeton_service::api::people::{Overview, ProblemInfo, ServerOverview};
+use jeton_service::api::servers::ServerState;
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

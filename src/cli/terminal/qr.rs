@@ -3,7 +3,7 @@
 use anstream::stream::RawStream;
 use anstream::{AutoStream, ColorChoice};
 use jeton_core::failure::Failure;
-use jeton_service::base::qr::QrDrawing;
+use jeton_service::texts::qr::QrDrawing;
 
 /// Draws `link` as a QR code to write to `stream`.
 ///

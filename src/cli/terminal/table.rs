@@ -7,7 +7,7 @@ use anstyle::Style;
 use jeton_core::failure::Failure;
 use jeton_core::text::plain_text::{visible_json, without_steering};
 use jeton_core::token::UseLimit;
-use jeton_service::base::cell::as_text;
+use jeton_service::texts::cell::as_text;
 use serde::ser::{Serialize, Serializer};
 use serde_json::Value;
 
@@ -258,9 +258,9 @@ fn push_aligned(text: &mut String, row: &[Cow<'_, str>], widths: &[usize]) {
 #[cfg(test)]
 mod tests {
     use jeton_core::token::{NewUserName, UnixSeconds};
-    use jeton_service::mint::bulk::{TableOptions, orders_csv};
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
+    use jeton_service::tables::{TableOptions, orders_csv};
 
     use super::*;
     use crate::samples::order;

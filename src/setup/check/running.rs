@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use jeton_core::keyring::SigningKeys;
-use jeton_service::base::api::node::NodeFindings;
+use jeton_service::api::node::NodeFindings;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
 

@@ -3,7 +3,7 @@
 use jeton_core::os::clock::Clock;
 use jeton_core::problem::{Problem, Topic};
 use jeton_openvpn::findings::FindingName;
-use jeton_service::base::api::people::ProblemInfo;
+use jeton_service::api::people::ProblemInfo;
 use jeton_service::node::config::Config;
 use jeton_service::service::CertificateState;
 use rustix::process::geteuid;

@@ -2,7 +2,7 @@
 
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::{FindingName, Sampling, VpnFinding, published_path};
-use jeton_service::base::api::node::FindingInfo;
+use jeton_service::api::node::FindingInfo;
 use jeton_service::node::config::Config;
 use jeton_service::node::vpn_watch::examine;
 use rustix::process::geteuid;

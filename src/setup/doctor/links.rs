@@ -8,7 +8,7 @@ use jeton_core::os::input;
 use jeton_core::token::UnixSeconds;
 use jeton_core::token::url::{PublicUrl, REST_PATH};
 use jeton_openvpn::probe::routes;
-use jeton_service::base::net::{https_client, trusted_roots};
+use jeton_service::net::{https_client, trusted_roots};
 use jeton_service::node::config::Config;
 use rustls::CertificateError;
 use ureq::Agent;

@@ -11,7 +11,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_openvpn::probe::Probe;
 use jeton_openvpn::probe::routes::{self, ControlledAttempt, RevocationProof, VpnRoute, wait};
-use jeton_service::base::api::revocations::NewRevocation;
+use jeton_service::api::revocations::NewRevocation;
 
 use super::check::CheckResult::{Fault, NotTested};
 use super::check::{CheckResult, DoctorCheck};

@@ -9,8 +9,8 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::profile::server::syntax::readable_options;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::base::net::tls::{CertificateFault, fault_of_file};
 use jeton_service::certificates::acme::LETS_ENCRYPT;
+use jeton_service::net::tls::{CertificateFault, fault_of_file};
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
 
 use super::plan_step::{PlanStep, StepTopic};

@@ -13,7 +13,7 @@ use jeton_openvpn::server::ManagementSettings;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use crate::base::api::enforcement::{
+use crate::api::enforcement::{
     AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ServerFacts,
 };
 

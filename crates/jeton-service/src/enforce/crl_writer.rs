@@ -20,7 +20,7 @@ use super::crl_readers::CrlReaders;
 use super::paths::{self, damaged_path, kept_path};
 use super::root_files;
 use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, SETTLED_AFTER, SharedFile};
-use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
+use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 use crate::certificates::ca::crl_choice::Shortfall;
 use crate::certificates::ca::crl_file::{
     CrlFileState, CrlInputs, CrlPlan, KEPT_HEADER, plan_crl_file,

@@ -23,8 +23,8 @@ use super::root_files;
 use super::rules_writer::RulesWriter;
 use super::tunnels::Tunnels;
 use super::watch::ServerWatch;
-use crate::base::api::enforcement::{AdoptionRequest, DesiredState, RevokedBy, ServerFacts};
-use crate::base::api::probe::ServerIdentity;
+use crate::api::enforcement::{AdoptionRequest, DesiredState, RevokedBy, ServerFacts};
+use crate::api::probe::ServerIdentity;
 use crate::people::connections;
 
 /// Enforces revocations at one server.

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::control_loop::CHECK_EVERY;
 use super::enforcer::instance_names;
 use super::server_identity;
-use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
 /// learns in this time that jeton has restored the file, and asks for another probe.

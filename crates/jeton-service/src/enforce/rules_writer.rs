@@ -18,7 +18,7 @@ use rustix::fs::{Timespec, Timestamps, UTIME_NOW, futimens};
 use super::control_loop::EnforcementTarget;
 use super::paths::kept_path;
 use super::root_files;
-use crate::base::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
+use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 
 /// How often to renew the time of the file.
 const RENEW_EVERY: Duration = Duration::from_secs(5);

@@ -10,7 +10,7 @@ use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
 use sha2::{Digest as _, Sha256};
 
-use crate::base::api::probe::ServerIdentity;
+use crate::api::probe::ServerIdentity;
 
 /// Returns 16 hexadecimal digits that change with `text`.
 pub(super) fn short_digest(text: &str) -> String {

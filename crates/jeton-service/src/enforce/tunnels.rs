@@ -13,8 +13,8 @@ use jeton_ledger::RevocationPosition;
 use jeton_openvpn::management::{ConnectionId, Management, ManagementError, VpnConnection};
 use jeton_openvpn::server::{TunnelName, TunnelNames, VpnServer};
 
-use crate::base::api::enforcement::{DesiredState, Disconnection};
-use crate::base::names::NameIndex;
+use crate::api::enforcement::{DesiredState, Disconnection};
+use crate::names::NameIndex;
 use crate::people::connections::{names_a_tunnel, tunnel_lifetime};
 
 /// How many disconnections a report has.
@@ -233,7 +233,7 @@ mod tests {
     use jeton_openvpn::management::scripted;
 
     use super::*;
-    use crate::base::api::enforcement::RevokedBy;
+    use crate::api::enforcement::RevokedBy;
 
     fn status(names: &[&str]) -> String {
         let rows =

@@ -16,8 +16,8 @@ use jeton_openvpn::server::{
 
 use super::root_files::AS_ROOT;
 use super::server_identity;
-use crate::base::api::enforcement::RevokedBy;
-use crate::base::api::probe::ServerIdentity;
+use crate::api::enforcement::RevokedBy;
+use crate::api::probe::ServerIdentity;
 
 /// How long a verdict holds while neither the configuration nor the desired state changes.
 const VERDICT_LIFETIME: Duration = Duration::from_secs(5);

@@ -14,8 +14,8 @@ use super::message::{Destination, Letter, Letterhead, address};
 use super::program;
 use super::settings::{Carrier, MailConfig, Program, Security};
 use super::smtp::{SmtpClient, SmtpSession};
-use crate::base::share::{Language, Sender};
 use crate::mint::Minted;
+use crate::texts::share::{Language, Sender};
 
 /// The most mails over one connection. Servers limit that, and the token of a login expires.
 const MAILS_PER_CONNECTION: u32 = 100;

@@ -16,8 +16,8 @@ use zeroize::Zeroizing;
 
 use super::error::{MailEffect, MailError};
 use super::settings::MailConfig;
-use crate::base::api::renewals::RenewalReason;
-use crate::base::share::{Language, Sender};
+use crate::api::renewals::RenewalReason;
+use crate::texts::share::{Language, Sender};
 
 /// The id by which the HTML refers to the logo.
 const LOGO_ID: &str = "logo@jeton";

@@ -10,9 +10,9 @@ use jeton_core::token::{Nonce, UnixSeconds};
 use super::error::{MailEffect, MailError};
 use super::journal::Addressee;
 use super::message::Destination;
-use crate::base::share::Language;
 use crate::mint::Minted;
-use crate::mint::bulk::Recipient;
+use crate::tables::Recipient;
+use crate::texts::share::Language;
 
 /// The most mails of one run. All their links are in memory.
 pub const MAILS_MAX: usize = 100_000;

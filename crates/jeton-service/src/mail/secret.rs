@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 use super::error::{MailEffect, MailError, quote};
 use super::program;
 use super::settings::{OauthClient, PASSWORD_VARIABLE, SecretSource};
-use crate::base::net::{https_client, trusted_roots};
+use crate::net::{https_client, trusted_roots};
 
 /// The most bytes of the answer of a token endpoint.
 const ANSWER_LEN_MAX: u64 = 64 << 10;

@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 use super::diagnosis::{MailRoute, SmtpReply, SmtpStep};
 use super::error::{MailEffect, MailError, quote};
 use super::settings::{Security, SmtpLogin, SmtpServer};
-use crate::base::net::{tls, trusted_roots};
+use crate::net::{tls, trusted_roots};
 
 /// The answer to a whole message may take this many timeouts. Servers scan it first, and a client
 /// that gives up too early sends it twice.

@@ -4,7 +4,6 @@
 //! line mints, and so does a node that has a signing key. Admin tokens are minted here, too.
 
 pub mod access_end;
-pub mod bulk;
 pub mod expiry;
 pub mod order_check;
 pub mod permission;

@@ -13,9 +13,9 @@ use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
-use crate::base::api::users::UserList;
-use crate::base::names::{NameIndex, NameRelation};
+use crate::api::users::UserList;
 use crate::mint::Order;
+use crate::names::{NameIndex, NameRelation};
 
 /// What is known about the users.
 #[derive(Debug)]
@@ -217,13 +217,13 @@ impl OrderError {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::mint::samples::order;
     use crate::redeem::fake_profiles::FakeProfiles;
 
     /// Returns a node's list: `alice` may have autologin, `bob` may not, and `gone` has no profile.
-    pub(in crate::mint) fn users() -> UserList {
+    pub(crate) fn users() -> UserList {
         let users = serde_json::json!({ "users": [
             { "user": "alice", "autologin": true, "profile": true },
             { "user": "bob", "autologin": false, "profile": true },

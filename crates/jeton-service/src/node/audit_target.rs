@@ -11,7 +11,7 @@ use jeton_core::os::durable;
 use jeton_core::text::shell;
 use rustix::fs::OFlags;
 
-use crate::base::activity::{self, AuditError};
+use crate::activity::{self, AuditError};
 use crate::node::config::Config;
 
 /// The first byte of every line of an audit log.

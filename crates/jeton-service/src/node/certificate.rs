@@ -10,9 +10,9 @@ use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
 use zeroize::Zeroizing;
 
-use crate::base::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::certificates::acme::{Acme, AcmePeers, AcmeStatus};
 use crate::certificates::ca::self_signed;
+use crate::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::node::config::{Config, Public};
 use crate::service::ServedCertificate;
 

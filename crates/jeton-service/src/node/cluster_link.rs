@@ -15,7 +15,6 @@ use jeton_ledger::{Ledger as _, Membership as _, NodeId, Unready};
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
-use crate::base::node_files::{Enclosures, is_own_key};
 use crate::certificates::acme::{Acme, AcmePeers};
 use crate::certificates::issuing::IssuingPeers;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
@@ -24,6 +23,7 @@ use crate::listeners::cluster::{
     NodeCertificate, OtherNodes, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
 use crate::node::config::{ClusterConfig, Config};
+use crate::peers::node_files::{Enclosures, is_own_key};
 use crate::redeem::KeyStore;
 use crate::service::Service;
 

@@ -16,10 +16,10 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::Runner;
-use crate::base::api::enforcement::{
+use crate::api::enforcement::{
     AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport,
 };
-use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 use crate::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
 use crate::enforce::{
     CHECK_EVERY, CrlWriter, EnforcementLoop, EnforcementSettings, EnforcementTarget, Enforcer,

@@ -50,14 +50,14 @@ use tokio_util::sync::CancellationToken;
 use self::cluster_link::ClusterLink;
 use self::open_files::Connections;
 use self::vpn_watch::VpnWatch;
-use crate::base::metrics::{Metrics, TimedLedger};
-use crate::base::net::tls::{ReloadingCertificate, TlsError};
+use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::certificates::acme::Acme;
 use crate::listeners::admin::{self, AdminListener, AdminSocket};
 use crate::listeners::cluster;
 use crate::listeners::public::{
     self, PublicLimits, PublicListener, RandomRequestIds, RedemptionLog, TrustedProxies,
 };
+use crate::net::tls::{ReloadingCertificate, TlsError};
 use crate::node::config::Config;
 use crate::redeem::Redeemer;
 use crate::service::Service;

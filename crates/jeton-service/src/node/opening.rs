@@ -24,11 +24,11 @@ use listenfd::ListenFd;
 use socket2::SockRef;
 
 use super::audit_target;
-use crate::base::activity::Activity;
-use crate::base::net::tls::ReloadingCertificate;
+use crate::activity::Activity;
 use crate::certificates::ca::CertificateAuthority;
 use crate::certificates::issuing::Issuer;
 use crate::mint::signing::passphrase::PassphraseArgs;
+use crate::net::tls::ReloadingCertificate;
 use crate::node::config::{Config, ProfilesConfig, Public, source};
 
 /// How many connections may wait until they are accepted, if the system allows it. Without room, a
@@ -149,7 +149,7 @@ pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
 /// Binds a listener to `address`, the value of the setting `key`.
 pub(super) fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
     let listen = || {
-        let listener = crate::base::net::listener::bind(address)?;
+        let listener = crate::net::listener::bind(address)?;
         SockRef::from(&listener).listen(BACKLOG)?;
         Ok(listener)
     };

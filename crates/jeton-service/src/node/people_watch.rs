@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::Runner;
-use crate::base::api::people::DeviceState;
+use crate::api::people::DeviceState;
 use crate::enforce::instance_names;
 use crate::people::connections::{ConnectionReporter, GATE_STATUS};
 use crate::people::findings::check_people;

@@ -8,7 +8,7 @@ use jeton_core::text::hex;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceDetails, DeviceId, DeviceRef, PkiDevice, PkiRevocation, ProfileChange};
 
-use crate::base::api::people::{DeviceSource, DeviceState};
+use crate::api::people::{DeviceSource, DeviceState};
 
 pub(super) const DAY_S: u64 = 86_400;
 

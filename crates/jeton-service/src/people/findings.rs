@@ -5,7 +5,7 @@ use jeton_core::token::UnixSeconds;
 use jeton_ledger::ProfileChange;
 use jeton_openvpn::findings::{FindingName, VpnFinding, some_of};
 
-use crate::base::api::people::{DeviceSource, DeviceState};
+use crate::api::people::{DeviceSource, DeviceState};
 use crate::people::{Device, People, Person};
 
 /// The label by which an administrator says that a revoked certificate's user has moved to jeton.

@@ -15,7 +15,7 @@ use jeton_openvpn::pki::{PkiByUser, PkiIndex};
 
 use super::device::DAY_S;
 use super::evidence::{ClientNames, SelectedUsers, ViewScope};
-use crate::base::names::NameCandidates;
+use crate::names::NameCandidates;
 
 const FIRST_TOKEN: TokenId = TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) };
 

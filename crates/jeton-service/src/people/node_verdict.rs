@@ -7,9 +7,9 @@ use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
 
 use super::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
-use crate::base::api::verdict::AccessVerdict;
-use crate::base::api::ways_in::WayIn;
-use crate::base::nodes::NodeCallError;
+use crate::api::verdict::AccessVerdict;
+use crate::api::ways_in::WayIn;
+use crate::peers::calls::NodeCallError;
 
 /// What one node finds about a subject.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -123,8 +123,8 @@ fn unasked_doubt(address: &str, error: NodeCallError) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::api::connections::SocketState;
-    use crate::base::api::ways_in::{Verdict, WayInKind};
+    use crate::api::connections::SocketState;
+    use crate::api::ways_in::{Verdict, WayInKind};
     use crate::people::verdict::TunnelCheck;
 
     const NODE: &str = "vpn:7443";

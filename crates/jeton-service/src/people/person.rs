@@ -4,7 +4,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{DeviceId, LastDayState, State, TokenState, TokenUse, UserSettings};
 
 use super::device::{Device, Sighting};
-use crate::base::api::people::DeviceSource;
+use crate::api::people::DeviceSource;
 
 /// Anyone with a profile, a device, a recorded link or a setting.
 #[derive(Clone, Debug)]

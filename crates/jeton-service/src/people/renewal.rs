@@ -11,8 +11,8 @@ use jeton_core::token::{IpNetwork, NewUserName, ProfileKind, UnixSeconds, UserNa
 use super::device::Device;
 use super::person::{Person, UserLink};
 use super::view::People;
-use crate::base::api::people::DeviceSource;
-use crate::base::api::renewals::{
+use crate::api::people::DeviceSource;
+use crate::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
 

@@ -13,7 +13,7 @@ use super::device::{DAY_S, Device, Sighting};
 use super::evidence::{ClientNames, Evidence};
 use super::person::Person;
 use super::view::People;
-use crate::base::names::NameIndex;
+use crate::names::NameIndex;
 
 /// For how long a connection in the ledger shows that another node is still watching.
 const STILL_WATCHED_S: u64 = 7 * DAY_S;

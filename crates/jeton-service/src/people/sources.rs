@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::connections::ConnectionTable;
 use super::evidence::SelectedUsers;
 use super::index::{IndexedSources, UserIndex};
-use crate::base::activity::Activity;
+use crate::activity::Activity;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 use crate::redeem::ProfileStore;
 

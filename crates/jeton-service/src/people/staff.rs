@@ -10,11 +10,9 @@ use jeton_core::token::{NewUserName, UserName};
 use super::device::Device;
 use super::person::Person;
 use super::view::People;
-use crate::base::api::people::DeviceSource;
-use crate::base::api::staff::{
-    Leaver, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
-};
-use crate::base::names::{NameIndex, NameRelation, RelatedUser};
+use crate::api::people::DeviceSource;
+use crate::api::staff::{Leaver, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal};
+use crate::names::{NameIndex, NameRelation, RelatedUser};
 
 /// By default, a plan may block one in this many users.
 const USERS_PER_BLOCK: usize = 10;

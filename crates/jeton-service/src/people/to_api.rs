@@ -5,8 +5,8 @@ use jeton_core::text::counted;
 use super::device::{Device, Sighting};
 use super::person::Person;
 use super::view::People;
-use crate::base::api::people::DeviceInfo;
-use crate::base::api::users::UserInfo;
+use crate::api::people::DeviceInfo;
+use crate::api::users::UserInfo;
 
 impl People {
     /// Returns what a list of users or devices may lack.

@@ -7,11 +7,11 @@ use jeton_core::token::UserName;
 use jeton_openvpn::findings::ServerAdmission;
 use serde::{Deserialize, Serialize};
 
-use crate::base::api::connections::SocketState;
-use crate::base::api::revocations::NewRevocation;
-use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
-use crate::base::api::verdict::AccessVerdict;
-use crate::base::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
+use crate::api::connections::SocketState;
+use crate::api::revocations::NewRevocation;
+use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
+use crate::api::verdict::AccessVerdict;
+use crate::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
 
 /// The doubt of a node without a server.
 pub(crate) const NO_SERVER: &str = "jeton knows no VPN server to check; name its configuration as \

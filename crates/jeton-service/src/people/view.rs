@@ -12,8 +12,8 @@ use super::binding::AdoptionError;
 use super::device::Device;
 use super::evidence::ViewScope;
 use super::person::Person;
-use crate::base::api::people::DeviceSource;
-use crate::base::names::NameIndex;
+use crate::api::people::DeviceSource;
+use crate::names::NameIndex;
 
 /// The most names that an error suggests.
 const SUGGESTIONS_MAX: usize = 8;

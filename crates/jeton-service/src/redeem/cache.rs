@@ -20,8 +20,8 @@ use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::profile_facts::{ProfileFacts, profile_facts};
-use crate::base::digest_cache::{DigestCache, KeyDigest};
-use crate::base::qr::QrDrawing;
+use crate::digest_cache::{DigestCache, KeyDigest};
+use crate::texts::qr::QrDrawing;
 
 /// How many entries each cache may hold.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

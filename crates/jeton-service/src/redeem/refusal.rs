@@ -5,7 +5,7 @@ use jeton_core::token::{Claims, IpNetwork, TimeError, UnixSeconds, VerifyError};
 use jeton_ledger::{LedgerError, SpendRefusal};
 use thiserror::Error;
 
-use crate::base::activity::Reason;
+use crate::activity::Reason;
 use crate::certificates::issuing::IssuingError;
 
 /// Why a redemption gives no profile, in the order of the checks. The enum is exhaustive, so that a

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use super::Service;
 use super::ServiceError;
 use super::ways_in::access_view::pki_certificates;
-use crate::base::activity::{Event, EventKind};
+use crate::activity::{Event, EventKind};
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
 

@@ -6,7 +6,7 @@ use jeton_ledger::{DownloadQuery, ListedToken, TokenPage, TokenQuery};
 use tokio::task::yield_now;
 
 use super::Service;
-use crate::base::api::downloads::{DownloadInfo, DownloadList};
+use crate::api::downloads::{DownloadInfo, DownloadList};
 use crate::people::download_last_seen;
 
 /// A certificate that expires within this many seconds expires soon: 21 days, so that its user has

@@ -4,7 +4,7 @@ use jeton_core::token::KeyPurpose;
 use jeton_ledger::{AccessChange, IndexGap, LedgerError, StateFilter, TokenQuery, Unavailable};
 
 use super::Service;
-use crate::base::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
+use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
 
 impl Service {
     /// Returns which certificates `new` should end and cannot, because a restore has lost them.

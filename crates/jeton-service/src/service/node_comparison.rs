@@ -10,10 +10,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::Service;
-use crate::base::node_files::{
+use crate::peers::calls::NodeTopic;
+use crate::peers::node_files::{
     FileSources, MemberFiles, NodeComparison, NodeDigests, ReferenceNode,
 };
-use crate::base::nodes::NodeTopic;
 
 /// The pause between two comparisons.
 const COMPARED_EVERY: Duration = Duration::from_secs(10);

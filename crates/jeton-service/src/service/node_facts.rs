@@ -3,8 +3,8 @@
 use jeton_core::token::{TrustedKey, UnixSeconds};
 
 use super::Service;
-use crate::base::api::node::{KeyInfo, StatusReport};
-use crate::base::api::people::ProblemInfo;
+use crate::api::node::{KeyInfo, StatusReport};
+use crate::api::people::ProblemInfo;
 use crate::certificates::acme::AcmeStatus;
 
 impl Service {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Service;
-use crate::base::nodes::{NodeAnswers, NodeCallError, NodeCalls, NodeTopic};
+use crate::peers::calls::{NodeAnswers, NodeCallError, NodeCalls, NodeTopic};
 
 impl Service {
     /// Reaches the other nodes through `nodes` from now on.

@@ -1,7 +1,7 @@
 //! The state of the service, its VPN servers and its users, on one screen.
 
 use super::Service;
-use crate::base::api::people::{Overview, ProblemInfo, ServerOverview};
+use crate::api::people::{Overview, ProblemInfo, ServerOverview};
 use crate::people::People;
 
 impl Service {

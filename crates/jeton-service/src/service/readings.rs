@@ -9,8 +9,8 @@ use jeton_openvpn::findings::FindingName;
 
 use super::Service;
 use super::membership::is_reachable;
-use crate::base::api::servers::{Proof, ServerConfirmation, ServerState};
-use crate::base::metrics::{ClusterReadings, MemberReading, Readings};
+use crate::activity::metrics::{ClusterReadings, MemberReading, Readings};
+use crate::api::servers::{Proof, ServerConfirmation, ServerState};
 
 impl Service {
     pub(crate) fn readings(&self) -> Readings {

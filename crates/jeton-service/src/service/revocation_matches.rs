@@ -8,10 +8,10 @@ use jeton_ledger::{DownloadRecord, DownloadRule, State, StateFilter, TokenQuery}
 use tokio::task::spawn_blocking;
 
 use super::Service;
-use crate::base::api::revocations::{
+use crate::api::revocations::{
     NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey, RevokeToken, RevokeUser,
 };
-use crate::base::names::{NameIndex, typo_distance};
+use crate::names::{NameIndex, typo_distance};
 
 /// Among how many links, and how many downloads, a similar id is looked for.
 const CANDIDATES_MAX: usize = 1_000;

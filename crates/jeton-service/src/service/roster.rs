@@ -10,7 +10,7 @@ use tokio::task::spawn_blocking;
 
 use super::Service;
 use super::ServiceError;
-use crate::base::api::users::{ProfileReadiness, UserInfo};
+use crate::api::users::{ProfileReadiness, UserInfo};
 
 impl Service {
     /// Returns all users, sorted by name, without their mail addresses.

@@ -23,9 +23,9 @@ use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, RefusedSignIn, SignInRefusal};
 use super::session::{SessionText, UserSession};
 use super::settings::SignInSettings;
-use crate::base::activity::{Activity, Event, EventKind};
-use crate::base::net::rate_limit::RateLimiter;
+use crate::activity::{Activity, Event, EventKind};
 use crate::mint::Minter;
+use crate::net::rate_limit::RateLimiter;
 use crate::people::sources::PeopleSources;
 use crate::redeem::KeyStore;
 

@@ -24,7 +24,7 @@ use super::refusal::{RefusedSignIn, SignInRefusal};
 use super::request::{AccountAnswer, AccountRequest};
 use super::settings::SignInSettings;
 use super::trial::LatestTrial;
-use crate::base::api::sign_in::{SignInOverview, SignInTest};
+use crate::api::sign_in::{SignInOverview, SignInTest};
 use crate::mint::Minter;
 
 const LOG_TARGET: &str = "jeton::sign_in::service";

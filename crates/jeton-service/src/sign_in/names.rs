@@ -11,7 +11,7 @@ use jeton_openvpn::findings::{ServerNames, is_user_file};
 
 use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-use crate::base::names::{NameIndex, NameRelation, plain_letters};
+use crate::names::{NameIndex, NameRelation, plain_letters};
 use crate::people::binding::{COMMAND_LINE_USER, NAME_LEN_MAX};
 
 /// The signs that a name may have after its first character.

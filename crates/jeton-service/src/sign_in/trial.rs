@@ -13,7 +13,7 @@ use super::names::namesakes;
 use super::oidc::Callback;
 use super::provider_identity::ProviderAccount;
 use super::refusal::{NameObstacle, SignInRefusal};
-use crate::base::api::sign_in::{SignInTest, SignInTestResult};
+use crate::api::sign_in::{SignInTest, SignInTestResult};
 
 /// How long a test waits for its sign-in, and shows the result.
 const LIFETIME: Duration = Duration::from_secs(60 * 60);

@@ -7,9 +7,9 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
-use jeton_service::base::humanize::local_time;
 use jeton_service::certificates::ca::{AuthorityName, NewAuthority};
 use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
+use jeton_service::texts::humanize::local_time;
 
 use super::options::{DirArgs, LifetimeArgs, ParentKeyArgs};
 use crate::cli::global::Global;

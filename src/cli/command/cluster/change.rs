@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::base::api::cluster::{
+use jeton_service::api::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
 

@@ -2,9 +2,9 @@
 
 use clap::Args;
 use jeton_core::failure::Failure;
-use jeton_service::base::api::cluster::{MemberInfo, Members};
-use jeton_service::base::api::servers::ServerInfo;
-use jeton_service::base::humanize::clock_offset;
+use jeton_service::api::cluster::{MemberInfo, Members};
+use jeton_service::api::servers::ServerInfo;
+use jeton_service::texts::humanize::clock_offset;
 use serde_json::Value;
 
 use crate::cli::global::Global;

@@ -3,7 +3,7 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_ledger::Note;
-use jeton_service::base::api::people::NewLabel;
+use jeton_service::api::people::NewLabel;
 
 use super::choice::DeviceChoice;
 use crate::cli::terminal::format::ChangeFormat;

@@ -3,7 +3,7 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_service::base::api::people::DeviceInfo;
+use jeton_service::api::people::DeviceInfo;
 use serde_json::json;
 
 use crate::cli::terminal::format::ListFormat;

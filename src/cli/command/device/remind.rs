@@ -4,7 +4,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::base::api::renewals::PlannedRenewal;
+use jeton_service::api::renewals::PlannedRenewal;
 use jeton_service::mail::reminders::{self, Reminder};
 use jeton_service::node::config::Config;
 use jeton_service::sign_in::ACCOUNT_PATH;

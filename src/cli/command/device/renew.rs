@@ -8,18 +8,18 @@ use jeton_core::os::random;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
-use jeton_service::base::api::renewals::{
+use jeton_service::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
-use jeton_service::base::share::Language;
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::reminders::{Reminder, ReminderLock};
 use jeton_service::mail::{Destination, RenewalNotice, recipients};
-use jeton_service::mint::bulk::MintedPart;
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minted, Minter, Order};
 use jeton_service::node::config::Config;
+use jeton_service::tables::MintedPart;
+use jeton_service::texts::share::Language;
 use serde_json::json;
 
 use super::remind;

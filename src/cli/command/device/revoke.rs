@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jeton_core::failure::Failure;
-use jeton_service::base::api::verdict::VerdictQuery;
+use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
 use jeton_service::people::verdict::VerdictSubject;
 

@@ -8,7 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::text::counted;
 use jeton_openvpn::server::{ManagementSettings, VpnServer};
-use jeton_service::base::api::enforcement::EnforcementReport;
+use jeton_service::api::enforcement::EnforcementReport;
 use jeton_service::certificates::ca::CertificateChain;
 use jeton_service::enforce::{
     CHECK_EVERY, EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,

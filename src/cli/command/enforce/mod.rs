@@ -10,7 +10,7 @@ use clap::{Args, Subcommand, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
 use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
-use jeton_service::base::api::servers::{
+use jeton_service::api::servers::{
     MachineName, NewServer, ServerCredential, ServerRemoval, ServersRemoved,
 };
 

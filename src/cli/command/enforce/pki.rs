@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
-use jeton_service::base::api::ways_in::PkiQuery;
+use jeton_service::api::ways_in::PkiQuery;
 use jeton_service::enforce::pki::{PkiOutcome, PkiService, PkiTarget};
 use jeton_service::enforce::{EnforcementSettings, StateSource as _};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;

@@ -4,7 +4,7 @@ use std::thread;
 
 use jeton_core::problem::Problem;
 use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
-use jeton_service::base::api::probe::ProbeJob;
+use jeton_service::api::probe::ProbeJob;
 use jeton_service::enforce::{Prober, StateSource as _};
 use tokio_util::sync::CancellationToken;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
-use jeton_service::base::api::enforcement::{DesiredState, DesiredStateQuery};
+use jeton_service::api::enforcement::{DesiredState, DesiredStateQuery};
 use jeton_service::enforce::{EnforcementSettings, RulesWriter, StateSource};
 use jeton_service::node::config::GATE_RULES;
 

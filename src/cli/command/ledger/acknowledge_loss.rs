@@ -3,7 +3,7 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::base::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
+use jeton_service::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jeton_core::failure::Failure;
-use jeton_service::base::api::node::StateHash;
+use jeton_service::api::node::StateHash;
 use serde_json::json;
 
 use crate::cli::global::Global;

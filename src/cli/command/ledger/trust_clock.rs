@@ -3,7 +3,7 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::base::api::node::{NewClockTrust, TrustedClock};
+use jeton_service::api::node::{NewClockTrust, TrustedClock};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_service::base::api::people::{
-    ChangedUserSettings, LAST_DAYS_MAX, NewLastDay, NewUserSettings,
-};
-use jeton_service::base::humanize::local_time;
+use jeton_service::api::people::{ChangedUserSettings, LAST_DAYS_MAX, NewLastDay, NewUserSettings};
 use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::bulk::orders_csv::Orders;
+use jeton_service::tables::orders_csv::Orders;
+use jeton_service::texts::humanize::local_time;
 
 use crate::cli::command::user::set::{check_unit, revoked_then, warnings};
 use crate::cli::terminal::output;

@@ -23,16 +23,16 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{
     Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit, UserName,
 };
-use jeton_service::base::share::{Language, Sender};
 use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::bulk::orders_csv::Orders;
-use jeton_service::mint::bulk::sheet::SheetDesign;
-use jeton_service::mint::bulk::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv};
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::{Minter, Order};
 use jeton_service::node::config::{Config, source};
+use jeton_service::tables::orders_csv::Orders;
+use jeton_service::tables::sheet::SheetDesign;
+use jeton_service::tables::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv};
+use jeton_service::texts::share::{Language, Sender};
 
 use self::mailing::{Mailed, Mailing, MailingArgs};
 use self::service::{MintService, SentLinks};

@@ -12,14 +12,14 @@ use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::{counted, shell};
 use jeton_core::token::{Token, UnixSeconds, UserName};
 use jeton_ledger::Note;
-use jeton_service::base::api::access_limits::AccessLimits;
-use jeton_service::base::api::tokens::{LinkRecord, RecordedToken};
-use jeton_service::base::humanize::local_time;
+use jeton_service::api::access_limits::AccessLimits;
+use jeton_service::api::tokens::{LinkRecord, RecordedToken};
 use jeton_service::mint::Minted;
-use jeton_service::mint::bulk::orders_csv::Orders;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
+use jeton_service::tables::orders_csv::Orders;
+use jeton_service::texts::humanize::local_time;
 
 use crate::cli::terminal::{output, progress};
 use crate::client::recording::Recorder;

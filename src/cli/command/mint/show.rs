@@ -5,9 +5,9 @@ use std::io::{self, IsTerminal as _};
 use jeton_core::failure::Failure;
 use jeton_core::text::counted;
 use jeton_core::token::ProfileKind;
-use jeton_service::base::humanize::local_time;
 use jeton_service::mint::Minted;
-use jeton_service::mint::bulk::MintedPart;
+use jeton_service::tables::MintedPart;
+use jeton_service::texts::humanize::local_time;
 
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::labeled_lines::Facts;
@@ -124,9 +124,9 @@ mod tests {
     use clap::ValueEnum as _;
     use jeton_core::token::{NewUserName, UnixSeconds, UseLimit};
     use jeton_service::mint::Order;
-    use jeton_service::mint::bulk::{TableOptions, orders_csv};
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
+    use jeton_service::tables::{TableOptions, orders_csv};
 
     use super::*;
     use crate::samples::{mint, order};

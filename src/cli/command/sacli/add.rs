@@ -10,7 +10,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{local_socket, random};
 use jeton_core::problem::Problem;
-use jeton_service::base::api::inspection::Would;
+use jeton_service::api::inspection::Would;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::{Links, Minted, Order};

@@ -2,7 +2,7 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::base::api::tokens::TokenInfo;
+use jeton_service::api::tokens::TokenInfo;
 use serde_json::Value;
 
 use crate::cli::command::list;

@@ -2,8 +2,8 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::base::api::verdict::VerdictQuery;
-use jeton_service::base::api::ways_in::UserAccess;
+use jeton_service::api::verdict::VerdictQuery;
+use jeton_service::api::ways_in::UserAccess;
 use jeton_service::node::config::Config;
 use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 

@@ -3,7 +3,7 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
-use jeton_service::base::api::users::UserInfo;
+use jeton_service::api::users::UserInfo;
 use jeton_service::mint::expiry::{Expiry, ExpiryError};
 use jeton_service::mint::users_file;
 use serde_json::json;

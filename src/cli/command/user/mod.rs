@@ -12,7 +12,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{NewUserName, UserName};
-use jeton_service::base::api::users::{UserInfo, UserList};
+use jeton_service::api::users::{UserInfo, UserList};
 
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;

@@ -7,10 +7,10 @@ use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::{MailAddress, NotAnAddress};
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_service::base::api::people::{ChangedUserSettings, NewUserSettings};
-use jeton_service::base::humanize::local_time;
+use jeton_service::api::people::{ChangedUserSettings, NewUserSettings};
 use jeton_service::mint::access_end::{AccessEnd, AccessEndError};
 use jeton_service::sign_in::AccountCode;
+use jeton_service::texts::humanize::local_time;
 
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, question};

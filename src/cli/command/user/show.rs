@@ -4,8 +4,8 @@ use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UserName;
-use jeton_service::base::api::users::{UserDetails, UserLinkInfo};
-use jeton_service::base::humanize::local_time;
+use jeton_service::api::users::{UserDetails, UserLinkInfo};
+use jeton_service::texts::humanize::local_time;
 use serde_json::json;
 
 use crate::cli::command::device;

@@ -8,12 +8,12 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{AdminRole, UserName};
-use jeton_service::base::api::staff::{
+use jeton_service::api::staff::{
     KEEP_MAX, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
 };
-use jeton_service::mint::bulk::TableOptions;
-use jeton_service::mint::bulk::staff_table::{self, StaffColumns};
 use jeton_service::node::config::Config;
+use jeton_service::tables::TableOptions;
+use jeton_service::tables::staff_table::{self, StaffColumns};
 use serde::Serialize;
 use serde_json::Value;
 

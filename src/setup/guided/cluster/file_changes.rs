@@ -7,13 +7,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, input};
 use jeton_core::x509::Certificate;
-use jeton_service::base::node_files::{
-    CA_CERTIFICATE, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, ReferenceNode,
-    TEMPLATE,
-};
 use jeton_service::certificates::ca::{CaError, CertificateAuthority};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig, is_common_setting};
+use jeton_service::peers::node_files::{
+    CA_CERTIFICATE, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, ReferenceNode,
+    TEMPLATE,
+};
 use zeroize::Zeroizing;
 
 use super::settings_file::{self, SettingChange};

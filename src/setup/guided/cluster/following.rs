@@ -11,9 +11,9 @@ use jeton_core::keyring::{self, Keyring};
 use jeton_core::os::durable;
 use jeton_core::token::{KeyId, KeyPurpose, TrustedKey, VerifyingKey};
 use jeton_openvpn::probe::routes::wait;
-use jeton_service::base::node_files::NodeComparison;
 use jeton_service::mint::signing::key_files::{self, Place};
 use jeton_service::node::config::Config;
+use jeton_service::peers::node_files::NodeComparison;
 
 use super::file_changes::{FileChanges, NodePair, with_suffix};
 use super::key_changes::{KeyChanges, KeyName, KnownKeys};

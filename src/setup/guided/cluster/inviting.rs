@@ -11,12 +11,12 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_openvpn::probe::routes::wait;
-use jeton_service::base::api::cluster::Invite;
-use jeton_service::base::node_files::Enclosures;
+use jeton_service::api::cluster::Invite;
 use jeton_service::certificates::ca::CertificateAuthority;
 use jeton_service::listeners::cluster::NodeAddress;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::peers::node_files::Enclosures;
 use zeroize::Zeroizing;
 
 use super::settings_file::SettingsEdit;

@@ -10,10 +10,10 @@ use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyPurpose, SigningKey};
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::Identity;
-use jeton_service::base::node_files::{InvitationTerms, LINKS_KEY, OWN_KEY_PREFIX};
 use jeton_service::listeners::cluster::{self, Authority, JoinLine, NodeAddress, NodeSupplies};
 use jeton_service::node::config::{Config, Environment};
 use jeton_service::node::startup::runtime;
+use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY, OWN_KEY_PREFIX};
 use zeroize::Zeroizing;
 
 use super::inviting::{listener_for, port_is_taken};

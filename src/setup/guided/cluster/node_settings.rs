@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use jeton_core::token::url::PublicUrl;
-use jeton_service::base::node_files::{
-    FileReach, InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues,
-};
 use jeton_service::listeners::cluster::NodeAddress;
 use jeton_service::node::config::is_common_setting;
+use jeton_service::peers::node_files::{
+    FileReach, InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues,
+};
 use serde_json::{Value, json};
 
 use crate::setup::guided::proxy;

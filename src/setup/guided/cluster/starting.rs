@@ -10,7 +10,7 @@ use jeton_core::os::{durable, input};
 use jeton_core::token::AdminRole;
 use jeton_ledger::MemberRole;
 use jeton_openvpn::probe::routes::wait;
-use jeton_service::base::api::cluster::{Members, MembersChanged, NewMemberChange, Removal};
+use jeton_service::api::cluster::{Members, MembersChanged, NewMemberChange, Removal};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
 

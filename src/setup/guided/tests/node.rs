@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::certificate_params;
-use jeton_service::base::net::tls::fault_of_file;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa, KeyPair};
 
 use crate::setup::guided::CertificateChoice::{Device, Pki};

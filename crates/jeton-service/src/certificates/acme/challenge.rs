@@ -28,8 +28,8 @@ use tokio::time::{sleep, timeout};
 
 use super::order::ChallengeResponse;
 use super::{AcmeSettings, ChallengeMethod};
-use crate::base::net::listener;
-use crate::base::net::tls::TLS_ALPN_PROTOCOL;
+use crate::net::listener;
+use crate::net::tls::TLS_ALPN_PROTOCOL;
 
 /// How long a challenge is answered after its last offer. The node that orders may have stopped.
 const ANSWERED_FOR: Duration = Duration::from_secs(180);

@@ -21,7 +21,7 @@ use ureq::Agent;
 use super::AcmeSettings;
 use super::error::{AcmeError, OrderEffect};
 use super::schedule::WEEK;
-use crate::base::net::{https_client, tls, trusted_roots};
+use crate::net::{https_client, tls, trusted_roots};
 
 /// The time limit for one request.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -31,7 +31,7 @@ use super::peers::{AcmePeers, ChallengeNews, News};
 use super::schedule::{self, AcmeStatus, DAY, HOUR, MINUTE, Schedule};
 use super::server::{self, AcmeServer};
 use super::store::{AcmeState, Renewable, StoredPair};
-use crate::base::net::tls::ReloadingCertificate;
+use crate::net::tls::ReloadingCertificate;
 
 /// The most seconds between two checks of the clock and of the other nodes.
 const TICK: u64 = MINUTE;

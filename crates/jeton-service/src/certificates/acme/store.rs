@@ -26,7 +26,7 @@ use zeroize::Zeroizing;
 use super::AcmeSettings;
 use super::order::OpenOrder;
 use super::schedule::{AcmeStatus, Schedule};
-use crate::base::net::tls::{self, CertificateFault};
+use crate::net::tls::{self, CertificateFault};
 
 const CERTIFICATE_MAGIC: &str = "jeton acme certificate 1\n";
 const STATE_MAGIC: &str = "jeton acme state 1\n";

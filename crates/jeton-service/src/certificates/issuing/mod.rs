@@ -39,8 +39,8 @@ use jeton_ledger::{
 use tokio::time::sleep;
 
 use self::crl::CrlCache;
-use crate::base::digest_cache::{DigestCache, KeyDigest};
 use crate::certificates::ca::{CaError, ClientKey, ClientPublicKey};
+use crate::digest_cache::{DigestCache, KeyDigest};
 
 pub use adoption::adopt_rules;
 pub use adoption::{adoption_of_list, adoption_of_rules};

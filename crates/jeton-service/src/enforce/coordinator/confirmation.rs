@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep};
 use super::machines::{machine_and_file, servers_on_machine};
 use super::state::{Coordinator, GateFile};
 use super::verdict::{ServerVerdict, verdict};
-use crate::base::api::enforcement::ServerFacts;
-use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
+use crate::api::enforcement::ServerFacts;
+use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
 
 /// A server that has not reported for longer than this is silent, in seconds: three reports are
 /// missing.
@@ -225,7 +225,7 @@ mod tests {
     use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 
     use super::*;
-    use crate::base::api::enforcement::Disconnection;
+    use crate::api::enforcement::Disconnection;
 
     #[test]
     fn only_a_recent_report_of_the_position_without_a_fault_confirms() {

@@ -3,7 +3,7 @@
 use jeton_core::token::UnixSeconds;
 use jeton_openvpn::probe::{ControlFailure, ProbeOutcome};
 
-use crate::base::api::probe::ServerIdentity;
+use crate::api::probe::ServerIdentity;
 
 /// The answers of one server to the controls of its probes.
 #[derive(Debug, Default)]

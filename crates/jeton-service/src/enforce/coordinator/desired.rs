@@ -11,8 +11,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::error::EnforcementError;
 use super::state::{Coordinator, LastDigest};
-use crate::base::api::enforcement::{AdoptionRequest, DesiredState, DesiredStateQuery, RevokedBy};
-use crate::base::api::servers::MachineName;
+use crate::api::enforcement::{AdoptionRequest, DesiredState, DesiredStateQuery, RevokedBy};
+use crate::api::servers::MachineName;
 use crate::certificates::issuing::{self, IssuingError};
 use crate::people::must_be_out;
 

@@ -12,8 +12,8 @@ use zeroize::Zeroizing;
 
 use super::error::EnforcementError;
 use super::state::Coordinator;
-use crate::base::api::enforcement::CREDENTIAL_PREFIX;
-use crate::base::api::servers::{MachineName, node_beside};
+use crate::api::enforcement::CREDENTIAL_PREFIX;
+use crate::api::servers::{MachineName, node_beside};
 
 /// Returns the machine and the file in the name of a server. The name of a credential has no file.
 pub(super) fn machine_and_file(name: &ServerName) -> (&str, Option<&str>) {

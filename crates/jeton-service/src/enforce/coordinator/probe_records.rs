@@ -9,8 +9,8 @@ use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ProbeProfiles};
 
 use super::control_history::ControlHistory;
 use super::probe_schedule::{ProbeSchedule, ProbeSubject};
-use crate::base::api::enforcement::ServerFacts;
-use crate::base::api::probe::ProbeStatus;
+use crate::api::enforcement::ServerFacts;
+use crate::api::probe::ProbeStatus;
 
 /// After how long without a query the prober of `jeton enforce` counts as stopped.
 const PROBER_GONE_AFTER: Duration = Duration::from_secs(3);

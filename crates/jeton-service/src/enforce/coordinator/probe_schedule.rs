@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use jeton_ledger::RevocationPosition;
 use jeton_openvpn::probe::{FailureStage, ProbeOutcome};
 
-use crate::base::api::probe::{ProbeStatus, ServerIdentity};
+use crate::api::probe::{ProbeStatus, ServerIdentity};
 
 /// How often a server is probed although nothing has changed.
 const REPEAT_EVERY: Duration = Duration::from_secs(24 * 60 * 60);

@@ -16,8 +16,8 @@ use super::error::EnforcementError;
 use super::probe_records::{PreparedProbe, ProbeRecords, ProbedServer};
 use super::probe_schedule::DueProbe;
 use super::state::Coordinator;
-use crate::base::api::enforcement::ServerFacts;
-use crate::base::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use crate::api::enforcement::ServerFacts;
+use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 const LOG_TARGET: &str = "jeton::vpn::enforce::coordinator::probing";
 

@@ -6,8 +6,8 @@ use jeton_openvpn::server::ServerFaultKind;
 
 use super::confirmation::parse_facts;
 use super::state::Coordinator;
-use crate::base::api::enforcement::ServerFacts;
-use crate::base::api::servers::{ServerInfo, ServerState};
+use crate::api::enforcement::ServerFacts;
+use crate::api::servers::{ServerInfo, ServerState};
 
 /// The name of a problem that keeps a server from refusing revoked devices.
 const NOT_IN_EFFECT: &str = "revocations-not-in-effect";

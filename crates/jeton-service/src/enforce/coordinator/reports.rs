@@ -12,8 +12,8 @@ use jeton_ledger::{
 use super::error::{EnforcementError, INSTANCES_MAX};
 use super::machines::{machine_and_file, servers_on_machine};
 use super::state::Coordinator;
-use crate::base::api::enforcement::{EnforcementReport, ServerFacts};
-use crate::base::api::servers::MachineName;
+use crate::api::enforcement::{EnforcementReport, ServerFacts};
+use crate::api::servers::MachineName;
 
 impl Coordinator {
     /// Stores the report of a server on another `machine`, which has sent it from that address, or

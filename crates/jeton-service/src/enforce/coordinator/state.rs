@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use rustix::process::geteuid;
 
 use super::probe_records::ProbeRecords;
-use crate::base::api::enforcement::{EnforcementReport, ServerFacts};
+use crate::api::enforcement::{EnforcementReport, ServerFacts};
 use crate::certificates::issuing::Issuing;
 use crate::redeem::ProfileStore;
 

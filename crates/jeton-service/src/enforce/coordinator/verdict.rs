@@ -6,7 +6,7 @@ use jeton_ledger::RevocationPosition;
 use jeton_openvpn::probe::ProbeOutcome;
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 
-use crate::base::api::enforcement::ServerFacts;
+use crate::api::enforcement::ServerFacts;
 
 const NOT_TRIED: &str = "jeton tests this server at the next revocation";
 
@@ -86,7 +86,7 @@ mod tests {
     use jeton_openvpn::server::ServerFaultKind::{Finding, Passing, Restart};
 
     use super::*;
-    use crate::base::api::probe::{ProbeStatus, ServerIdentity};
+    use crate::api::probe::{ProbeStatus, ServerIdentity};
 
     #[test]
     fn a_handshake_outweighs_only_the_times_of_files() {

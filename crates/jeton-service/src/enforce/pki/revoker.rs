@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 use super::certificate::CertificateFile;
 use super::crl::CrlPlaces;
 use super::saved_requests::PkiRecords;
-use crate::base::api::ways_in::PkiObstacle;
+use crate::api::ways_in::PkiObstacle;
 use crate::certificates::ca::{CaError, CertificateAuthority};
 
 /// The most certificates that root revokes within 24 hours on the word of the service.

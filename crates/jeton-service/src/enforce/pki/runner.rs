@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget};
 use super::tunnels::disconnect_users;
-use crate::base::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
+use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 
 const ASK_EVERY: Duration = Duration::from_millis(400);
 

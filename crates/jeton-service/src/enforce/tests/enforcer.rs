@@ -11,7 +11,7 @@ use jeton_openvpn::server::ServerFaultKind::{Finding, Passing, Restart};
 
 use super::management::FakeManagement;
 use super::site::{NOW, Site, TestPki, read, revoked_in, write};
-use crate::base::api::enforcement::{DesiredState, RevokedBy, ServerFacts};
+use crate::api::enforcement::{DesiredState, RevokedBy, ServerFacts};
 use crate::enforce::{EnforcementSettings, EnforcementTarget as _, Enforcer, instance_names};
 
 const CRL: &str = "crl-verify crl.pem";

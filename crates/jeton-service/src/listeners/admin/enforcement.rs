@@ -7,20 +7,18 @@ use jeton_core::os::input;
 use jeton_ledger::RevocationPosition;
 use serde::de::DeserializeOwned;
 
-use crate::base::api::connections::{ConnectionOrders, ConnectionReport};
-use crate::base::api::enforcement::{
-    DesiredState, ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL,
-};
-use crate::base::api::probe::ProbeJob;
-use crate::base::api::servers::MachineName;
-use crate::base::api::ways_in::PkiRequests;
-use crate::base::net::http_server::{self, body};
-use crate::base::net::web_security::values;
+use crate::api::connections::{ConnectionOrders, ConnectionReport};
+use crate::api::enforcement::{DesiredState, ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL};
+use crate::api::probe::ProbeJob;
+use crate::api::servers::MachineName;
+use crate::api::ways_in::PkiRequests;
 use crate::certificates::issuing::IssuingError;
 use crate::enforce::coordinator::{EnforcementError, ProberKind, StateScope};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, client_address};
 use crate::listeners::admin::request_fault::RequestFault;
+use crate::net::http_server::{self, body};
+use crate::net::web_security::values;
 
 /// The most bytes of a question or a report.
 const REQUEST_LEN_MAX: usize = 16 * 1024;

@@ -10,7 +10,7 @@ use jeton_ledger::{LedgerError, MembershipError, NodeId, Unavailable, Unready};
 use thiserror::Error;
 
 use super::request_fault::RequestFault;
-use crate::base::api::error::{ErrorBody, ErrorInfo};
+use crate::api::error::{ErrorBody, ErrorInfo};
 use crate::enforce::coordinator::EnforcementError;
 use crate::mint::MintError;
 use crate::people::PeopleError;

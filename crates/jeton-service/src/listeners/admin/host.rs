@@ -15,7 +15,7 @@ use actix_web::web::Data;
 use actix_web::{Error, ResponseError as _};
 
 use super::error::AdminError;
-use crate::base::net::web_security::values;
+use crate::net::web_security::values;
 
 /// The names of this listener besides `localhost`.
 #[derive(Clone, Debug, Default)]

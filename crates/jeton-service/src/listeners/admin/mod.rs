@@ -36,8 +36,8 @@ use actix_web::middleware::from_fn;
 use actix_web::web::{Data, ServiceConfig, scope};
 use rustls::ServerConfig;
 
-use crate::base::net::http_server::{HttpServer, TrustedProxies, run_until};
-use crate::base::net::web_security::security_headers;
+use crate::net::http_server::{HttpServer, TrustedProxies, run_until};
+use crate::net::web_security::security_headers;
 pub use api::fuzzing;
 use error::AdminError;
 pub use error::NoInvitation;

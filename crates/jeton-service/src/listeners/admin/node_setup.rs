@@ -9,8 +9,8 @@ use rustix::process::{Signal, getpid, kill_process};
 use super::enforcement::{AtSocket, admit_this_machine, read};
 use super::error::AdminError;
 use super::listener::{AdminListener, Changeable};
-use crate::base::api::cluster::Invite;
-use crate::base::node_files::{
+use crate::api::cluster::Invite;
+use crate::peers::node_files::{
     COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
 };
 

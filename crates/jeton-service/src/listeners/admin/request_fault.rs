@@ -8,7 +8,7 @@ use std::fmt;
 use jeton_core::token::UserNameError;
 use thiserror::Error;
 
-use crate::base::qr;
+use crate::texts::qr;
 
 /// What is wrong with a request.
 #[derive(Debug, Error)]

@@ -5,7 +5,7 @@
 
 use actix_web::http::header::{HOST, HeaderMap, ORIGIN};
 
-use crate::base::net::web_security::{SEC_FETCH_SITE, is_own_site, values};
+use crate::net::web_security::{SEC_FETCH_SITE, is_own_site, values};
 
 /// The sender of a request, according to its headers.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

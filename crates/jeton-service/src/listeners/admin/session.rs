@@ -18,7 +18,7 @@ use jeton_core::token::{TrustedKey, UnixSeconds, VerifiedToken};
 use parking_lot::Mutex;
 use thiserror::Error;
 
-use crate::base::digest_cache::{DigestCache, KeyDigest};
+use crate::digest_cache::{DigestCache, KeyDigest};
 use crate::sign_in::OperatorAccount;
 
 /// The prefix makes browsers reject the cookie unless it is secure and limited to this host, with

@@ -7,7 +7,7 @@ use jeton_core::token::AdminRole;
 use super::enforcement::AtSocket;
 use super::error::AdminError;
 use super::listener::AdminListener;
-use crate::base::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest};
+use crate::api::sign_in::{SIGN_IN_TEST_PATH, SignInTest};
 
 pub(super) fn configure(app: &mut ServiceConfig) {
     app.service(web::resource(SIGN_IN_TEST_PATH).post(begin).get(show));

@@ -10,8 +10,8 @@ use serde::de::DeserializeOwned;
 use super::address::NodeAddress;
 use super::invite::{Invites, OpenInvite, Secret};
 use super::welcome::{JoinRefusal, JoinRequest, NodeSupplies, TermsRequest};
-use crate::base::net::connection_limit::Slot;
-use crate::base::node_files::{FileContents, FileSources, InvitationTerms};
+use crate::net::connection_limit::Slot;
+use crate::peers::node_files::{FileContents, FileSources, InvitationTerms};
 
 /// Filters of logs depend on this name.
 const LOG_TARGET: &str = "jeton::cluster::door";

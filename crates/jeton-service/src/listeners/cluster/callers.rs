@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::base::net::rate_limit::{Rate, Subnet, SubnetRates};
+use crate::net::rate_limit::{Rate, Subnet, SubnetRates};
 
 /// How many connections one subnet may open.
 const RATE: Rate = Rate {

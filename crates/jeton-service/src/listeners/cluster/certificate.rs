@@ -19,7 +19,7 @@ use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
 use super::authority::{Authority, AuthorityError, Issued};
-use crate::base::net::tls::TlsError;
+use crate::net::tls::TlsError;
 
 const LOG_TARGET: &str = "jeton::cluster::certificate";
 

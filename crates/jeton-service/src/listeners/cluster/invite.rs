@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 use super::address::NodeAddress;
 use super::authority::AuthorityFingerprint;
-use crate::base::node_files::Enclosures;
+use crate::peers::node_files::Enclosures;
 
 /// How many invitations may be open at a time.
 const OPEN_MAX: usize = 100;

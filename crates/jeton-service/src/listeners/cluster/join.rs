@@ -28,7 +28,7 @@ use super::authority::AuthorityFingerprint;
 use super::connection::{CallFailure, ConnectError, PeerConnection};
 use super::invite::JoinLine;
 use super::welcome::{self, JoinRefusal, JoinRequest, TermsRequest, WELCOME_LEN_MAX, Welcome};
-use crate::base::node_files::InvitationTerms;
+use crate::peers::node_files::InvitationTerms;
 
 /// How long to wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);

@@ -30,7 +30,7 @@ use tokio_rustls::server::TlsStream;
 use super::callers::Callers;
 use super::listener::ClusterListener;
 use super::name;
-use crate::base::net::connection_limit::{ConnectionLimit, Eviction, Slot};
+use crate::net::connection_limit::{ConnectionLimit, Eviction, Slot};
 
 const LOG_TARGET: &str = "jeton::cluster::listen";
 

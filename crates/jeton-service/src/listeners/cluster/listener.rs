@@ -29,11 +29,11 @@ use super::admission::{Admission, Rejection};
 use super::authority::Authority;
 use super::invite::Invites;
 use super::welcome::{self, NodeSupplies, TrustedKeyFile, Welcome};
-use crate::base::net::connection_limit::Slot;
-use crate::base::node_files::FileSources;
-use crate::base::nodes::{NODE_QUESTION_LEN_MAX, NodeAnswers, NodeTopic};
 use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
+use crate::net::connection_limit::Slot;
+use crate::peers::calls::{NODE_QUESTION_LEN_MAX, NodeAnswers, NodeTopic};
+use crate::peers::node_files::FileSources;
 use crate::sign_in::SignIn;
 
 /// The path to which nodes send messages.

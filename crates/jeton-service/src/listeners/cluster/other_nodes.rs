@@ -17,8 +17,8 @@ use zeroize::Zeroizing;
 use super::connection::PeerResponse;
 use super::listener::{ACCOUNT_PATH, ACME_PATH};
 use super::peers::PeerNetwork;
-use crate::base::nodes::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::certificates::acme::{AcmePeers, PeerAnswers};
+use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::sign_in::{AccountPeers, RelayedAnswer};
 
 /// How long to wait for the answer to news.

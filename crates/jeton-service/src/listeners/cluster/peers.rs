@@ -26,7 +26,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::certificate::NodeCertificate;
 use super::connection::{CallFailure, ConnectError, PeerConnection, PeerResponse};
 use super::{listener, name};
-use crate::base::net::tls::TlsError;
+use crate::net::tls::TlsError;
 
 const LOG_TARGET: &str = "jeton::cluster::peers";
 

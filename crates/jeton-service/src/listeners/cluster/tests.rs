@@ -26,9 +26,9 @@ use super::connection::{CallFailure, PeerConnection};
 use super::listener::{ISSUING_PATH, MESSAGE_PATH};
 use super::welcome::JOIN_PATH;
 use super::*;
-use crate::base::node_files::Enclosures;
-use crate::base::nodes::{NodeCallError, NodeCalls as _, NodeTopic};
 use crate::certificates::issuing::{IssuingAnswer, IssuingPeers, IssuingQuestion, IssuingReply};
+use crate::peers::calls::{NodeCallError, NodeCalls as _, NodeTopic};
+use crate::peers::node_files::Enclosures;
 
 const LEDGER: [u8; 16] = [7; 16];
 /// The name in the certificate of node 1.

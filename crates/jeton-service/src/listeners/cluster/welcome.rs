@@ -6,7 +6,7 @@ use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::base::node_files::{Enclosures, FileContents};
+use crate::peers::node_files::{Enclosures, FileContents};
 
 /// The two paths for callers without a certificate.
 pub(super) const JOIN_PATH: &str = "/join";

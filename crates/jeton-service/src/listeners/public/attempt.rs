@@ -11,8 +11,8 @@ use super::listener::{PublicListener, WorkerListener};
 use super::platform::client_platform;
 use super::redemption_log::RequestContext;
 use super::refusal::Denial;
-use crate::base::net::http_server::UnknownClient;
 use crate::certificates::ca::ClientPublicKey;
+use crate::net::http_server::UnknownClient;
 use crate::redeem::{Delivery, Intent};
 
 /// Redeems the token that a route found in its request. A missing token is refused here as well.

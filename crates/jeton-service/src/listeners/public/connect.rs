@@ -17,7 +17,7 @@ use super::listener::PublicListener;
 use super::page::{ConnectPage, Site};
 use super::response;
 use super::route::Route;
-use crate::base::net::http_server::body::read_form;
+use crate::net::http_server::body::read_form;
 
 /// Tells OpenVPN Connect to sign in on this page: a name, and which browser.
 const WEB_AUTH: HeaderName = HeaderName::from_static("ovpn-webauth");

@@ -20,16 +20,16 @@ use super::redemption_log::{RedemptionLog, RequestContext};
 use super::refusal::Denial;
 use super::request_id::RequestIds;
 use super::route::Route;
-use crate::base::api::ways_in::Verdict;
-use crate::base::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
-use crate::base::net::rate_limit::{Subnet, SubnetRates};
-use crate::base::share::Sender;
+use crate::api::ways_in::Verdict;
 use crate::certificates::ca::ClientPublicKey;
 use crate::certificates::issuing::IssuingError;
+use crate::net::http_server::{TrustedProxies, UnknownClient, Unserved, UnservedLog};
+use crate::net::rate_limit::{Subnet, SubnetRates};
 use crate::redeem::cache::QrCodes;
 use crate::redeem::{Attempt, Delivery, Redeemer, Refusal, RefusedAttempt};
 use crate::service::Service;
 use crate::sign_in::{SessionText, SignIn};
+use crate::texts::share::Sender;
 
 /// The state of the public listener.
 #[derive(Debug)]

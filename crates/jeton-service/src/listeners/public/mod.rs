@@ -59,10 +59,10 @@ pub use listener::PublicListener;
 pub use redemption_log::RedemptionLog;
 pub use request_id::{RandomRequestIds, RequestIds};
 
-use crate::base::metrics::TlsVersion;
-use crate::base::net::http_server::HttpServer;
-pub use crate::base::net::http_server::TrustedProxies;
-pub use crate::base::net::rate_limit::Rate;
+use crate::activity::metrics::TlsVersion;
+use crate::net::http_server::HttpServer;
+pub use crate::net::http_server::TrustedProxies;
+pub use crate::net::rate_limit::Rate;
 
 /// The name of [`PublicListener`] in 0.2.0 and before.
 pub use self::listener::PublicListener as PublicDoor;

@@ -6,9 +6,9 @@
 use jeton_core::token::UnixSeconds;
 
 use super::refusal::Denial;
-use crate::base::net::http_server::UnknownClient;
-use crate::base::share::{Html, Language, LocalizedTime};
+use crate::net::http_server::UnknownClient;
 use crate::redeem::Refusal;
+use crate::texts::share::{Html, Language, LocalizedTime};
 
 /// A page without a profile.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -18,8 +18,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::listener::PublicListener;
 use super::notice::Notice;
-use crate::base::share::{Html, Language, LocalizedTime, Sender};
 use crate::redeem::cache::QrCode;
+use crate::texts::share::{Html, Language, LocalizedTime, Sender};
 
 /// The style of all pages.
 pub(super) const STYLE: &str = concat!(

@@ -11,8 +11,8 @@ use tracing::field;
 
 use super::refusal::{Denial, RefusalRow, Severity};
 use super::request_id;
-use crate::base::activity::{Activity, Event, EventKind, TokenSeen};
-use crate::base::metrics::Metrics;
+use crate::activity::metrics::Metrics;
+use crate::activity::{Activity, Event, EventKind, TokenSeen};
 use crate::redeem::{Delivery, Intent};
 
 /// Records decisions.

@@ -16,9 +16,9 @@ use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::VerifiedToken;
 use jeton_core::token::url::UrlError;
 
-use crate::base::activity::Reason;
-use crate::base::net::http_server::UnknownClient;
+use crate::activity::Reason;
 use crate::certificates::ca::RequestError;
+use crate::net::http_server::UnknownClient;
 use crate::redeem::{Refusal, RefusedAttempt};
 
 /// Why a request gets no profile.

@@ -11,10 +11,10 @@ use super::listener::PublicListener;
 use super::notice::Notice;
 use super::page::Site;
 use super::refusal::Denial;
-use crate::base::activity::Reason;
-use crate::base::net::http_server::Unserved;
-use crate::base::share::Language;
+use crate::activity::Reason;
+use crate::net::http_server::Unserved;
 use crate::sign_in::ACCOUNT_PATH;
+use crate::texts::share::Language;
 
 /// Returns the response to a request that is refused.
 pub(super) fn refusal(

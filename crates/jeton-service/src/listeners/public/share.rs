@@ -32,12 +32,12 @@ use super::listener::{PublicListener, WorkerListener};
 use super::page::{KindTexts, SharePage, Site};
 use super::platform::client_platform;
 use super::refusal::Denial;
-use crate::base::net::http_server::body;
-use crate::base::net::web_security::{SEC_FETCH_SITE, values};
-use crate::base::share::Language;
 use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
 use crate::listeners::public::{attachment, attempt, intent, request_id, response};
+use crate::net::http_server::body;
+use crate::net::web_security::{SEC_FETCH_SITE, values};
 use crate::redeem::{Delivery, Intent};
+use crate::texts::share::Language;
 
 /// The maximum size of the form in bytes. It has no fields, but some browsers send a few bytes.
 const BODY_LEN_MAX: usize = 1024;

@@ -1,7 +1,7 @@
 //! The mails that ask users to sign in.
 
 use super::*;
-use crate::base::api::renewals::RenewalReason;
+use crate::api::renewals::RenewalReason;
 use crate::mail::RenewalNotice;
 use crate::mail::reminders::{Reminder, ReminderLock, send};
 

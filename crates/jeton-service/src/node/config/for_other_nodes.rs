@@ -11,7 +11,7 @@ use super::Config;
 use super::document::{Environment, Settings};
 use super::profiles::{ControlKey, ProfilesConfig};
 use super::setting::{FromSetting, Raw, list};
-use crate::base::node_files::{FileSources, NodeFile, SettingValues};
+use crate::peers::node_files::{FileSources, NodeFile, SettingValues};
 
 /// The settings that a new node takes over, by type. None of them names a file or a command.
 const TEXTS: &str = "public_url public.listen share.name share.contact acme.directory acme.contact \
@@ -171,7 +171,7 @@ mod tests {
 
     use super::super::EXAMPLE;
     use super::*;
-    use crate::base::node_files::Enclosures;
+    use crate::peers::node_files::Enclosures;
 
     #[test]
     fn each_common_setting_exists_and_names_no_file() {

@@ -40,10 +40,10 @@ use jeton_openvpn::pki;
 use jeton_openvpn::pki::reader::PkiPlaces;
 use rustix::process::geteuid;
 
-use crate::base::share::ShareConfig;
 use crate::certificates::acme::AcmeSettings;
 use crate::mail::{MailConfig, Mailer};
 use crate::sign_in::SignInSettings;
+use crate::texts::share::ShareConfig;
 use document::Settings;
 use setting::{HostNames, Switchable};
 

@@ -12,7 +12,7 @@ use jeton_ledger::Ledger;
 use jeton_openvpn::server::admitted_clients;
 use tokio::time::{Instant, sleep};
 
-use crate::base::activity::Activity;
+use crate::activity::Activity;
 
 /// How often to read the file. By default, OpenVPN writes it every 60 seconds.
 const CHECK: Duration = Duration::from_secs(10);

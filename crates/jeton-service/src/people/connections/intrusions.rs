@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jeton_core::token::{UnixSeconds, UserName};
 use serde::{Deserialize, Serialize};
 
-use crate::base::api::connections::{Tunnel, TunnelKey};
+use crate::api::connections::{Tunnel, TunnelKey};
 
 /// For how many seconds a connection that began after the block stays a fault.
 const REPORTED_FOR_S: u64 = 86_400;

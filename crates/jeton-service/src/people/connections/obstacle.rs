@@ -4,7 +4,7 @@ use jeton_core::text::counted;
 use jeton_openvpn::management::ManagementError;
 use jeton_openvpn::server::{ServerFault, ServerFaultKind, VpnServer};
 
-use crate::base::api::enforcement::RevokedBy;
+use crate::api::enforcement::RevokedBy;
 
 /// The remedy for a lack of permissions.
 pub(crate) const AS_ROOT: &str =

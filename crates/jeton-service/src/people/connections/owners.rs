@@ -6,8 +6,8 @@ use jeton_core::token::UserName;
 use jeton_openvpn::server::TunnelNames;
 
 use super::table::ServerTunnels;
-use crate::base::api::connections::Tunnel;
-use crate::base::names::{NameIndex, NameRelation};
+use crate::api::connections::Tunnel;
+use crate::names::{NameIndex, NameRelation};
 use crate::people::{People, Person, ViewOf};
 
 /// Whose a tunnel is.

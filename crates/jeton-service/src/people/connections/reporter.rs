@@ -20,10 +20,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::obstacle::explain;
 use super::table::CURRENT_FOR;
-use crate::base::api::connections::{
+use crate::api::connections::{
     Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel, TunnelKey,
 };
-use crate::base::api::enforcement::RevokedBy;
+use crate::api::enforcement::RevokedBy;
 
 /// How often to ask the node whether it wants a fresh list.
 const POLL_EVERY: Duration = Duration::from_millis(250);

@@ -7,7 +7,7 @@ use jeton_core::token::UserName;
 
 use super::owners::{TunnelClaim, TunnelOwner, TunnelOwners};
 use super::table::{GATE_STATUS, ServerTunnels};
-use crate::base::api::connections::{SocketState, Tunnel};
+use crate::api::connections::{SocketState, Tunnel};
 use crate::people::verdict::TunnelCheck;
 use crate::people::{People, Person};
 

@@ -10,9 +10,7 @@ use jeton_openvpn::server::TunnelNames;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::base::api::connections::{
-    Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel,
-};
+use crate::api::connections::{Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel};
 use crate::people::ClientNames;
 
 /// The name under which the file in the setting of this name is reported.
@@ -271,7 +269,7 @@ mod tests {
         };
         assert_eq!(report(false), ConnectionOrders::List(false));
 
-        let tunnel = crate::base::api::connections::TunnelKey { id: 1, since: 2 };
+        let tunnel = crate::api::connections::TunnelKey { id: 1, since: 2 };
         let closing = Closing { tunnel, is_final: true };
         table.close("udp.conf", closing);
         table.close("udp.conf", closing);

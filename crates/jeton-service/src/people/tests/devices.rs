@@ -4,9 +4,7 @@ use jeton_core::token::UserName;
 use jeton_ledger::{DeviceId, DeviceRef, PkiDevice, ProfileChange, RegistryChange};
 
 use super::office::{Office, day, user};
-use crate::base::api::people::DeviceState::{
-    Expired, Expiring, Outdated, Replaced, Revoked, Valid,
-};
+use crate::api::people::DeviceState::{Expired, Expiring, Outdated, Replaced, Revoked, Valid};
 use crate::people::{Device, PeopleError};
 
 #[test]

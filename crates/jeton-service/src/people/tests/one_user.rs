@@ -6,7 +6,7 @@ use jeton_openvpn::pki::RenewedRoot;
 use jeton_openvpn::server::TunnelNames;
 
 use super::office::{Office, day, user};
-use crate::base::api::connections::Tunnel;
+use crate::api::connections::Tunnel;
 use crate::people::connections::{ServerTunnels, TunnelSurvey, possible_owners};
 use crate::people::{People, ViewOf, ViewScope};
 

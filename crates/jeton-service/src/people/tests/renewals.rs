@@ -6,11 +6,11 @@ use jeton_ledger::{
 };
 
 use super::{Office, day, user};
-use crate::base::api::renewals::RenewalObstacle::{
+use crate::api::renewals::RenewalObstacle::{
     AutologinDenied, Idle, LiveLink, NoLaterExpiry, NoProfile, Reminded,
 };
-use crate::base::api::renewals::RenewalReason::{Due, Outdated, Pki};
-use crate::base::api::renewals::{RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason};
+use crate::api::renewals::RenewalReason::{Due, Outdated, Pki};
+use crate::api::renewals::{RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason};
 use crate::people::People;
 use crate::people::renewal::{NextProfile, plan};
 

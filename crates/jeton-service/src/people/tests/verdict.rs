@@ -3,11 +3,11 @@
 use jeton_core::token::UserName;
 use jeton_openvpn::findings::ServerAdmission;
 
-use crate::base::api::connections::SocketState;
-use crate::base::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
-use crate::base::api::verdict::AccessVerdict;
-use crate::base::api::ways_in::Verdict::{Open, Out, Unchecked};
-use crate::base::api::ways_in::{Verdict, WayIn, WayInKind};
+use crate::api::connections::SocketState;
+use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
+use crate::api::verdict::AccessVerdict;
+use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
+use crate::api::ways_in::{Verdict, WayIn, WayInKind};
 use crate::people::verdict::{JudgedUser, TunnelCheck, VerdictFacts, VerdictSubject, decide};
 
 /// A block of mira that has worked, at one server.

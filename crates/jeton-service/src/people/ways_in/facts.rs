@@ -7,7 +7,7 @@ use jeton_ledger::PkiSerial;
 use jeton_openvpn::findings::{ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
 
-use crate::base::api::ways_in::PkiObstacle;
+use crate::api::ways_in::PkiObstacle;
 
 /// All that decides about the ways in, and is the same for every user.
 #[derive(Clone, Debug, Default)]

@@ -11,7 +11,7 @@ use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer, blank_fi
 use jeton_openvpn::pki::UnindexedCertificate;
 
 use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
-use crate::base::api::ways_in::{UserAccess, WayIn, WayInKind};
+use crate::api::ways_in::{UserAccess, WayIn, WayInKind};
 
 /// The remedy for a running server that no setting names.
 pub(crate) const NAME_IT: &str =

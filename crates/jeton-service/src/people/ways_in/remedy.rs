@@ -6,7 +6,7 @@ use jeton_openvpn::findings::ServerAdmission;
 use jeton_openvpn::pki::UnindexedCertificate;
 
 use super::facts::{AccessFacts, HeldCertificate, Holdings, PkiRevoking};
-use crate::base::api::ways_in::{WayIn, WayInKind};
+use crate::api::ways_in::{WayIn, WayInKind};
 
 /// Sets `openvpn.revoke_in_pki` for one command.
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";

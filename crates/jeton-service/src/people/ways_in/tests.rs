@@ -12,7 +12,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::api::ways_in::{PkiObstacle, WayInKind};
+use crate::api::ways_in::{PkiObstacle, WayInKind};
 
 const CA_REPLACED_AT: UnixSeconds = UnixSeconds::new(1_000_000);
 

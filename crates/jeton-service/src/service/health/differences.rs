@@ -3,8 +3,8 @@
 use jeton_core::problem::{Level, Problem};
 use jeton_ledger::{MemberList, MemberStatus};
 
-use crate::base::node_files::{Difference, KnownDigests, NodeDigests, TEMPLATE};
-use crate::base::nodes::NodeCallError;
+use crate::peers::calls::NodeCallError;
+use crate::peers::node_files::{Difference, KnownDigests, NodeDigests, TEMPLATE};
 
 /// The most keys that one problem names, and the most characters of another node's text.
 const KEYS_NAMED: usize = 5;

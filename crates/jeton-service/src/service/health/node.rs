@@ -9,7 +9,7 @@ use jeton_ledger::{
 };
 
 use super::disks::DISK_FAULT;
-use crate::base::activity::AuditLoss;
+use crate::activity::AuditLoss;
 use crate::service::membership::is_reachable;
 
 /// A member may be this many log entries behind the leader. One that keeps up is less than a

@@ -7,7 +7,7 @@ use jeton_core::problem::Problem;
 use jeton_ledger::{MemberList, StalledMember};
 use tokio::time::sleep;
 
-use crate::base::nodes::NodeTopic;
+use crate::peers::calls::NodeTopic;
 use crate::service::Service;
 
 const ASK_EVERY: Duration = Duration::from_secs(5);

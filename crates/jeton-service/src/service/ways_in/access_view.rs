@@ -9,9 +9,9 @@ use jeton_core::x509::Certificate;
 use jeton_ledger::{DeviceId, DownloadRecord, NodeId, PkiDevice, PkiSerial};
 use tokio::task::spawn_blocking;
 
-use crate::base::api::servers::node_beside;
-use crate::base::api::ways_in::{UserAccess, WayIn};
-use crate::base::names::NameIndex;
+use crate::api::servers::node_beside;
+use crate::api::ways_in::{UserAccess, WayIn};
+use crate::names::NameIndex;
 use crate::people::connections::ServerTunnels;
 use crate::people::verdict::{JudgedUser, NO_SERVER};
 use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};

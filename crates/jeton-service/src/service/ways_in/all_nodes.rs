@@ -12,10 +12,10 @@ use tokio::time::{Instant, sleep};
 use super::cases::{Inquiry, Judged};
 use super::verdicts::{DEFAULT_WAIT, NodeVerdicts, TUNNELS_WITHIN};
 use super::witnesses::WitnessAnswers;
-use crate::base::api::servers::WAIT_MAX_S;
-use crate::base::api::verdict::{AccessVerdict, VerdictList};
-use crate::base::api::ways_in::Verdict;
-use crate::base::nodes::NodeTopic;
+use crate::api::servers::WAIT_MAX_S;
+use crate::api::verdict::{AccessVerdict, VerdictList};
+use crate::api::ways_in::Verdict;
+use crate::peers::calls::NodeTopic;
 use crate::people::node_verdict::NodeVerdict;
 use crate::people::verdict::JudgedUser;
 use crate::people::{ViewOf, ViewScope};
@@ -169,7 +169,7 @@ mod tests {
     use jeton_ledger::{DeviceId, DownloadId};
 
     use super::*;
-    use crate::base::api::revocations::NewRevocation;
+    use crate::api::revocations::NewRevocation;
 
     #[test]
     fn each_subject_arrives_as_it_was_sent() {

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
-use crate::base::api::revocations::NewRevocation;
-use crate::base::api::ways_in::{WayIn, WayInKind};
+use crate::api::revocations::NewRevocation;
+use crate::api::ways_in::{WayIn, WayInKind};
 use crate::people::verdict::{VerdictFacts, VerdictSubject};
 use crate::people::ways_in::HeldProfile;
 use crate::service::Service;

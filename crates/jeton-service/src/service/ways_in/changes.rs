@@ -12,9 +12,9 @@ use tokio::time::Instant;
 
 use super::access_view::{OtherNames, pki_certificates};
 use super::cases::Judged;
-use crate::base::api::revocations::NewRevocation;
-use crate::base::api::users::BlockInfo;
-use crate::base::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess};
+use crate::api::revocations::NewRevocation;
+use crate::api::users::BlockInfo;
+use crate::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess};
 use crate::people::{Device, People};
 use crate::service::{Service, ServiceError};
 

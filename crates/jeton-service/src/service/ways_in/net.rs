@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::access_view::AccessView;
 use super::cases::{Inquiry, Judged};
-use crate::base::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
+use crate::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
 use crate::people::connections::{
     GATE_STATUS, Intrusions, ServerTunnels, TunnelClaim, TunnelSurvey, possible_owners,
 };

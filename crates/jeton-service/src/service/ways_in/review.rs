@@ -14,9 +14,9 @@ use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
 use super::witnesses::WitnessAnswers;
-use crate::base::api::connections::SocketState;
-use crate::base::api::ways_in::{WayIn, WayInKind};
-use crate::base::nodes::NodeTopic;
+use crate::api::connections::SocketState;
+use crate::api::ways_in::{WayIn, WayInKind};
+use crate::peers::calls::NodeTopic;
 use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
 use crate::people::node_verdict::at_node;
 use crate::people::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};

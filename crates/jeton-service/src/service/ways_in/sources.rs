@@ -8,7 +8,7 @@ use jeton_ledger::{RevocationPosition, State};
 use jeton_openvpn::findings::{published_path, read_admission};
 use parking_lot::Mutex;
 
-use crate::base::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
+use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 use crate::enforce::instance_names;
 use crate::people::verdict::NO_SERVER;
 use crate::people::ways_in::{AccessFacts, PkiRevoking};

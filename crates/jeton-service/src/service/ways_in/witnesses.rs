@@ -9,7 +9,7 @@ use jeton_ledger::raft::PeerAddress;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::base::nodes::{NodeCallError, NodeTopic};
+use crate::peers::calls::{NodeCallError, NodeTopic};
 use crate::service::Service;
 
 /// What the nodes have said that are, or may be, beside a VPN server.

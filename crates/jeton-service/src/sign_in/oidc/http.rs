@@ -9,7 +9,7 @@ use zeroize::Zeroizing;
 
 use super::error::OidcError;
 use super::messages::{ANSWER_LEN_MAX, ProviderResponse};
-use crate::base::net::{https_client, tls, trusted_roots};
+use crate::net::{https_client, tls, trusted_roots};
 use crate::sign_in::settings::SignInSettings;
 
 /// The time limit for one request.

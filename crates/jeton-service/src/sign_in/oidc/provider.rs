@@ -24,9 +24,9 @@ use super::messages::{
     AccountClaims, Callback, Discovery, ProviderResponse, ProviderTokens, add_user_info,
 };
 use super::secret_refusals::SecretRefusals;
-use crate::base::digest_cache::{DigestCache, KeyDigest};
-use crate::base::net::https_client::on_own_thread;
-use crate::base::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
+use crate::digest_cache::{DigestCache, KeyDigest};
+use crate::net::https_client::on_own_thread;
+use crate::net::rate_limit::{Rate, RateLimiter, Subnet, SubnetRates};
 use crate::sign_in::attempt::{AttemptProofs, SignInAttempt, SignInTarget};
 use crate::sign_in::settings::SignInSettings;
 

@@ -10,7 +10,7 @@ use jeton_openvpn::server::ManagementSettings;
 use tokio_util::sync::CancellationToken;
 
 use super::{Machine, numbers};
-use crate::base::api::ways_in::{PkiQuery, PkiRequests};
+use crate::api::ways_in::{PkiQuery, PkiRequests};
 use crate::enforce::pki::{PkiOutcome, PkiService, disconnect_users};
 use crate::enforce::tests::management::FakeManagement;
 use crate::enforce::tests::site::{NOW, serial};

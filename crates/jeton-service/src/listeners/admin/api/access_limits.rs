@@ -7,7 +7,7 @@ use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::base::api::access_limits::{AccessEnd, AccessLimits};
+use crate::api::access_limits::{AccessEnd, AccessLimits};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 

@@ -16,8 +16,8 @@ use super::body::RequestBody;
 use super::error_responses::{LoginErrors, MintErrors, RoleErrors};
 use super::fields::Fields;
 use super::mint::{lifetime, mint_and_record};
-use crate::base::api::access_server::{AuthToken, LoginProperties, NewTokenUrl, PasswordLogin};
-use crate::base::api::tokens::MintedToken;
+use crate::api::access_server::{AuthToken, LoginProperties, NewTokenUrl, PasswordLogin};
+use crate::api::tokens::MintedToken;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{
     AdminListener, LOGIN_PREFIX, is_logged_in, token_in_headers,

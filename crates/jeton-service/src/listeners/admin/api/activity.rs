@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::base::activity::{EventFilter, EventLine, EventName};
+use crate::activity::{EventFilter, EventLine, EventName};
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Recent events.

@@ -7,7 +7,7 @@ use jeton_core::token::AdminRole;
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::base::api::node::{NewClockTrust, TrustedClock};
+use crate::api::node::{NewClockTrust, TrustedClock};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 

@@ -8,7 +8,7 @@ use jeton_ledger::RegistryChange;
 use super::body::RequestBody;
 use super::error_responses::{DeviceErrors, DeviceListErrors};
 use super::fields::Fields;
-use crate::base::api::people::{DeviceInfo, DeviceList, NewLabel};
+use crate::api::people::{DeviceInfo, DeviceList, NewLabel};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::{Device, ViewOf, ViewScope};

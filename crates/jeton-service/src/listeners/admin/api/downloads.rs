@@ -7,7 +7,7 @@ use jeton_ledger::{DownloadCursor, DownloadQuery};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::base::api::downloads::DownloadList;
+use crate::api::downloads::DownloadList;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// List the devices with certificates from jeton

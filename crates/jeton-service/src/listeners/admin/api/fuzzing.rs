@@ -3,10 +3,10 @@
 use jeton_core::text::plain_text::steers;
 
 use super::fields::Fields;
-use crate::base::api::access_server::NewTokenUrl;
-use crate::base::api::cluster::NewMemberChange;
-use crate::base::api::revocations::NewRevocation;
-use crate::base::api::tokens::NewToken;
+use crate::api::access_server::NewTokenUrl;
+use crate::api::cluster::NewMemberChange;
+use crate::api::revocations::NewRevocation;
+use crate::api::tokens::NewToken;
 use crate::listeners::admin::error::AdminError;
 
 /// No error can steer a terminal, and a revocation is read as the command line writes it.

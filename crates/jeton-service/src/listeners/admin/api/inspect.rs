@@ -8,7 +8,7 @@ use jeton_ledger::Platform;
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::base::api::inspection::{Forecast, Question, Would};
+use crate::api::inspection::{Forecast, Question, Would};
 use crate::listeners::admin::listener::client_address;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::redeem::{Attempt, Intent};

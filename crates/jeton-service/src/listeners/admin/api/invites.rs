@@ -7,10 +7,10 @@ use jeton_core::token::AdminRole;
 use super::body::RequestBody;
 use super::error_responses::ChangeErrors;
 use super::fields::Fields;
-use crate::base::api::cluster::{Invite, NewInvite};
-use crate::base::node_files::Enclosures;
+use crate::api::cluster::{Invite, NewInvite};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
+use crate::peers::node_files::Enclosures;
 
 /// Invite one more node
 ///

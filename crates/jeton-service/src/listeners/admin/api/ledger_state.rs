@@ -10,7 +10,7 @@ use jeton_ledger::{StateAt, snapshot};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::base::api::node::StateHash;
+use crate::api::node::StateHash;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Show the hash of the state that this node has counted

@@ -8,7 +8,7 @@ use jeton_ledger::AccessChange;
 use super::body::RequestBody;
 use super::error_responses::BodyErrors;
 use super::fields::Fields;
-use crate::base::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
+use crate::api::node::{AcknowledgedLoss, NewLossAcknowledgment};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 

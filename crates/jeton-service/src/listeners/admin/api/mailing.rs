@@ -6,14 +6,14 @@ use actix_web::web;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::token::UnixSeconds;
 
-use crate::base::api::renewals::RenewalReason;
-use crate::base::api::tokens::MailReport;
-use crate::base::share::Language;
+use crate::api::renewals::RenewalReason;
+use crate::api::tokens::MailReport;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 use crate::mail::{Destination, Mailer, RenewalNotice};
 use crate::mint::Minted;
 use crate::people::Device;
+use crate::texts::share::Language;
 
 const LOG_TARGET: &str = "jeton::admin::api::mailing";
 

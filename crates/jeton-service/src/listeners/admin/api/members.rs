@@ -12,7 +12,7 @@ use jeton_ledger::{MemberList, MemberRole, Membership, MembershipError, NodeId};
 use super::body::RequestBody;
 use super::error_responses::{ChangeErrors, ReadErrors};
 use super::fields::Fields;
-use crate::base::api::cluster::{
+use crate::api::cluster::{
     Demotion, Leading, Members, MembersChanged, NewMemberChange, Promotion, Removal, Replacement,
 };
 use crate::listeners::admin::error::AdminError;

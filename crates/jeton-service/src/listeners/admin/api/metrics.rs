@@ -4,7 +4,7 @@
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 
-use crate::base::metrics::CONTENT_TYPE;
+use crate::activity::metrics::CONTENT_TYPE;
 use crate::listeners::admin::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 

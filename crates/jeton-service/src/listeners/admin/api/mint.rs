@@ -17,9 +17,7 @@ use super::error_responses::MintErrors;
 use super::fields::{Fields, integer};
 use super::mailing::MailRequest;
 use super::renewals::renewed_device;
-use crate::base::api::tokens::{MintedToken, NewToken, RecordedToken};
-use crate::base::qr::QrDrawing;
-use crate::base::share::Language;
+use crate::api::tokens::{MintedToken, NewToken, RecordedToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
@@ -27,6 +25,8 @@ use crate::mint::{Minted, Minter, Order};
 use crate::people::Device;
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
 use crate::service::link_records::{RenewedDevice, store_mailing};
+use crate::texts::qr::QrDrawing;
+use crate::texts::share::Language;
 
 const LOG_TARGET: &str = "jeton::admin::api::mint";
 

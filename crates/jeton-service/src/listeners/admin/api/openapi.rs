@@ -10,8 +10,8 @@ use utoipa::openapi::OpenApi as Description;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::{Modify, OpenApi};
 
-use crate::base::activity::EventName;
-use crate::base::api::error::ErrorBody;
+use crate::activity::EventName;
+use crate::api::error::ErrorBody;
 
 /// Returns the description of the API with these operations.
 pub(super) fn describe(operations: Description) -> String {

@@ -6,7 +6,7 @@ use jeton_core::token::AdminRole;
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::base::api::people::Overview;
+use crate::api::people::Overview;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
 use crate::people::ViewScope;

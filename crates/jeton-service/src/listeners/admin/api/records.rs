@@ -15,7 +15,7 @@ use super::body::RequestBody;
 use super::error_responses::RecordErrors;
 use super::fields::Fields;
 use super::renewals::renewed_device;
-use crate::base::api::tokens::{
+use crate::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords, RECORDS_MAX,
     RecordRequest, Recorded, RecordedToken,
 };

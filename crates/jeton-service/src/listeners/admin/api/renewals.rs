@@ -11,10 +11,8 @@ use super::body::RequestBody;
 use super::error_responses::{ReminderErrors, RenewalErrors};
 use super::fields::Fields;
 use super::mailing::MailRequest;
-use crate::base::api::renewals::{
-    NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason,
-};
-use crate::base::api::tokens::MailReport;
+use crate::api::renewals::{NewReminder, ReminderReport, RenewalPlan, RenewalQuery, RenewalReason};
+use crate::api::tokens::MailReport;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::renewal::{self, NextProfile};

@@ -14,7 +14,7 @@ use jeton_ledger::{DownloadRule, Ledger, LedgerError, Revocation, StateFilter, T
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, RevokeErrors};
 use super::fields::Fields;
-use crate::base::api::revocations::{
+use crate::api::revocations::{
     EndedDownloads, NewRevocation, RevocationInfo, RevokeBatch, RevokeDownload, RevokeKey,
     RevokeToken, RevokeUser,
 };

@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 use super::body::RequestBody;
 use super::error_responses::{ReadErrors, ServerErrors};
 use super::fields::Fields;
-use crate::base::api::servers::{
+use crate::api::servers::{
     NewServer, ServerConfirmation, ServerCredential, ServerRemoval, ServersRemoved, WAIT_MAX_S,
 };
 use crate::listeners::admin::listener::Changeable;

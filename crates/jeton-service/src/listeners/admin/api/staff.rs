@@ -8,14 +8,14 @@ use jeton_core::token::{AdminRole, UnixSeconds};
 use super::body::RequestBody;
 use super::error_responses::StaffErrors;
 use super::fields::Fields;
-use crate::base::api::staff::{
+use crate::api::staff::{
     ANSWERS_MAX, KEEP_MAX, LIST_LEN_MAX, NewStaffTable, STAFF_MAX, StaffList, StaffPlan, StaffTable,
 };
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::AdminListener;
-use crate::mint::bulk::TableOptions;
-use crate::mint::bulk::staff_table::{self, StaffColumns};
 use crate::people::staff;
+use crate::tables::TableOptions;
+use crate::tables::staff_table::{self, StaffColumns};
 
 /// Plan the blocks that leave only the staff with access
 ///

@@ -5,7 +5,7 @@ use actix_web::web::{Data, Json};
 
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
-use crate::base::api::node::StatusReport;
+use crate::api::node::StatusReport;
 use crate::listeners::admin::{AdminError, AdminListener};
 
 /// Show the state of this node and its ledger

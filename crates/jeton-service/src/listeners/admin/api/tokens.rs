@@ -8,7 +8,7 @@ use jeton_ledger::{Cursor, ListedToken, StateFilter, TokenQuery};
 use super::error_responses::ReadErrors;
 use super::fields::Fields;
 use super::totals::Totals;
-use crate::base::api::tokens::{CountedTokenList, TokenInfo, TokenList};
+use crate::api::tokens::{CountedTokenList, TokenInfo, TokenList};
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::people::UserLink;
 

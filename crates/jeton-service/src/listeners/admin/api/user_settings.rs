@@ -13,13 +13,13 @@ use super::body::RequestBody;
 use super::error_responses::{LastDayErrors, SettingErrors};
 use super::fields::Fields;
 use super::users::user_in_path;
-use crate::base::api::people::{
+use crate::api::people::{
     ChangedUserSettings, ChangedUsers, DeviceSource, LAST_DAYS_MAX, NewLastDay, NewLastDays,
     NewUserSettings,
 };
-use crate::base::names::NameIndex;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
+use crate::names::NameIndex;
 use crate::people::binding::{self, AdoptionError};
 use crate::people::{Device, People, PeopleError};
 use crate::sign_in::AccountCode;

@@ -11,10 +11,10 @@ use tokio::time::Instant;
 use super::body::RequestBody;
 use super::error_responses::AccessErrors;
 use super::fields::Fields;
-use crate::base::api::revocations::NewRevocation;
-use crate::base::api::servers::WAIT_MAX_S;
-use crate::base::api::verdict::{VerdictList, VerdictQuery};
-use crate::base::api::ways_in::{
+use crate::api::revocations::NewRevocation;
+use crate::api::servers::WAIT_MAX_S;
+use crate::api::verdict::{VerdictList, VerdictQuery};
+use crate::api::ways_in::{
     DeviceRevocation, LastDayConfirmation, NewDeviceRevocation, USERS_MAX, UserAccessList,
     UserSelection,
 };

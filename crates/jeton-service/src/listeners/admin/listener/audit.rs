@@ -8,7 +8,7 @@ use jeton_core::token::AdminRole;
 use jeton_ledger::{Ledger, LedgerError, Membership, OutcomeUnknown};
 
 use super::{AdminListener, Inviter, Operator};
-use crate::base::activity::{Event, EventFilter, EventKind};
+use crate::activity::{Event, EventFilter, EventKind};
 use crate::listeners::admin::error::AdminError;
 
 /// Precedes the mail address at the end of a change's description.

@@ -14,12 +14,12 @@ use jeton_ledger::{LedgerError, TimeRange};
 
 use super::AdminListener;
 use super::operator::{Holder, Operator, StaleViewer};
-use crate::base::net::http_server::{self, TrustedProxies};
-use crate::base::net::web_security::values;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::request_fault::RequestFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::session::Session;
+use crate::net::http_server::{self, TrustedProxies};
+use crate::net::web_security::values;
 use crate::sign_in::OperatorAccount;
 
 /// The header for tokens of Access Server's API.

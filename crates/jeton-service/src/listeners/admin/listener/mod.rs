@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 use zeroize::Zeroizing;
 
-use crate::base::node_files::Enclosures;
 use crate::listeners::admin::error::NoInvitation;
 use crate::listeners::admin::session::Sessions;
+use crate::peers::node_files::Enclosures;
 use crate::service::Service;
 
 pub(super) use audit::{Changeable, MAILED_TO};

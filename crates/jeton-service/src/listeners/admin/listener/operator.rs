@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jeton_core::token::{AdminRole, KeyId, TrustedKeys as _, UnixSeconds, UserName, VerifiedToken};
 use jeton_ledger::Ledger;
 
-use crate::base::activity::{Activity, Event, EventKind};
+use crate::activity::{Activity, Event, EventKind};
 use crate::redeem::KeyStore;
 
 /// An admitted operator. Only `AdminListener::enter` creates one, after it has checked the admin

@@ -16,9 +16,9 @@ use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use super::search::SearchedRow;
-use crate::base::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
-use crate::base::humanize::Moment;
+use crate::activity::{Event, EventFilter, EventKind, EventName, Reason, TokenSeen};
 use crate::listeners::admin::AdminListener;
+use crate::texts::humanize::Moment;
 
 const COLUMNS: [SortColumn<Event>; 3] = [
     // The events come newest first, also within a second.

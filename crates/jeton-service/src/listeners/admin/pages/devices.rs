@@ -21,10 +21,10 @@ use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
 use super::rows::{DeviceRow, LastConnection, ProblemRow, is_from_pki, origin};
 use super::search::SearchedRow;
-use crate::base::api::people::DeviceState;
-use crate::base::share::Language;
+use crate::api::people::DeviceState;
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People};
+use crate::texts::share::Language;
 
 const COLUMNS: [SortColumn<Device>; 5] = [
     SortColumn::ascending("user", |device: &Device| SortValue::from_text(device.user.as_str())),

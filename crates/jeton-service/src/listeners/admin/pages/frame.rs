@@ -7,9 +7,9 @@ use jeton_core::token::{AdminRole, ProfileKind, UnixSeconds};
 
 use super::error::PageError;
 use super::link::{NODES, SECTIONS, SERVER, Section, own_address};
-use crate::base::humanize::{Moment, Titled as _};
 use crate::listeners::admin::listener::{Holder, StaleViewer};
 use crate::listeners::admin::{AdminError, AdminListener, Sessions};
+use crate::texts::humanize::{Moment, Titled as _};
 
 /// The header of a page, and the permissions of its reader.
 pub(super) struct Frame {

@@ -2,9 +2,9 @@
 
 use jeton_core::token::{Lifetime, ProfileKind, TrustedKeys as _};
 
-use crate::base::humanize::KindWords;
-use crate::base::share::Language;
 use crate::listeners::admin::AdminListener;
+use crate::texts::humanize::KindWords;
+use crate::texts::share::Language;
 
 /// The choices for a new link.
 pub(super) struct LinkForm {

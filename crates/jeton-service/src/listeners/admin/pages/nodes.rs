@@ -15,11 +15,11 @@ use super::frame::Frame;
 use super::link::NODES;
 use super::link_form::Minting;
 use super::response::html;
-use crate::base::api::cluster::{MemberInfo, Members};
-use crate::base::api::node::StatusReport;
-use crate::base::api::servers::{Proof, ServerInfo, ServerState};
-use crate::base::humanize::{Moment, clock_offset};
+use crate::api::cluster::{MemberInfo, Members};
+use crate::api::node::StatusReport;
+use crate::api::servers::{Proof, ServerInfo, ServerState};
 use crate::listeners::admin::AdminListener;
+use crate::texts::humanize::{Moment, clock_offset};
 
 #[derive(Template)]
 #[template(path = "admin/nodes.html")]

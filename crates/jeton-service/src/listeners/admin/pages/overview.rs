@@ -16,11 +16,11 @@ use super::link_form::LinkForm;
 use super::response::html;
 use super::rows::ProblemRow;
 use super::users::ShownUsers;
-use crate::base::api::people::Overview;
-use crate::base::api::sign_in::SignInOverview;
-use crate::base::share::Language;
+use crate::api::people::Overview;
+use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People};
+use crate::texts::share::Language;
 
 /// The most entries that a card shows.
 const ENTRIES: usize = 5;

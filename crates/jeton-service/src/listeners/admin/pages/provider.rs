@@ -15,9 +15,9 @@ use super::link::{PROVIDER, link, own_address};
 use super::query::parse_query;
 use super::response::{html, see_other};
 use super::sign_in::{SignInProblem, SignInQuery, after_sign_in, form_page};
-use crate::base::net::web_security::set_cookie;
 use crate::listeners::admin::AdminListener;
 use crate::listeners::admin::listener::{Exposed, client_address};
+use crate::net::web_security::set_cookie;
 use crate::sign_in::{
     AccountCode, Callback, RefusedSignIn, SignInAttempt, SignInRefusal, SignInTarget,
     operator_callback,

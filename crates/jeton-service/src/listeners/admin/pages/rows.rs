@@ -7,11 +7,11 @@ use jeton_ledger::ProfileChange;
 
 use super::frame::Frame;
 use super::listing::SortValue;
-use crate::base::api::people::{DeviceSource, DeviceState, ProblemInfo};
-use crate::base::api::users::ProfileReadiness;
-use crate::base::humanize::Moment;
+use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
+use crate::api::users::ProfileReadiness;
 use crate::listeners::admin::AdminListener;
 use crate::people::{Device, People, Person, Sighting};
+use crate::texts::humanize::Moment;
 
 /// A state, and the CSS class that colors it.
 pub(super) struct Badge {

@@ -1,6 +1,6 @@
 //! Finds the rows of a list by parts of their texts. Pure.
 
-use crate::base::names::plain_letters;
+use crate::names::plain_letters;
 
 /// An ID is random, so that fewer of its characters would match by chance.
 const ID_START_MIN: usize = 4;

@@ -17,12 +17,12 @@ use super::error::PageError;
 use super::link::{FIRST, PROVIDER, SIGN_IN, link, own_address};
 use super::query::parse_query;
 use super::response::{html, see_other};
-use crate::base::humanize::Moment;
-use crate::base::net::http_server::body::read_form;
-use crate::base::net::web_security::{clear_cache, set_cookie};
 use crate::listeners::admin::listener::TokenFault;
 use crate::listeners::admin::same_origin::{self, Sender};
 use crate::listeners::admin::{AdminError, AdminListener};
+use crate::net::http_server::body::read_form;
+use crate::net::web_security::{clear_cache, set_cookie};
+use crate::texts::humanize::Moment;
 
 /// The fragment of redirects. Without one, a browser keeps the fragment of the address that was
 /// redirected, which may be a token.

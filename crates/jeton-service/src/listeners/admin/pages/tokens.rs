@@ -17,9 +17,9 @@ use super::listing::{Listing, SortColumn, SortValue};
 use super::query::{parse_optional, parse_query};
 use super::response::html;
 use super::search::SearchedRow;
-use crate::base::api::tokens::TokenInfo;
-use crate::base::humanize::Titled as _;
+use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::AdminListener;
+use crate::texts::humanize::Titled as _;
 
 /// The most links that are counted and sorted: those that expire first. A search looks at all.
 const LISTED_MAX: usize = 100_000;

@@ -15,11 +15,11 @@ use super::link_form::LinkForm;
 use super::listing::{Listing, ROWS};
 use super::response::html;
 use super::rows::{DeviceRow, LastConnection, ProblemRow, UserRow};
-use crate::base::api::tokens::TokenInfo;
-use crate::base::humanize::Titled as _;
-use crate::base::share::Language;
+use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::sign_in::AccountCode;
+use crate::texts::humanize::Titled as _;
+use crate::texts::share::Language;
 
 #[derive(Template)]
 #[template(path = "admin/user.html")]

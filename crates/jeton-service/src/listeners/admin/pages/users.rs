@@ -19,9 +19,9 @@ use super::query::{parse_choice, parse_optional, parse_query};
 use super::response::html;
 use super::rows::{LastConnection, ProblemRow, UserRow, visible_email};
 use super::search::SearchedRow;
-use crate::base::share::Language;
 use crate::listeners::admin::AdminListener;
 use crate::people::{People, Person};
+use crate::texts::share::Language;
 
 /// How long a user must not have been seen to count as idle.
 const IDLE_S: u64 = 90 * 86_400;

@@ -14,7 +14,7 @@ use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use super::{LOGIN, admin, minting_world};
-use crate::base::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
+use crate::activity::{Event, EventKind, EventLine, Reason, TokenSeen};
 use crate::listeners::admin::api::{DOCUMENT, ROUTES};
 
 fn document() -> Value {

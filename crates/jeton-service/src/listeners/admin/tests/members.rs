@@ -18,10 +18,10 @@ use tokio::sync::Notify;
 use zeroize::Zeroizing;
 
 use super::{World, admin, world};
-use crate::base::activity::EventKind;
-use crate::base::api::enforcement::LOCAL_CREDENTIAL;
-use crate::base::node_files::{COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH};
+use crate::activity::EventKind;
+use crate::api::enforcement::LOCAL_CREDENTIAL;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
+use crate::peers::node_files::{COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH};
 
 /// Two nodes that carry out every change, except that demoting fails, the outcome of a removal is
 /// unknown, and a replacement waits for `proceed`.

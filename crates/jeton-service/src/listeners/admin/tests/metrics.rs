@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::base::api::connections::ConnectionReport;
+use crate::api::connections::ConnectionReport;
 use crate::listeners::admin::listener::Exposed;
 use crate::people::sources::{PeopleSummary, ViewWatch};
 

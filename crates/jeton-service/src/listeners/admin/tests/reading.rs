@@ -3,7 +3,7 @@
 use jeton_core::token::{KeyId, TokenId};
 
 use super::*;
-use crate::base::activity::{Event, EventKind, Reason, TokenSeen};
+use crate::activity::{Event, EventKind, Reason, TokenSeen};
 
 #[actix_web::test]
 async fn users_have_their_permission() {

@@ -28,9 +28,9 @@ use super::listener::PublicListener;
 use super::refusal::Denial;
 use super::route::Route;
 use super::{intent, response};
-use crate::base::api::ways_in::Verdict;
-use crate::base::net::http_server::body::read_form;
-use crate::base::net::web_security::{clear_cache, set_cookie};
+use crate::api::ways_in::Verdict;
+use crate::net::http_server::body::read_form;
+use crate::net::web_security::{clear_cache, set_cookie};
 use crate::sign_in::{
     AccountAnswer, AccountChange, AccountRequest, Callback, SessionText, SignIn, SignInAttempt,
     SignInRefusal, SignInTarget, is_alias,

@@ -6,15 +6,15 @@ use askama::Template;
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::Note;
 
-use crate::base::net::web_security::set_cookie;
-use crate::base::share::{Html, Language};
 use crate::listeners::public::listener::PublicListener;
 use crate::listeners::public::notice::Notice;
 use crate::listeners::public::page::Site;
 use crate::listeners::public::route::Route;
+use crate::net::web_security::set_cookie;
 use crate::sign_in::{
     AccountCode, AccountView, NameObstacle, OwnDevice, RefusedSignIn, SessionText, SignInRefusal,
 };
+use crate::texts::share::{Html, Language};
 
 /// The pages for one request.
 pub(super) struct AccountPages<'a> {

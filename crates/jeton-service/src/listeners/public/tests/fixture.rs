@@ -23,8 +23,8 @@ use rustls::ServerConfig;
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
-use crate::base::activity::Activity;
-use crate::base::metrics::Metrics;
+use crate::activity::Activity;
+use crate::activity::metrics::Metrics;
 use crate::listeners::public::{
     PublicLimits, PublicListener, Rate, RedemptionLog, RequestIds, TrustedProxies, run,
 };

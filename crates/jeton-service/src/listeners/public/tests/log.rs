@@ -11,8 +11,8 @@ use jeton_ledger::{LedgerError, RequestId};
 use tracing_subscriber::fmt::MakeWriter;
 
 use super::fixture::{Fixture, NOW, SECRET_LINE, limits, link};
-use crate::base::activity::EventLine;
-use crate::base::metrics::Readings;
+use crate::activity::EventLine;
+use crate::activity::metrics::Readings;
 use crate::listeners::public::{TrustedProxies, configure, request_id};
 
 /// Collects log lines.

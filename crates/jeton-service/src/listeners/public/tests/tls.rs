@@ -21,8 +21,8 @@ use rustls::{
 use tempfile::TempDir;
 
 use super::fixture::{Fixture, read_response, request};
-use crate::base::metrics::Readings;
-use crate::base::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
+use crate::activity::metrics::Readings;
+use crate::net::tls::{CertificateFault, ReloadingCertificate, TlsError};
 
 /// 1 January 2030.
 const YEAR_2030: UnixSeconds = UnixSeconds::new(1_893_456_000);

@@ -5,7 +5,7 @@ use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
 
-use crate::base::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
+use crate::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
 use crate::people::ways_in::{
     AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
 };

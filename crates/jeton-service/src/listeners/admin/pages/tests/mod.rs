@@ -23,11 +23,11 @@ use jeton_core::token::{
 use jeton_ledger::{Ledger as _, Note, Revocation, TokenQuery, TokenRecord};
 
 use super::response::POLICY;
-use crate::base::activity::{Event, EventKind};
-use crate::base::net::web_security::security_headers;
+use crate::activity::{Event, EventKind};
 use crate::listeners::admin::configure;
 use crate::listeners::admin::tests::{NOW, World, admin, claims, minting_world, token, world};
 use crate::mint::samples::minter;
+use crate::net::web_security::security_headers;
 
 const HOST: &str = "127.0.0.1:8444";
 

@@ -4,7 +4,7 @@ use jeton_core::profile::UseNumber;
 use jeton_ledger::DeviceId;
 
 use super::*;
-use crate::base::activity::TokenSeen;
+use crate::activity::TokenSeen;
 use crate::listeners::admin::pages::link::HasPage as _;
 
 #[actix_web::test]

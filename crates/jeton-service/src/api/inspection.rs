@@ -1,0 +1,100 @@
+//! What a download would do.
+
+use std::net::IpAddr;
+
+use jeton_core::text::plain_fields::plain;
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::schemas;
+use crate::activity::Reason;
+
+/// A download to judge.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Question {
+    /// The token. Any text is judged.
+    pub token: String,
+    /// The address that the download would come from, for a token that is limited to a network. The
+    /// default is the address that this request comes from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = schemas::address, required = false)]
+    pub client: Option<IpAddr>,
+}
+
+/// What the download would do.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[schema(as = Prospect)]
+pub struct Forecast {
+    pub would: Would,
+    /// Why it would be refused, as the audit log's word for programs; `null` if it would not.
+    #[schema(required = true, example = "used-up")]
+    pub code: Option<String>,
+    /// Why it would be refused, for people; `null` if it would not.
+    #[serde(default, deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub reason: Option<String>,
+    /// The user in the token; `null` if this is not a token.
+    #[schema(required = true)]
+    pub user: Option<UserName>,
+    /// The kind of profile; `null` if this is not a profile token.
+    #[schema(required = true)]
+    pub profile_type: Option<ProfileKind>,
+    /// The clients that accept the profile; `null` if all do, or if it would be refused.
+    #[serde(default, deserialize_with = "plain")]
+    #[schema(required = true)]
+    pub needs: Option<String>,
+    /// How many uses are left; `null` if they are not limited, or if it would be refused.
+    #[schema(required = true)]
+    pub uses_left: Option<u32>,
+    /// When the token expires; `null` if this is not a token.
+    #[schema(required = true)]
+    pub expires_at: Option<UnixSeconds>,
+    /// When the profile would stop working; `null` if it never expires, or if it would be refused.
+    #[schema(required = true)]
+    pub profile_valid_until: Option<UnixSeconds>,
+}
+
+impl Forecast {
+    /// Returns `true` if it would be refused because the user may have no autologin profile.
+    pub fn lacks_autologin(&self) -> bool {
+        match &self.code {
+            Some(code) => code == Reason::AutologinDenied.as_str(),
+            // A node of 0.1.0 sends no code, and exactly this text.
+            None => self.reason.as_deref() == Some("the user lacks the autologin privilege"),
+        }
+    }
+}
+
+/// The outcome of a download.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Would {
+    /// It would deliver the profile.
+    Deliver,
+    /// It would be refused.
+    Refuse,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_code_decides_and_the_text_only_without_one() {
+        let text = "the user lacks the autologin privilege";
+        for (answer, expected) in [
+            (json!({ "would": "refuse", "code": "autologin-denied", "reason": "other" }), true),
+            (json!({ "would": "refuse", "code": "revoked", "reason": text }), false),
+            (json!({ "would": "refuse", "reason": text }), true),
+            (json!({ "would": "refuse", "reason": "revoked" }), false),
+            (json!({ "would": "deliver", "code": null, "reason": null }), false),
+        ] {
+            let forecast = Forecast::deserialize(&answer).unwrap();
+            assert_eq!(forecast.lacks_autologin(), expected, "{answer}");
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! Tokens: listed, recorded and minted.
+
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{
+    Batch, IpNetwork, KeyId, Lifetime, NewUserName, Nonce, ProfileKind, Token, UnixSeconds,
+    UseLimit, UserName,
+};
+use jeton_ledger::{Cursor, Note, TokenState};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::plain_note;
+use super::schemas;
+use crate::texts::share::Language;
+
+/// One page of a list.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct TokenList {
+    /// The tokens, ordered by expiry.
+    pub tokens: Vec<TokenInfo>,
+    /// The `after` of the next page; `null` if this is the last one.
+    #[schema(required = true)]
+    pub next: Option<Cursor>,
+}
+
+/// One page of a list, and the length of the list.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct CountedTokenList {
+    #[serde(flatten)]
+    pub(crate) page: TokenList,
+    /// How many tokens all pages have; `null` if the request has `Prefer: return=minimal`. A ledger
+    /// of more than about 10,000 tokens counts for the first page, and the next pages repeat that.
+    #[schema(required = true)]
+    pub(crate) total: Option<usize>,
+}
+
+/// What the ledger knows of a token.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[schema(as = Token)]
+pub struct TokenInfo {
+    pub id: Nonce,
+    pub key_id: KeyId,
+    pub batch: Batch,
+    pub user: UserName,
+    pub profile_type: ProfileKind,
+    /// How many uses it has in all; `null` if they are not limited.
+    #[schema(required = true)]
+    pub uses: Option<u32>,
+    /// How many uses are spent; always 0 if they are not limited, because they are not counted.
+    pub used: u32,
+    /// How many uses are left; `null` if they are not limited.
+    #[schema(required = true)]
+    pub uses_left: Option<u32>,
+    pub state: TokenState,
+    #[serde(deserialize_with = "plain_note")]
+    pub note: Note,
+    pub issued_at: UnixSeconds,
+    pub expires_at: UnixSeconds,
+}
+
+/// The most tokens in one request to record them. So many fit into a body, however long they are.
+pub const RECORDS_MAX: usize = 25;
+
+/// Tokens to record, which were minted elsewhere.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewRecords {
+    /// The tokens. They are verified, and only their claims are kept.
+    #[schema(min_items = 1, max_items = 25)]
+    pub tokens: Vec<String>,
+    /// What lists show beside each. It replaces an earlier note.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<Note>,
+}
+
+/// One token to record, which was minted elsewhere.
+#[derive(ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewRecord {
+    /// The token. It is verified, and only its claims are kept.
+    pub(crate) token: String,
+    /// What lists show beside it. It replaces an earlier note.
+    pub(crate) note: Option<Note>,
+}
+
+/// The most links with details in one request. So many fit into a body, however long they are.
+pub const LINK_RECORDS_MAX: usize = 8;
+
+/// Tokens to record, each with its own details.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewLinkRecords {
+    #[schema(min_items = 1, max_items = 8)]
+    pub links: Vec<LinkRecord>,
+}
+
+/// A token to record, and its details.
+#[derive(Clone, Default, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LinkRecord {
+    /// The token. It is verified, and only its claims are kept.
+    pub token: String,
+    /// What lists show beside it. It replaces an earlier note.
+    pub note: Option<Note>,
+    /// The listed name of the user's device that a download with the token replaces.
+    pub renews: Option<String>,
+    /// The address that the link was mailed to. It is stored unless the user has an address.
+    pub mailed_to: Option<MailAddress>,
+    /// With `renews`: only if the device has no other renewal link that works, is neither replaced
+    /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exclusive: bool,
+}
+
+impl LinkRecord {
+    /// Returns the record of `token`, without details.
+    pub fn new(token: &Token) -> Self {
+        Self { token: token.as_str().to_owned(), ..Self::default() }
+    }
+}
+
+/// Several tokens or one.
+#[derive(ToSchema)]
+#[serde(untagged)]
+pub(crate) enum RecordRequest {
+    Several(NewRecords),
+    One(NewRecord),
+    Detailed(NewLinkRecords),
+}
+
+/// A list for `tokens` and `links`, one record for `token`.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+pub(crate) enum Recorded {
+    Several(Vec<RecordedToken>),
+    One(RecordedToken),
+}
+
+/// The claims of a token, and its note.
+#[derive(Deserialize, Serialize, ToSchema)]
+#[schema(as = Record)]
+pub struct RecordedToken {
+    pub id: Nonce,
+    pub(crate) key_id: KeyId,
+    pub(crate) batch: Batch,
+    pub user: UserName,
+    pub(crate) profile_type: ProfileKind,
+    /// How many uses it has; `null` if they are not limited.
+    #[schema(required = true)]
+    pub(crate) uses: Option<u32>,
+    /// The network it is limited to; `null` if it may be used from anywhere.
+    #[schema(required = true)]
+    pub(crate) network: Option<IpNetwork>,
+    #[serde(deserialize_with = "plain_note")]
+    pub(crate) note: Note,
+    pub(crate) issued_at: UnixSeconds,
+    pub(crate) expires_at: UnixSeconds,
+    /// `true` if the token was `exclusive` and is not recorded. Do not pass it on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub passed_over: bool,
+    /// The address that the user's renewal mails go to, if this link was mailed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stored_email: Option<MailAddress>,
+}
+
+/// A token to mint.
+#[derive(ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewToken {
+    /// The user whose profile it gives.
+    pub(crate) user: NewUserName,
+    /// The kind of profile; the default is `user-locked`.
+    pub(crate) profile_type: Option<ProfileKind>,
+    /// For how many seconds it is valid; the default is an hour.
+    #[schema(schema_with = schemas::lifetime, required = false)]
+    pub(crate) lifetime: Lifetime,
+    /// How many uses it has, or `"unlimited"`; the default is one.
+    #[schema(schema_with = schemas::uses, required = false)]
+    pub(crate) uses: UseLimit,
+    /// The network it is limited to; by default it may be used from anywhere.
+    pub(crate) network: Option<IpNetwork>,
+    /// What lists show beside it.
+    pub(crate) note: Option<Note>,
+    /// The address to mail its share link to, if the node has `[mail]`. It is stored unless the
+    /// user has an address.
+    pub(crate) email: Option<MailAddress>,
+    /// The language of that mail; the default is the first of `share.languages`.
+    pub(crate) language: Option<Language>,
+    /// The listed name of the user's device that a download with the token replaces. The device's
+    /// first link gives the defaults of `profile_type` and `network`.
+    pub(crate) renews: Option<String>,
+    /// With `renews`: only if the device has no other renewal link that works, is neither replaced
+    /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
+    #[schema(required = false)]
+    pub(crate) exclusive: bool,
+}
+
+/// A new token, and the links that carry it. This is the only response that has them.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct MintedToken {
+    #[serde(flatten)]
+    pub(crate) recorded: RecordedToken,
+    /// The token. With it, anyone can download the profile.
+    pub(crate) token: String,
+    /// The link that OpenVPN Connect imports.
+    pub(crate) import_url: String,
+    /// The link that clients and scripts fetch.
+    pub(crate) download_url: String,
+    /// The page for people.
+    pub(crate) share_url: String,
+    /// The link in the QR code.
+    pub(crate) scan_url: String,
+    /// The QR code, a complete SVG document.
+    pub(crate) qr_svg: String,
+    /// When a profile that is downloaded now stops working; `null` if it never expires.
+    #[schema(required = true)]
+    pub(crate) profile_valid_until: Option<UnixSeconds>,
+    /// What became of the mail, if the request has `email`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) mail: Option<MailReport>,
+}
+
+/// What became of the mail with a link. The token works either way.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct MailReport {
+    pub(crate) to: MailAddress,
+    /// Whether the mail server has accepted the mail.
+    pub(crate) sent: bool,
+    /// Why it has not; `null` if it has.
+    #[schema(required = true)]
+    pub(crate) problem: Option<String>,
+    /// What to do about that.
+    #[schema(required = true)]
+    pub(crate) hint: Option<String>,
+}

@@ -1,0 +1,4 @@
+//! What this node asks the other nodes, apart from the messages of the ledger.
+
+pub mod calls;
+pub mod node_files;

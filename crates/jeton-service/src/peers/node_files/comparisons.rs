@@ -1,0 +1,21 @@
+//! What the service keeps between two comparisons of the nodes.
+
+use std::collections::BTreeMap;
+
+use arc_swap::ArcSwap;
+use jeton_ledger::NodeId;
+use parking_lot::Mutex;
+
+use super::digests::NodeDigests;
+use super::sources::FileSources;
+use crate::peers::calls::NodeCallError;
+
+/// The latest digests of each node, this one included, or why they are unknown.
+pub(crate) type KnownDigests = BTreeMap<NodeId, Result<NodeDigests, NodeCallError>>;
+
+#[derive(Debug, Default)]
+pub(crate) struct Comparisons {
+    /// This node's files. A reload replaces them.
+    pub(crate) sources: ArcSwap<FileSources>,
+    pub(crate) known: Mutex<KnownDigests>,
+}

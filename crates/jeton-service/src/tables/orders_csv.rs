@@ -1,0 +1,240 @@
+//! `mint --csv`: one order for each person in a table.
+//!
+//! Only the column of the users is required. The options of the command line apply to empty cells.
+//! If any cell is bad, nothing is minted. Columns that jeton does not know are kept for the result.
+//!
+//! The table is read twice, to check it and to mint, so only its text is held in memory.
+//! A bad line must mean that nothing is minted, and stdin can be read only once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
+use std::mem;
+use std::path::Path;
+
+use jeton_core::failure::Failure;
+use jeton_core::text::plain_text::one_line;
+use jeton_core::token::{NewUserName, UnixSeconds, UserName};
+
+use super::account_state::AccountState;
+use super::cell_rows::TableLine;
+use super::columns::{Columns, OrderRow};
+use super::heading::TableOptions;
+use super::name_remarks::NameRemarks;
+use super::people_table::{self, PeopleTable, Person};
+use super::table_error::{FirstFew, LineError, TableError, excerpt};
+use crate::mint::Order;
+use crate::mint::access_end::AccessEnd;
+use crate::mint::expiry::Expiry;
+use crate::mint::order_check::OrderCheck;
+use crate::texts::humanize::local_time;
+
+/// Orders that have all passed their checks.
+pub struct Orders<'a> {
+    /// The orders of the command line.
+    given: Vec<Order>,
+    table: Option<OrderTable<'a>>,
+    pub count: usize,
+    /// The names of the columns that are kept beside the links.
+    pub other_columns: Vec<String>,
+    /// Whether the table has a column of addresses, or logins that are addresses.
+    pub has_email: bool,
+    /// The table's name for the column that the addresses are taken from.
+    pub email_column: String,
+    /// The first second without access, for each user with a cell in the column `access_until`.
+    pub last_days: BTreeMap<UserName, UnixSeconds>,
+    /// The first cell of that column whose `m` may be meant as months.
+    pub unclear_last_day: Option<AccessEnd>,
+    /// How the table was read, and what may be a mistake in it.
+    pub remarks: Vec<String>,
+}
+
+/// A table, with all that makes an order of a line.
+struct OrderTable<'a> {
+    people: PeopleTable,
+    columns: Columns,
+    order_for: Box<dyn Fn(&NewUserName) -> Order + Send + Sync + 'a>,
+    now: UnixSeconds,
+}
+
+/// What the first reading of a table finds.
+#[derive(Default)]
+struct TableSummary {
+    count: usize,
+    has_address: bool,
+    names: NameRemarks,
+    disabled: FirstFew<String>,
+    unclear: FirstFew<String>,
+    last_days: BTreeMap<UserName, UnixSeconds>,
+    unclear_last_day: Option<AccessEnd>,
+    bad_notes: FirstFew<LineError>,
+    /// The columns that have cells, but no name.
+    unnamed: BTreeSet<usize>,
+    /// The first date without a time.
+    day: Option<Expiry>,
+    /// The first time without a time zone.
+    local_time: Option<Expiry>,
+}
+
+impl Orders<'_> {
+    /// Checks the orders of the command line.
+    pub fn given(given: Vec<Order>, check: &OrderCheck) -> Result<Self, Failure> {
+        let mut names = NameRemarks::default();
+        for order in &given {
+            check.accept(order)?;
+            names.add(order.user.name().clone(), check);
+        }
+        Ok(Self {
+            count: given.len(),
+            given,
+            table: None,
+            other_columns: Vec::new(),
+            has_email: false,
+            email_column: String::new(),
+            last_days: BTreeMap::new(),
+            unclear_last_day: None,
+            remarks: names.remarks().collect(),
+        })
+    }
+
+    /// Returns the orders, from the first one on.
+    pub fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
+        let given = self.given.iter().map(|order| Ok(order.clone().into()));
+        given.chain(self.table.iter().flat_map(|table| table.rows()))
+    }
+}
+
+/// Reads the orders in the file at `path`, or on stdin for `-`. `order_for` gives the defaults for
+/// empty cells. Spans count from `now`. Each order must pass `check`.
+pub fn read<'a>(
+    path: &Path,
+    options: &TableOptions<'_>,
+    order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,
+    check: &OrderCheck,
+    now: UnixSeconds,
+) -> Result<Orders<'a>, Failure> {
+    people_table::read_file(path, "nothing was minted", |file| {
+        parse(file, options, order_for, check, now)
+    })
+}
+
+pub(super) fn parse<'a>(
+    file: impl Read,
+    options: &TableOptions<'_>,
+    order_for: impl Fn(&NewUserName) -> Order + Send + Sync + 'a,
+    check: &OrderCheck,
+    now: UnixSeconds,
+) -> Result<Orders<'a>, TableError> {
+    let people = PeopleTable::parse(file, options)?;
+    let columns = Columns::from_heading(&people.heading, options)?;
+    let table = OrderTable { people, columns, order_for: Box::new(order_for), now };
+
+    let mut summary = TableSummary::default();
+    let mut remarks = table.people.choices.clone();
+    remarks.extend(table.people.user_remark(options));
+    remarks.extend(table.columns.remarks(&table.people));
+    remarks.extend(table.columns.lost_last_days(&table.people, local_time::day(now)));
+    remarks.extend(
+        table.people.check(|line, person| table.check_line(line, person, check, &mut summary))?,
+    );
+
+    Ok(Orders {
+        given: Vec::new(),
+        count: summary.count,
+        last_days: mem::take(&mut summary.last_days),
+        unclear_last_day: summary.unclear_last_day.take(),
+        other_columns: table.columns.other_names(),
+        has_email: table.columns.has_email() || summary.has_address,
+        email_column: excerpt(table.people.heading.name(table.columns.address_column())),
+        remarks: remarks.into_iter().chain(summary.remarks()).map(|text| one_line(&text)).collect(),
+        table: Some(table),
+    })
+}
+
+impl OrderTable<'_> {
+    /// Returns the orders of a table whose lines have all passed their checks.
+    fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
+        self.people.people().map(|entry| {
+            let (person, line) = entry.map_err(|error| Failure::bug(&error))?;
+            let options = self.columns.line_options(&self.people, &line, self.now);
+            let options = options
+                .map_err(|errors| Failure::bug(&TableError::Lines(errors.into_iter().collect())))?;
+            Ok(self.columns.row(&line, options, (self.order_for)(&person.user)))
+        })
+    }
+
+    /// Returns the errors of a person's line. Adds a good line to `summary`.
+    fn check_line(
+        &self,
+        line: &TableLine<'_>,
+        person: Option<Person>,
+        check: &OrderCheck,
+        summary: &mut TableSummary,
+    ) -> Vec<LineError> {
+        let mut options = match self.columns.line_options(&self.people, line, self.now) {
+            Ok(options) => options,
+            Err(errors) => return errors,
+        };
+        let Some(Person { user, account }) = person else { return Vec::new() };
+        if let Some(expiry) = &options.expiry {
+            summary.add_expiry(expiry);
+        }
+        summary.bad_notes.extend(options.bad_note.take());
+        if summary.unclear_last_day.is_none() {
+            summary.unclear_last_day = options.access_end.take_if(|end| end.doubt().is_some());
+        }
+        if let Some(until) = options.access_until
+            && *summary.last_days.entry(user.name().clone()).or_insert(until) != until
+        {
+            let reason = format!("an earlier line gives {user} another last day of access");
+            return vec![LineError::in_cell(line.number, "access_until", &reason)];
+        }
+
+        let row = self.columns.row(line, options, (self.order_for)(&user));
+        if let Err(error) = check.check(&row.order) {
+            let heading = &self.people.heading;
+            let column =
+                if error.is_about_user() { heading.name(heading.user) } else { "profile_type" };
+            let failure = check.explain(&error);
+            return vec![LineError::in_cell(line.number, column, &error).with_hint(failure.hint())];
+        }
+
+        summary.count += 1;
+        summary.has_address |= row.recipient.email.is_some();
+        let named = || format!("{user} (line {})", line.number);
+        match account {
+            AccountState::Enabled => {}
+            AccountState::Unclear => summary.unclear.add(named),
+            AccountState::Disabled => summary.disabled.add(named),
+        }
+        let unnamed = self.columns.unnamed.iter();
+        summary.unnamed.extend(unnamed.filter(|at| !line.cell(Some(**at)).is_empty()));
+        summary.names.add(user.into(), check);
+        Vec::new()
+    }
+}
+
+impl TableSummary {
+    fn add_expiry(&mut self, expiry: &Expiry) {
+        let first = match expiry {
+            Expiry::EndOfDay(_) => &mut self.day,
+            Expiry::LocalTime(_) => &mut self.local_time,
+            Expiry::After(_) | Expiry::At(_) => return,
+        };
+        first.get_or_insert_with(|| expiry.clone());
+    }
+
+    fn remarks(self) -> impl Iterator<Item = String> {
+        let unnamed: FirstFew<_> =
+            self.unnamed.iter().map(|at| format!("column {}", at + 1)).collect();
+        let remarks = [
+            unnamed.remark("Left out, because the header has no name for it"),
+            self.day.and_then(|day| day.reading()),
+            self.local_time.and_then(|time| time.reading()),
+            self.bad_notes.warning("these notes are not recorded"),
+            self.unclear
+                .warning("jeton cannot tell from the table whether these accounts may sign in"),
+            self.disabled.warning("the table says that these accounts are disabled"),
+        ];
+        remarks.into_iter().flatten().chain(self.names.remarks())
+    }
+}

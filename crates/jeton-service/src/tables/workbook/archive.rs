@@ -1,0 +1,131 @@
+//! The ZIP archive of a workbook: its limits, and the XML of its parts.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::io::{self, BufReader, Cursor, Read as _};
+
+use jeton_core::os::input;
+use quick_xml::Reader;
+use quick_xml::events::Event;
+use zip::ZipArchive;
+
+use crate::tables::table_error::{LEN_MAX, TableError, excerpt};
+
+/// The most files in a workbook. One with a hundred sheets has some hundred.
+pub(super) const PARTS_MAX: usize = 2_000;
+
+/// The most bytes of a part that is neither a sheet nor its texts, such as the styles.
+const MINOR_PART_LEN_MAX: usize = 8 << 20;
+
+/// The most tags of the styles, and the most bytes of one. calamine copies a font into each style
+/// that uses it. Excel allows 65,490 styles.
+const STYLE_TAGS_MAX: usize = 100_000;
+const STYLE_TAG_LEN_MAX: usize = 2_048;
+
+/// An archive that is within the limits.
+pub(super) struct WorkbookArchive<'a> {
+    zip: ZipArchive<Cursor<&'a [u8]>>,
+    /// The index of each part that has not been read, by [`part_key`].
+    unread: BTreeMap<String, usize>,
+}
+
+impl<'a> WorkbookArchive<'a> {
+    pub(super) fn open(bytes: &'a [u8]) -> Result<Self, TableError> {
+        if bytes.len() > LEN_MAX {
+            return Err(TableError::TooLong);
+        }
+        let mut zip = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
+        let unread = check_parts(&mut zip)?;
+        Ok(Self { zip, unread })
+    }
+
+    /// Passes the XML of the part `name` to `visit`. An empty element is a start and an end.
+    ///
+    /// Each part can be read once, so that sheets which share a part cannot multiply the work.
+    pub(super) fn read_xml(
+        &mut self,
+        name: &str,
+        mut visit: impl FnMut(&Event<'_>),
+    ) -> Result<(), TableError> {
+        let index = self.unread.remove(&part_key(name));
+        let index = index.ok_or_else(|| damaged(format_args!("it lacks {name}")))?;
+        let part = self.zip.by_index(index).map_err(damaged)?;
+        let mut reader = Reader::from_reader(BufReader::new(part));
+        reader.config_mut().expand_empty_elements = true;
+        reader.config_mut().check_end_names = false;
+
+        let mut buffer = Vec::new();
+        loop {
+            let event = reader.read_event_into(&mut buffer).map_err(damaged)?;
+            if event == Event::Eof {
+                return Ok(());
+            }
+            visit(&event);
+            buffer.clear();
+        }
+    }
+}
+
+/// Returns the form in which the names of parts are compared. Some writers use backslashes.
+fn part_key(name: &str) -> String {
+    name.replace('\\', "/").trim_start_matches('/').to_ascii_lowercase()
+}
+
+pub(super) fn damaged(error: impl Display) -> TableError {
+    TableError::Workbook(excerpt(&format!("{error}")))
+}
+
+/// Rejects an archive that is no workbook, or that unpacks to more than the limit. calamine would
+/// hold any amount in memory. Returns the index of each part.
+fn check_parts(
+    archive: &mut ZipArchive<Cursor<&[u8]>>,
+) -> Result<BTreeMap<String, usize>, TableError> {
+    if archive.len() > PARTS_MAX {
+        return Err(TableError::LargeWorkbook("it has more than 2000 parts"));
+    }
+
+    let too_large = || TableError::LargeWorkbook("it unpacks to more than the limit of 64 MiB");
+    let mut room = LEN_MAX as u64;
+    let mut parts = BTreeMap::new();
+    for index in 0..archive.len() {
+        let mut part = archive.by_index(index).map_err(damaged)?;
+        let name = part_key(&String::from_utf8_lossy(part.name_raw()));
+        if name == "content.xml" {
+            return Err(TableError::Format("an OpenDocument file (.ods)"));
+        }
+
+        let len = part.size();
+        room = room.checked_sub(len).ok_or_else(too_large)?;
+        let is_minor =
+            ["workbook.xml", "styles.xml", ".rels"].iter().any(|end| name.ends_with(end));
+        if is_minor && len > MINOR_PART_LEN_MAX as u64 {
+            return Err(TableError::LargeWorkbook("its styles or names exceed the limit of 8 MiB"));
+        }
+
+        // The stated size may be false.
+        let found = if name.ends_with("styles.xml") {
+            check_styles(&input::start(&mut part, MINOR_PART_LEN_MAX).map_err(damaged)?)?
+        } else {
+            io::copy(&mut part.by_ref().take(len + 1), &mut io::sink()).map_err(damaged)?
+        };
+        if found > len {
+            return Err(damaged("a part is larger than it says"));
+        }
+        parts.insert(name, index);
+    }
+
+    if !parts.keys().any(|name| name.contains("workbook") && name.ends_with(".xml")) {
+        return Err(TableError::Format("a ZIP archive, but not an .xlsx workbook"));
+    }
+    Ok(parts)
+}
+
+/// Rejects styles that would take much memory. Returns their length.
+fn check_styles(xml: &[u8]) -> Result<u64, TableError> {
+    let mut tags = xml.split(|byte| *byte == b'<');
+    let is_short = tags.by_ref().take(STYLE_TAGS_MAX).all(|tag| tag.len() <= STYLE_TAG_LEN_MAX);
+    if is_short && tags.next().is_none() {
+        return Ok(xml.len() as u64);
+    }
+    Err(TableError::LargeWorkbook("its styles exceed the limit of 100000 tags of 2 KiB"))
+}

@@ -1,0 +1,6 @@
+//! Text and images for people: translations, times in words, QR codes and spreadsheet cells.
+
+pub mod cell;
+pub mod humanize;
+pub mod qr;
+pub mod share;
