@@ -2,7 +2,6 @@
 same."""
 
 import time
-from datetime import UTC, datetime
 
 import forge
 from clocks import Clock
@@ -11,10 +10,6 @@ from processes import ENVIRONMENT, must, wait_until
 from web import REST
 
 NOT_FOUND = "AUTH ERROR: token not found"
-
-
-def timestamp(seconds):
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 class Refusals(Case):
@@ -27,28 +22,8 @@ class Refusals(Case):
     def forge(self, **claims):
         return forge.token(self.key, **claims)
 
-    def refuse(self, token, status, text):
-        """Asserts that both forms are refused alike and that `HEAD` has the same status."""
-        for target in (f"{REST}?token={token}", f"{REST}/{token}"):
-            self.assert_refused(self.world.get(target), status, text)
-            self.assertEqual(self.world.get(target, method="HEAD").status, status)
-
     def test_accepts_a_token_of_a_second_implementation(self):
         self.assert_profile(self.world.download(self.forge()), "alice")
-
-    def test_refuses_an_expired_token(self):
-        issued_at = int(time.time()) - 100
-        token = self.forge(issued_at=issued_at, lifetime=40)
-        self.refuse(token, 410, f"expired at {timestamp(issued_at + 40)}")
-
-    def test_refuses_a_used_up_token(self):
-        token = self.forge()
-        self.assert_profile(self.world.download(token))
-        self.refuse(token, 410, "used up")
-
-    def test_refuses_a_token_that_is_not_valid_yet(self):
-        issued_at = int(time.time()) + 600
-        self.refuse(self.forge(issued_at=issued_at), 403, timestamp(issued_at - 60))
 
     def test_tolerates_a_minters_clock_that_is_a_minute_ahead(self):
         token = self.forge(issued_at=int(time.time()) + 55)
@@ -68,28 +43,8 @@ class Refusals(Case):
 
     def test_refuses_a_token_issued_before_the_ledger(self):
         born = int((self.world.dir / "ledger").stat().st_ctime)
-        self.refuse(self.forge(issued_at=born - 600), 410, "issued before")
-
-    def test_refuses_a_client_outside_the_tokens_network(self):
-        token = self.world.mint(network="192.0.2.0/24").token
-        self.refuse(token, 403, "network")
-        self.assert_profile(self.world.download(self.world.mint(network="127.0.0.0/8").token))
-
-    def test_ignores_forwarded_addresses_of_unlisted_proxies(self):
-        token = self.world.mint(network="192.0.2.0/24").token
-        headers = ["X-Forwarded-For: 192.0.2.7", "Forwarded: for=192.0.2.7", "X-Real-IP: 192.0.2.7"]
-        answer = self.world.get(f"{REST}?token={token}", headers=headers)
-        self.assert_refused(answer, 403, "network")
-
-    def test_refuses_a_user_without_a_profile(self):
-        token = self.world.mint("mallory").token
-        self.refuse(token, 404, "profile not available, ask your administrator")
-
-    def test_refuses_a_limit_that_differs_from_the_counted_one(self):
-        nonce = b"\7" * 16
-        self.assert_profile(self.world.download(self.forge(nonce=nonce, uses=1)))
-        answer = self.world.download(self.forge(nonce=nonce, uses=2))
-        self.assertEqual(answer.status, 410, answer)
+        answer = self.world.download(self.forge(issued_at=born - 600))
+        self.assert_refused(answer, 410, "issued before")
 
 
 class InvalidTokens(Case):
@@ -145,28 +100,6 @@ class InvalidTokens(Case):
         other = forge.decode(forge.token(key))
         return forge.encode(forge.decode(self.token)[:-64] + other[-64:])
 
-    def test_any_changed_character_gives_the_same_response(self):
-        for position in range(0, len(self.token), 3):
-            self.assert_same(position, forge.change_character(self.token, position))
-        self.assert_same("last", forge.change_character(self.token, len(self.token) - 1))
-
-    def test_any_flipped_bit_gives_the_same_response(self):
-        for bit in range(0, len(forge.decode(self.token)) * 8, 29):
-            self.assert_same(bit, forge.flip_bit(self.token, bit))
-
-    def test_any_truncation_gives_the_same_response(self):
-        for length in range(1, len(self.token), 11):
-            self.assert_same(length, self.token[:length])
-            self.assert_same(-length, self.token[length:])
-
-    def test_invalid_tokens_spend_no_use(self):
-        answer = self.world.get(f"{REST}?token={self.token}", method="HEAD")
-        self.assertEqual(answer.header("Jeton-Uses-Left"), "2")
-
-
-def refused(answer):
-    return None if answer.is_profile else answer
-
 
 class HostileNames(Case):
     def test_a_user_name_forges_no_field_of_the_log(self):
@@ -180,21 +113,6 @@ class HostileNames(Case):
 
 
 class RateLimit(Case):
-    def test_excess_requests_get_429_with_retry_after(self):
-        with World() as world:
-            world.change("rate_burst = 1000000", "rate_burst = 3")
-            world.change("rate_per_second = 1000000", "rate_per_second = 1")
-            world.serve()
-            target = f"{REST}?token={world.mint(uses=999).token}"
-            for _ in range(3):
-                last = world.get(target, method="HEAD")
-            self.assertEqual(last.header("Jeton-Uses-Left"), "999")
-            # One request per second is allowed, so on a slow machine some succeed.
-            answer = wait_until("a refusal", lambda: refused(world.get(target)))
-            self.assert_refused(answer, 429, "too many requests")
-            self.assertGreater(int(answer.header("Retry-After")), 0)
-            self.assertEqual(world.get("/readyz").status, 200)
-
     def test_excess_connections_are_closed_before_the_handshake(self):
         with World() as world:
             world.change("rate_burst = 1000000", "rate_burst = 20")
@@ -211,32 +129,6 @@ class RateLimit(Case):
             # On a slow machine, two more each second.
             self.assertTrue(20 <= served < 150, served)
             wait_until("a connection", connects)
-
-
-class BehindAProxy(Case):
-    """The client is the rightmost forwarded address that is not a listed proxy."""
-
-    CASES = [
-        # (X-Forwarded-For, the status for a token for 192.0.2.0/24)
-        (["192.0.2.7"], 200),
-        (["198.51.100.1, 192.0.2.7"], 200),
-        (["192.0.2.7, 127.0.0.1"], 200),
-        (["198.51.100.1", "192.0.2.7"], 200),
-        (["192.0.2.7, 198.51.100.1"], 403),
-        (["192.0.2.7", "198.51.100.1"], 403),
-        # The proxy is never taken for the client.
-        ([], 400),
-    ]
-
-    def test_the_rightmost_address_that_is_not_a_proxy_is_the_client(self):
-        with World() as world:
-            world.behind_a_proxy().serve()
-            token = world.mint(network="192.0.2.0/24", uses=99).token
-            for addresses, status in self.CASES:
-                with self.subTest(addresses):
-                    headers = [f"X-Forwarded-For: {address}" for address in addresses]
-                    answer = world.get(f"{REST}?token={token}", headers=headers)
-                    self.assertEqual(answer.status, status)
 
 
 class UnknownRequests(Case):

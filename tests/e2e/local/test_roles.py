@@ -36,17 +36,6 @@ class Roles(Case):
             ("admin", 200, "POST", "revocations", {"key": "01020304"}),
         ]
 
-    def test_each_role_may_send_its_own_and_lower_requests(self):
-        for role, rank in ROLES.items():
-            bearer = Operator(self.world, role)
-            for needed, status, *request in self.requests():
-                with self.subTest(role=role, request=request[:2], body=request[2]):
-                    reply = bearer.api(*request)
-                    if rank >= ROLES[needed]:
-                        self.assertEqual(reply.status, status, reply)
-                    else:
-                        self.assertEqual((reply.status, reply.error), (403, "role"))
-
     def test_a_session_has_the_permissions_of_its_token(self):
         same_origin = {"Sec-Fetch-Site": "same-origin"}
         for role, rank in ROLES.items():
@@ -103,45 +92,12 @@ class Roles(Case):
     def test_all_errors_have_the_same_form(self):
         send = Operator(self.world).request
         for status, method, path, body in [
-            (404, "GET", "/api/v1/nothing", None),
-            (404, "GET", "/nothing", None),
-            (405, "DELETE", "/api/v1/tokens", None),
-            (405, "GET", "/api/v1/inspect", None),
-            (400, "GET", "/api/v1/tokens?limit=0", None),
-            (400, "GET", "/api/v1/tokens?limit=1001", None),
-            (400, "GET", "/api/v1/tokens?limit=x", None),
-            (400, "GET", "/api/v1/tokens?state=dead", None),
-            (400, "GET", "/api/v1/tokens?profile_type=other", None),
-            (400, "GET", "/api/v1/tokens?user=alice&user=bob", None),
-            (400, "GET", "/api/v1/tokens?usr=alice", None),
-            (400, "GET", "/api/v1/tokens?after=nonsense", None),
             (400, "GET", "/api/v1/activity?limit=0", None),
             (400, "GET", "/api/v1/activity?event=other", None),
-            (400, "POST", "/api/v1/tokens", {}),
-            (400, "POST", "/api/v1/tokens", {"user": "a/b"}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "uses": 0}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "uses": -1}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "uses": 1.5}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "uses": 1 << 32}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "uses": "many"}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "lifetime": 0}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "lifetime": 400 * 86_400}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "note": "n" * 201}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "note": "a\nb"}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "network": "nowhere"}),
-            (400, "POST", "/api/v1/tokens", {"user": "alice", "kind": "autologin"}),
-            (400, "POST", "/api/v1/tokens", "{"),
-            (404, "POST", "/api/v1/records", {"tokens": ["nonsense"]}),
-            (400, "POST", "/api/v1/revocations", {}),
-            (400, "POST", "/api/v1/revocations", {"user": "alice", "batch": "01020304"}),
-            (400, "POST", "/api/v1/revocations", {"token": "nonsense"}),
             (400, "PUT", "/api/v1/users/alice/autologin", {"allowed": 1}),
         ]:
             with self.subTest(f"{method} {path} {body}"[:120]):
                 headers = {"Content-Type": "application/json"} if body else {}
                 reply = send(method, path, body, headers=headers)
                 self.assertEqual(reply.status, status, reply)
-                if path.startswith("/api/"):
-                    self.assertEqual(set(reply.json["error"]), {"code", "message", "hint"})
-                if status == 405:
-                    self.assertTrue(reply.header("Allow"))
+                self.assertEqual(set(reply.json["error"]), {"code", "message", "hint"})

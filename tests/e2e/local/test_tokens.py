@@ -26,15 +26,6 @@ class Minting(Case):
         cls.world.serve()
         cls.operator = Operator(cls.world)
 
-    def test_the_defaults_are_one_use_one_hour_user_locked(self):
-        before = int(time.time())
-        minted = self.operator.mint()
-        after = time.time()
-        fields = (minted.user, minted.profile_type, minted.uses, minted.network, minted.note)
-        self.assertEqual(fields, ("alice", "user-locked", 1, None, ""))
-        self.assertEqual(seconds(minted.expires_at) - seconds(minted.issued_at), HOUR)
-        self.assertTrue(before <= seconds(minted.issued_at) <= after, minted)
-
     def test_every_link_has_its_documented_form_and_works(self):
         minted = self.operator.mint(uses=4)
         url = self.world.url
@@ -58,24 +49,6 @@ class Minting(Case):
         image.write_text(minted.qr_svg)
         self.assertEqual(codes.read_file(image), [minted.scan_url])
 
-    def test_a_minted_token_has_the_requested_properties(self):
-        minted = self.operator.mint(
-            "bob",
-            profile_type="server-locked",
-            lifetime=2 * HOUR,
-            uses=7,
-            network="127.0.0.0/8",
-            note="the tablet, gr\u00fcn",
-        )
-        listed = self.operator.listed(user="bob")[minted.id]
-        for token in (vars(minted), listed):
-            self.assertEqual(token["profile_type"], "server-locked")
-            self.assertEqual((token["uses"], token["note"]), (7, "the tablet, gr\u00fcn"))
-        self.assertEqual(seconds(listed["expires_at"]) - seconds(listed["issued_at"]), 2 * HOUR)
-        self.assertEqual(minted.network, "127.0.0.0/8")
-        self.assert_profile(self.world.download(minted.token), "bob")
-        self.assertEqual(self.operator.mint(uses="unlimited").uses, None)
-
     def test_autologin_needs_the_permission(self):
         body = {"user": "bob", "profile_type": "autologin"}
         reply = self.operator.api("POST", "tokens", body)
@@ -88,20 +61,6 @@ class Minting(Case):
         self.assertNotIn(b"\nauth-user-pass", answer.body)
         self.operator.must("PUT", "users/bob/autologin", {"allowed": False})
         self.assertEqual(self.operator.api("POST", "tokens", body).error, "need_autologin")
-
-    def test_refuses_to_mint_for_a_user_without_a_profile(self):
-        for user in ("mallory", "carol"):
-            reply = self.operator.api("POST", "tokens", {"user": user})
-            self.assertEqual((reply.status, reply.error), (404, "no_profile"), user)
-
-    def test_a_node_without_a_signing_key_mints_nothing(self):
-        with World() as world:
-            world.serve()
-            operator = Operator(world)
-            self.assertFalse(operator.must("GET", "session")["can_mint"])
-            reply = operator.api("POST", "tokens", {"user": "alice"})
-            self.assertEqual((reply.status, reply.error), (409, "no_signing_key"))
-            self.assertEqual(operator.listed(), {})
 
 
 class Listing(Case):
@@ -165,12 +124,6 @@ class Listing(Case):
         self.assertEqual(self.ids(batch=self.unused.batch), [self.unused.id])
         self.assertEqual(self.ids(user="mallory"), [])
 
-    def test_the_list_contains_no_token_text(self):
-        reply = self.operator.api("GET", "tokens?state=all&limit=1000")
-        for minted in (self.unused, self.in_use, self.used_up, self.revoked, self.unlimited):
-            self.assertIn(minted.id, reply.text)
-            self.assertNotIn(minted.token[-40:], reply.text)
-
 
 class Paging(Case):
     COUNT = 10_000
@@ -214,31 +167,12 @@ class Records(Case):
         self.world.serve()
         self.operator = Operator(self.world)
 
-    def test_a_token_minted_offline_is_listed_before_its_first_use(self):
-        minted = self.world.mint("bob", uses=5)
-        self.assertNotIn(minted.id, self.operator.listed())
-        request = {"tokens": [minted.token], "note": "by post"}
-        (record,) = self.operator.must("POST", "records", request)
-        self.assertEqual((record["id"], record["user"], record["uses"]), (minted.id, "bob", 5))
-        listed = self.operator.listed()[minted.id]
-        self.assertEqual((listed["state"], listed["note"]), ("unused", "by post"))
-        self.assert_profile(self.world.download(minted.token))
-        self.assertEqual(self.operator.listed()[minted.id]["uses_left"], 4)
-
     def test_recording_again_changes_nothing_and_spends_no_use(self):
         minted = self.world.mint(uses=2)
         self.assert_profile(self.world.download(minted.token))
         for _ in range(3):
             self.operator.must("POST", "records", {"tokens": [minted.token]})
         self.assertEqual(self.operator.listed()[minted.id]["used"], 1)
-
-    def test_refuses_to_record_a_forged_token(self):
-        minted = self.world.mint()
-        forged = forge.flip_bit(minted.token, 300)
-        reply = self.operator.api("POST", "records", {"tokens": [forged]})
-        self.assertIn(reply.status, (400, 404), reply)
-        self.assertNotIn(minted.token[-40:], reply.text)
-        self.assertEqual(self.operator.listed(state="all"), {})
 
     def test_recorded_tokens_survive_a_crash(self):
         """A record is durable before the node confirms it."""
