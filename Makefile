@@ -95,8 +95,11 @@ lint: ## run clippy on the program and on the library without features, then lin
 	$(CARGO) clippy --locked -p jeton --lib --no-default-features -- -D warnings
 	$(MAKE) lint-layout lint-docs
 
-check: fmt-check test lint lint-scripts deny check-core package doc test-ledger e2e \
-       planted-sample fuzz-smoke instructions check-portable bench-smoke
-check: ## all checks, of which CI runs most; needs root, test-deps and bench-deps
+check: fmt-check test lint lint-scripts deny check-core doc simulate-short e2e-short fuzz-short
+check: ## the checks that CI runs; needs root and test-deps
+
+check-release: ## all other checks, which take hours; needs root, and installs their tools
+	tests/e2e/install.sh lint e2e system long bench
+	$(MAKE) --keep-going test-ledger e2e planted-sample fuzz-smoke instructions check-portable package bench-smoke
 
 include xtask/more.mk

@@ -23,6 +23,12 @@ e2e: ## test-e2e and test-system in one run
 	$(TEST) --lib -- --ignored with_root::
 	$(E2E)
 
+# These files inject faults into real nodes or send generated requests, which takes too long for CI.
+E2E_LONG = test_chaos test_disks test_elections test_linearizability test_lost_messages test_openapi test_ordeal
+
+e2e-short: ## e2e without the files of E2E_LONG and the tests marked @long_story
+	$(MAKE) e2e STORIES=short E2E_LEAVE_OUT='$(E2E_LONG)'
+
 old: ## build the program for the tests, and the last release as target/old/jeton unless JETON_OLD names one
 	$(BUILD_TESTED)
 	$(if $(JETON_OLD),,xtask/old.sh $(RELEASE))
@@ -36,7 +42,9 @@ test-ledger: ## all tests of the ledger's engine, optimized, and the faults that
 	@# With fewer seeds, the simulation does not check that each kind of fault has happened.
 	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib raft::tests
 	$(MAKE) model PART=finds_each_fault
-	@# Unoptimized, openraft checks itself at each step.
+	$(MAKE) simulate-short
+
+simulate-short: ## 10 simulated runs, unoptimized, so that openraft checks itself at each step
 	JETON_SEEDS=10 $(TEST) --lib -- simulated_faults_never with_the_shipped_sizes
 
 simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks: make simulate FIRST=10000 SEEDS=50000
@@ -49,7 +57,7 @@ model: ## explore all states of small clusters, and plant faults into their rule
 planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
 	python3 -B xtask/planted/run.py $(or $(SEEDS),1000)
 
-planted-sample: ## plant a third of the known faults, as CI does on a fast machine
+planted-sample: ## plant a third of the known faults
 	python3 -B xtask/planted/run.py --sample
 
 crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
@@ -69,6 +77,9 @@ fuzz: ## run the fuzz targets, or one, optimized: make fuzz T=token_text S=60 (n
 
 fuzz-smoke: ## run each fuzz target for 3 seconds, unoptimized; takes T and S, too
 	fuzz/smoke.sh --quick $(or $(S),3) $(T)
+
+fuzz-short: ## fuzz-smoke for tokens, keys, profiles and the ledger, without the long build of the service
+	FUZZ_SERVICE=no $(MAKE) fuzz-smoke
 
 chaos: ## run three nodes under 200 faults, and upgrade them meanwhile: make chaos OLD=older/jeton (root)
 	$(NEEDS) system

@@ -1,4 +1,4 @@
-"""Marks the slow stories that CI leaves to `make test-e2e` and `make test-system`."""
+"""Marks the slow stories that `make check` leaves to `make check-release`."""
 
 import os
 import unittest
