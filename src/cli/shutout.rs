@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
+use jeton_service::access::decide::verdict::{VerdictFacts, VerdictSubject, decide};
 use jeton_service::api::verdict::{AccessVerdict, VerdictList, VerdictQuery};
 use jeton_service::api::ways_in::{Verdict, WayIn, WayInKind};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{VerdictFacts, VerdictSubject, decide};
 use serde::Serialize;
 use serde_json::{Value, json};
 

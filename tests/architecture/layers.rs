@@ -44,7 +44,7 @@ const SERVICE: &Layers = &[
     &[("redeem", &[]), ("mail", &[])],
     &[("people", &[]), ("enforce", &["people"])],
     &[("sign_in", &[])],
-    &[("service", &[])],
+    &[("access", &["service"]), ("service", &["access"])],
     &[("listeners", &[])],
     &[("node", &[])],
     &[("lib", &[])],

@@ -10,6 +10,7 @@
 //! | [`node`] | reads `jeton.toml`; opens, reloads and stops all the rest |
 //! | [`listeners`] | translate HTTP: the public, admin and cluster listener |
 //! | [`service`] | the state of the service, its rules, and its background work |
+//! | [`access`] | blocks users, and decides whether they are out |
 //! | [`sign_in`] | signs users and operators in with a company account |
 //! | [`enforce`] | makes revocations take effect at the VPN servers |
 //! | [`people`] | the one view of users and devices |
@@ -37,6 +38,7 @@
 #[cfg(test)]
 extern crate self as jeton_service;
 
+pub mod access;
 pub mod activity;
 pub mod api;
 pub mod certificates;

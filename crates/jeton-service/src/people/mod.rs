@@ -13,11 +13,8 @@
 //! sightings        when a user or a device was last connected
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
-//! verdict          whether a user or a device is out
-//! node_verdict     the same from what several nodes find
 //! to_api           the rows as JSON
 //! findings         devices that expire or are outdated, and users who are revoked only in the PKI
-//! ways_in          how a user can still connect after a block
 //! binding          why an account at the sign-in provider cannot have a name
 //! renewal, staff   the plans of `jeton device renew` and `jeton user sync`
 //! ```
@@ -29,7 +26,6 @@ mod device;
 mod evidence;
 pub(crate) mod findings;
 mod index;
-pub(crate) mod node_verdict;
 mod old_root;
 mod person;
 pub(crate) mod renewal;
@@ -39,9 +35,7 @@ pub mod staff;
 #[cfg(test)]
 pub(crate) mod tests;
 mod to_api;
-pub mod verdict;
 mod view;
-pub mod ways_in;
 
 pub(crate) use device::{Device, Sighting};
 pub(crate) use evidence::{ClientNames, Evidence, ViewOf, ViewScope};

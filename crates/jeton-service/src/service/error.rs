@@ -16,7 +16,7 @@ pub enum ServiceError {
 
 impl ServiceError {
     /// Returns the error of a node that lacks recent entries of the ledger.
-    pub(super) const fn behind() -> Self {
+    pub(crate) const fn behind() -> Self {
         Self::Ledger(LedgerError::Unavailable(Unavailable::Busy))
     }
 }

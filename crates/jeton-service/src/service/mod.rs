@@ -6,7 +6,6 @@
 //! questions
 //!   people, roster        the view of users, and the profiles that each can have
 //!   lists                 pages of the lists of links and devices
-//!   ways_in               blocks, their verdicts, and the net under them
 //!   revocation_matches    what a revocation covers
 //!   health                the one list of problems
 //!   overview              the state of the service on one screen
@@ -17,14 +16,12 @@
 //! changes
 //!   link_records          records links, and lets only one run renew a device
 //! background work
-//!   last_day              acts on a last day of access
 //!   node_comparison       compares keys and files with those of the other nodes
 //!   user_certificates     counts the certificates of users that expire soon
 //! ```
 
 mod error;
 pub(crate) mod health;
-mod last_day;
 pub(crate) mod link_records;
 mod lists;
 mod loss;
@@ -39,9 +36,8 @@ mod revocation_matches;
 mod roster;
 mod state;
 mod user_certificates;
-pub mod ways_in;
 
+pub(crate) use crate::access::sources::AccessSettings;
 pub(crate) use error::ServiceError;
 pub use health::CertificateState;
 pub use state::{ServedCertificate, Service};
-pub(crate) use ways_in::sources::AccessSettings;

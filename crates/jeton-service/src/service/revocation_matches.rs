@@ -23,7 +23,7 @@ fn nearest(typed: &str, candidates: impl Iterator<Item = String>) -> Option<Stri
 
 impl NewRevocation {
     /// Returns the rule for all downloads that it names.
-    pub(super) fn rule(&self) -> DownloadRule {
+    pub(crate) fn rule(&self) -> DownloadRule {
         match self {
             Self::Token(RevokeToken { token, .. }) => DownloadRule::Token(*token),
             Self::Batch(RevokeBatch { batch, .. }) => DownloadRule::Batch(*batch),

@@ -11,7 +11,8 @@ use parking_lot::Mutex;
 
 use super::health::survey::Surveys;
 use super::link_records::LinkRecords;
-use super::ways_in::sources::{AccessSources, BlockCursor};
+use crate::access::decide::intrusions::Intrusions;
+use crate::access::sources::{AccessSources, BlockCursor};
 use crate::activity::Activity;
 use crate::activity::metrics::Metrics;
 use crate::certificates::acme::AcmeStatus;
@@ -20,7 +21,6 @@ use crate::mail::Mailer;
 use crate::mint::Minter;
 use crate::peers::calls::NodeCalls;
 use crate::peers::node_files::Comparisons;
-use crate::people::connections::Intrusions;
 use crate::people::sources::PeopleSources;
 use crate::redeem::Redeemer;
 use crate::sign_in::{ACCOUNT_PATH, AccountSources, SignIn, SignInSettings};
@@ -44,10 +44,10 @@ pub struct Service {
     pub mailer: ArcSwapOption<Mailer>,
     pub(crate) access_sources: Arc<AccessSources>,
     /// Held while requests for the PKI are recorded.
-    pub(super) block_cursor: tokio::sync::Mutex<BlockCursor>,
+    pub(crate) block_cursor: tokio::sync::Mutex<BlockCursor>,
     /// The connections of users who must be out.
-    pub(super) intrusions: Mutex<Intrusions>,
-    pub(super) started_at: UnixSeconds,
+    pub(crate) intrusions: Mutex<Intrusions>,
+    pub(crate) started_at: UnixSeconds,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) coordinator: Arc<Coordinator>,

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use jeton_core::failure::Failure;
+use jeton_service::access::decide::verdict::VerdictSubject;
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::VerdictSubject;
 
 use super::choice::DeviceChoice;
 use crate::cli::confirmation::WaitArgs;

@@ -8,11 +8,11 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
+use jeton_service::access::decide::verdict::{JudgedUser, VerdictSubject};
 use jeton_service::api::users::BlockInfo;
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::api::ways_in::{WayIn, WayInKind};
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;

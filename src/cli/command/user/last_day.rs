@@ -2,10 +2,10 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
+use jeton_service::access::decide::verdict::{JudgedUser, VerdictSubject};
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::api::ways_in::UserAccess;
 use jeton_service::node::config::Config;
-use jeton_service::people::verdict::{JudgedUser, VerdictSubject};
 
 use crate::cli::confirmation::WaitArgs;
 use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout};

@@ -5,6 +5,5 @@ mod office;
 mod one_user;
 mod renewals;
 mod sightings;
-mod verdict;
 
 pub(crate) use office::{Office, day, user};

@@ -6,8 +6,9 @@ use jeton_openvpn::pki::RenewedRoot;
 use jeton_openvpn::server::TunnelNames;
 
 use super::office::{Office, day, user};
+use crate::access::decide::survey::TunnelSurvey;
 use crate::api::connections::Tunnel;
-use crate::people::connections::{ServerTunnels, TunnelSurvey, possible_owners};
+use crate::people::connections::{ServerTunnels, possible_owners};
 use crate::people::{People, ViewOf, ViewScope};
 
 /// The users of [`STEPS`], and names that no user has.

@@ -12,11 +12,11 @@ use super::error_responses::BodyErrors;
 use super::fields::Fields;
 use super::users::user_in_path;
 use super::ways_in::read_selection;
+use crate::access::verdicts::DEFAULT_WAIT;
 use crate::api::users::{BlockInfo, BlockList, NewBlock};
 use crate::api::ways_in::UserSelection;
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
-use crate::service::ways_in::verdicts::DEFAULT_WAIT;
 
 /// Block or unblock a user
 ///

@@ -11,6 +11,9 @@ use tokio::time::Instant;
 use super::body::RequestBody;
 use super::error_responses::AccessErrors;
 use super::fields::Fields;
+use crate::access::cases::Judged;
+use crate::access::changes;
+use crate::access::verdicts::DEFAULT_WAIT;
 use crate::api::revocations::NewRevocation;
 use crate::api::servers::WAIT_MAX_S;
 use crate::api::verdict::{VerdictList, VerdictQuery};
@@ -21,9 +24,6 @@ use crate::api::ways_in::{
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable};
 use crate::people::{ViewOf, ViewScope};
-use crate::service::ways_in::cases::Judged;
-use crate::service::ways_in::changes;
-use crate::service::ways_in::verdicts::DEFAULT_WAIT;
 
 fn read_deadline(fields: &mut Fields) -> Result<Instant, AdminError> {
     let seconds = fields.number("wait", 0..=WAIT_MAX_S)?;

@@ -123,9 +123,9 @@ fn unasked_doubt(address: &str, error: NodeCallError) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::access::decide::verdict::TunnelCheck;
     use crate::api::connections::SocketState;
     use crate::api::ways_in::{Verdict, WayInKind};
-    use crate::people::verdict::TunnelCheck;
 
     const NODE: &str = "vpn:7443";
 

@@ -12,12 +12,12 @@ use tokio::time::{Instant, sleep};
 use super::cases::{Inquiry, Judged};
 use super::verdicts::{DEFAULT_WAIT, NodeVerdicts, TUNNELS_WITHIN};
 use super::witnesses::WitnessAnswers;
+use crate::access::decide::node_verdict::NodeVerdict;
+use crate::access::decide::verdict::JudgedUser;
 use crate::api::servers::WAIT_MAX_S;
 use crate::api::verdict::{AccessVerdict, VerdictList};
 use crate::api::ways_in::Verdict;
 use crate::peers::calls::NodeTopic;
-use crate::people::node_verdict::NodeVerdict;
-use crate::people::verdict::JudgedUser;
 use crate::people::{ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 

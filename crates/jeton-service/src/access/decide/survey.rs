@@ -5,10 +5,11 @@ use std::collections::HashMap;
 use jeton_core::text::plain_text::one_line;
 use jeton_core::token::UserName;
 
-use super::owners::{TunnelClaim, TunnelOwner, TunnelOwners};
-use super::table::{GATE_STATUS, ServerTunnels};
+use crate::access::decide::verdict::TunnelCheck;
 use crate::api::connections::{SocketState, Tunnel};
-use crate::people::verdict::TunnelCheck;
+use crate::people::connections::{
+    GATE_STATUS, ServerTunnels, TunnelClaim, TunnelOwner, TunnelOwners,
+};
 use crate::people::{People, Person};
 
 /// The most tunnels of one server that a verdict names.

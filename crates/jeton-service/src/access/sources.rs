@@ -8,10 +8,10 @@ use jeton_ledger::{RevocationPosition, State};
 use jeton_openvpn::findings::{published_path, read_admission};
 use parking_lot::Mutex;
 
+use crate::access::decide::verdict::NO_SERVER;
+use crate::access::decide::{AccessFacts, PkiRevoking};
 use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
 use crate::enforce::instance_names;
-use crate::people::verdict::NO_SERVER;
-use crate::people::ways_in::{AccessFacts, PkiRevoking};
 
 /// `jeton enforce` counts as stopped once it has not asked for this long.
 const SILENT_AFTER: Duration = Duration::from_secs(10);

@@ -5,10 +5,10 @@ use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
 
-use crate::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
-use crate::people::ways_in::{
+use crate::access::decide::{
     AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
 };
+use crate::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
 
 /// When mira's device was created.
 const CREATED_AT: u64 = 1_000;

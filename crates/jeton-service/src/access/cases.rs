@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
+use crate::access::decide::HeldProfile;
+use crate::access::decide::verdict::{VerdictFacts, VerdictSubject};
 use crate::api::revocations::NewRevocation;
 use crate::api::ways_in::{WayIn, WayInKind};
-use crate::people::verdict::{VerdictFacts, VerdictSubject};
-use crate::people::ways_in::HeldProfile;
 use crate::service::Service;
 
 /// What to judge.

@@ -6,10 +6,9 @@ use jeton_core::token::{AdminRole, UnixSeconds, UserName};
 use jeton_ledger::{LastDay, LastDayState, RegistryChange};
 use tokio::time::sleep;
 
-use super::Service;
-use super::ServiceError;
-use super::ways_in::access_view::pki_certificates;
+use super::access_view::pki_certificates;
 use crate::activity::{Event, EventKind};
+use crate::service::{Service, ServiceError};
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
 

@@ -3,12 +3,14 @@
 use jeton_core::token::UserName;
 use jeton_openvpn::findings::ServerAdmission;
 
+use crate::access::decide::verdict::{
+    JudgedUser, TunnelCheck, VerdictFacts, VerdictSubject, decide,
+};
 use crate::api::connections::SocketState;
 use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
 use crate::api::verdict::AccessVerdict;
 use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
 use crate::api::ways_in::{Verdict, WayIn, WayInKind};
-use crate::people::verdict::{JudgedUser, TunnelCheck, VerdictFacts, VerdictSubject, decide};
 
 /// A block of mira that has worked, at one server.
 struct Situation {

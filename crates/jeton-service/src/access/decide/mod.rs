@@ -9,10 +9,14 @@
 //! Devices from jeton's present CA are not judged here: each server confirms that it refuses them.
 
 mod facts;
+pub(crate) mod intrusions;
 mod judge;
+pub(crate) mod node_verdict;
 mod remedy;
+pub(crate) mod survey;
 #[cfg(test)]
 mod tests;
+pub mod verdict;
 
 pub(crate) use facts::{
     AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,

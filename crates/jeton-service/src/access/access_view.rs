@@ -9,12 +9,12 @@ use jeton_core::x509::Certificate;
 use jeton_ledger::{DeviceId, DownloadRecord, NodeId, PkiDevice, PkiSerial};
 use tokio::task::spawn_blocking;
 
+use crate::access::decide::verdict::{JudgedUser, NO_SERVER};
+use crate::access::decide::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::api::servers::node_beside;
 use crate::api::ways_in::{UserAccess, WayIn};
 use crate::names::NameIndex;
 use crate::people::connections::ServerTunnels;
-use crate::people::verdict::{JudgedUser, NO_SERVER};
-use crate::people::ways_in::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
 use crate::people::{Device, People};
 use crate::redeem::ProfileStore;
 use crate::service::{Service, ServiceError};

@@ -12,11 +12,11 @@ use tokio::time::{Instant, sleep};
 use super::access_view::AccessView;
 use super::cases::{Case, Inquiry, Judged};
 use super::net::Sweep;
+use crate::access::decide::node_verdict::NodeVerdict;
+use crate::access::decide::survey::TunnelSurvey;
+use crate::access::decide::verdict::{VerdictFacts, VerdictSubject};
 use crate::api::servers::ServerConfirmation;
 use crate::api::ways_in::{UserAccess, WayIn, WayInKind};
-use crate::people::connections::TunnelSurvey;
-use crate::people::node_verdict::NodeVerdict;
-use crate::people::verdict::{VerdictFacts, VerdictSubject};
 use crate::people::{People, ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 

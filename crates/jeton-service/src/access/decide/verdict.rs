@@ -313,3 +313,6 @@ fn out_summary(subject: &VerdictSubject, devices: usize, connections: usize) -> 
     let colon = if done.is_empty() { "" } else { ": " };
     format!("{who} {is} out{colon}{}", done.join(", "))
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,14 +13,15 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::access_view::{AccessView, OtherNames};
+use super::decide::survey::TunnelSurvey;
 use super::witnesses::WitnessAnswers;
+use crate::access::decide::NAME_IT;
+use crate::access::decide::node_verdict::at_node;
+use crate::access::decide::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
 use crate::api::connections::SocketState;
 use crate::api::ways_in::{WayIn, WayInKind};
 use crate::peers::calls::NodeTopic;
-use crate::people::connections::{ServerTunnels, TunnelClaim, TunnelSurvey};
-use crate::people::node_verdict::at_node;
-use crate::people::verdict::{JudgedUser, VerdictFacts, VerdictSubject, decide};
-use crate::people::ways_in::NAME_IT;
+use crate::people::connections::{ServerTunnels, TunnelClaim};
 use crate::people::{People, Person, ViewOf, ViewScope};
 use crate::service::{Service, ServiceError};
 

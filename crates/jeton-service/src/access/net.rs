@@ -14,11 +14,11 @@ use tokio::time::{Instant, sleep};
 
 use super::access_view::AccessView;
 use super::cases::{Inquiry, Judged};
+use super::decide::intrusions::Intrusions;
+use super::decide::survey::TunnelSurvey;
+use crate::access::decide::node_verdict::NodeVerdict;
 use crate::api::connections::{Closing, SocketState, Tunnel, TunnelKey};
-use crate::people::connections::{
-    GATE_STATUS, Intrusions, ServerTunnels, TunnelClaim, TunnelSurvey, possible_owners,
-};
-use crate::people::node_verdict::NodeVerdict;
+use crate::people::connections::{GATE_STATUS, ServerTunnels, TunnelClaim, possible_owners};
 use crate::people::{People, ViewScope, must_be_out};
 use crate::service::Service;
 
