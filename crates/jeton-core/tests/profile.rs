@@ -152,7 +152,7 @@ fn each_kind_has_its_own_lines_and_no_others() {
         "remote vpn.example.com 1194",
     ];
     for (kind, counts) in [
-        (ProfileKind::UserLocked, [1, 1, 0, 0, 0, 1, 0, 1, 1, 1, 1, 1]),
+        (ProfileKind::UserLocked, [0, 1, 0, 0, 0, 1, 0, 1, 1, 1, 1, 1]),
         (ProfileKind::Autologin, [1, 0, 1, 0, 1, 0, 0, 1, 1, 1, 1, 1]),
         (ProfileKind::ServerLocked, [0, 0, 0, 1, 0, 1, 1, 0, 0, 1, 1, 1]),
     ] {

@@ -10,7 +10,7 @@ from processes import must, wait_until
 
 KINDS = {
     # kind: (line prefixes that must occur, line prefixes that must not)
-    "user-locked": (["<cert>", "<key>", "auth-user-pass", "# OVPN_ACCESS_SERVER_USERNAME="], []),
+    "user-locked": (["<cert>", "<key>", "auth-user-pass"], ["# OVPN_ACCESS_SERVER_USERNAME="]),
     "autologin": (
         ["<cert>", "<key>", "# OVPN_ACCESS_SERVER_USERNAME=", "# OVPN_ACCESS_SERVER_AUTOLOGIN=1"],
         ["auth-user-pass"],

@@ -175,7 +175,7 @@ pub enum Rule {
     EncryptedKey,
     /// Advice: any certificate of the CA can impersonate the server.
     NoServerCheck,
-    /// Advice: a stored user-locked profile does not name its user.
+    /// No longer reported: a user-locked profile need not name its user.
     NoUsername,
     /// Advice: phones do not support layer 2 devices.
     Tap,

@@ -6,14 +6,15 @@
 //! <cert> and <key>        own           own           none
 //! auth-user-pass          yes           no            yes
 //! setenv CLIENT_CERT 0    no            no            yes
-//! metadata USERNAME       U             U             none
+//! metadata USERNAME       U, if known   U             none
 //! metadata PROFILE        U@HOST        U@HOST/AUTOLOGIN   HOST
 //! metadata AUTOLOGIN      no            1             no
 //! ```
 //!
 //! If the server asks for no passwords, a user-locked profile has no `auth-user-pass` either. There
 //! are no server-locked ones then, or if it takes no client without a certificate. A name without
-//! ASCII characters is left out where that is possible: see [`has_ascii`].
+//! ASCII characters is left out where that is possible: see [`has_ascii`]. [`is_locked`] says when a
+//! name is known to be the login.
 //!
 //! OpenVPN 3 reads the metadata; for OpenVPN 2, it is a comment. If a profile has neither a
 //! certificate nor `setenv CLIENT_CERT 0`, OpenVPN 3 looks for the certificate in the device's
@@ -21,7 +22,7 @@
 //! Server writes.
 
 use super::ProfileError;
-use super::document::{Directive, Item, ItemKind, META_PREFIX};
+use super::document::{Directive, Item, ItemKind, META_PREFIX, OvpnDocument};
 use crate::token::{ProfileKind, UserName};
 
 /// The line that makes a client ask for a user name and password.
@@ -86,10 +87,33 @@ impl Passwords {
     }
 }
 
-/// Returns `true` if a profile of `kind` names its user in the metadata `USERNAME`. The name only
-/// fills in the login, so a profile without a login has it only if it does no harm.
-pub(super) fn is_locked(kind: ProfileKind, passwords: Passwords, user: &UserName) -> bool {
-    has_certificate(kind) && (passwords.are_asked_by(kind) || has_ascii(user.as_str()))
+/// Returns `true` if a profile of `kind` names its user in the metadata `USERNAME`.
+///
+/// Where a client asks for a login, that name is the only one that it offers. Source: OpenVPN 3,
+/// `EvalConfig::userlockedUsername` in `ovpncli.hpp`. jeton's name for a user need not be the login,
+/// so such a profile has the line only if the `base` from the administrator says the same, as a
+/// profile from Access Server does.
+fn is_locked(
+    kind: ProfileKind,
+    passwords: Passwords,
+    user: &UserName,
+    base: &OvpnDocument<'_>,
+) -> bool {
+    if !passwords.are_asked_by(kind) {
+        return has_certificate(kind) && has_ascii(user.as_str());
+    }
+    has_certificate(kind) && base.items.iter().any(|item| locked_name(item) == Some(user.as_str()))
+}
+
+/// Returns the login to which `item` locks a profile.
+pub(super) fn locked_name<'a>(item: &'a Item<'_>) -> Option<&'a str> {
+    match &item.kind {
+        ItemKind::Directive(directive) => {
+            directive.arg(1).filter(|_| directive.is_setenv("USERNAME"))
+        }
+        ItemKind::Meta { key, value } => value.filter(|_| *key == "USERNAME"),
+        ItemKind::Block { .. } | ItemKind::Fault(_) | ItemKind::Plain => None,
+    }
 }
 
 /// Returns `true` if `value` has a visible ASCII character. The OpenVPN 3 client for Linux drops
@@ -99,17 +123,16 @@ fn has_ascii(value: &str) -> bool {
     value.bytes().any(|byte| byte.is_ascii_graphic())
 }
 
-/// Returns the first lines of a rendered profile of `kind`. `asks` is the line that makes a client
-/// ask for credentials, if the template has one.
+/// Returns the first lines of the profile of `kind` that is rendered from `base`.
 pub(super) fn header(
     kind: ProfileKind,
     passwords: Passwords,
     user: &UserName,
     host: Option<&str>,
-    asks: Option<&Directive>,
+    base: &OvpnDocument<'_>,
 ) -> Vec<String> {
     let mut lines = Vec::new();
-    if is_locked(kind, passwords, user) {
+    if is_locked(kind, passwords, user, base) {
         lines.push(format!("{META_PREFIX}USERNAME={}", user.as_str()));
     }
     if let Some(name) = profile_name(kind, user, host).filter(|name| has_ascii(name)) {
@@ -120,7 +143,9 @@ pub(super) fn header(
     }
     if passwords.are_asked_by(kind) {
         // OpenVPN 2.7 can ask for a name without a password.
-        let only_name = asks.and_then(|line| line.arg(0)).filter(|word| *word == USERNAME_ONLY);
+        let asks = base.directives().find(|(_, line)| line.name() == AUTH_USER_PASS);
+        let only_name =
+            asks.and_then(|(_, line)| line.arg(0)).filter(|word| *word == USERNAME_ONLY);
         lines.push(match only_name {
             Some(word) => format!("{AUTH_USER_PASS} {word}"),
             None => AUTH_USER_PASS.to_owned(),
@@ -211,10 +236,15 @@ mod tests {
         UserName::new(name).unwrap()
     }
 
+    fn empty() -> OvpnDocument<'static> {
+        OvpnDocument::parse("")
+    }
+
     #[test]
     fn the_headers_are_those_of_access_server() {
+        let base = OvpnDocument::parse("# OVPN_ACCESS_SERVER_USERNAME=alice\n");
         let of = |kind, passwords| {
-            header(kind, passwords, &user("alice"), Some("vpn.example.com"), None).join("\n")
+            header(kind, passwords, &user("alice"), Some("vpn.example.com"), &base).join("\n")
         };
         let lines = |kind| of(kind, Passwords::Asked);
         assert_eq!(
@@ -241,6 +271,25 @@ mod tests {
     }
 
     #[test]
+    fn locks_a_login_only_to_a_name_that_is_known_to_be_the_login() {
+        for (base, is_locked) in [
+            ("", false),
+            ("auth-user-pass\n", false),
+            ("# OVPN_ACCESS_SERVER_USERNAME=bob\n", false),
+            ("setenv FRIENDLY_NAME alice\n# OVPN_ACCESS_SERVER_PROFILE=alice\n", false),
+            ("# OVPN_ACCESS_SERVER_USERNAME=alice\n", true),
+            ("setenv USERNAME alice\n", true),
+        ] {
+            for passwords in [Passwords::Asked, Passwords::AskedWithCertificate] {
+                let document = OvpnDocument::parse(base);
+                let lines =
+                    header(ProfileKind::UserLocked, passwords, &user("alice"), None, &document);
+                assert_eq!(lines.join("\n").contains("USERNAME"), is_locked, "{base}");
+            }
+        }
+    }
+
+    #[test]
     fn a_name_without_ascii_is_in_the_metadata_only_for_a_login() {
         for (name, kind, passwords, is_named) in [
             ("\u{674e}\u{96f7}", ProfileKind::UserLocked, Passwords::None, false),
@@ -249,12 +298,13 @@ mod tests {
             ("\u{674e}\u{96f7}", ProfileKind::UserLocked, Passwords::Asked, true),
             ("Jos\u{e9}", ProfileKind::UserLocked, Passwords::None, true),
         ] {
-            let lines = header(kind, passwords, &user(name), Some("vpn.example.com"), None);
             let named = format!("{META_PREFIX}USERNAME={name}");
+            let base = OvpnDocument::parse(&named);
+            let lines = header(kind, passwords, &user(name), Some("vpn.example.com"), &base);
             assert_eq!(lines.contains(&named), is_named, "{lines:?}");
         }
         let without_host =
-            header(ProfileKind::UserLocked, Passwords::None, &user("\u{674e}"), None, None);
+            header(ProfileKind::UserLocked, Passwords::None, &user("\u{674e}"), None, &empty());
         assert_eq!(without_host, [""; 0]);
     }
 
@@ -263,12 +313,12 @@ mod tests {
         let long = user(&"u".repeat(UserName::LEN_MAX));
         let host = "h".repeat(100);
         for kind in ProfileKind::ALL {
-            for line in header(kind, Passwords::Asked, &long, Some(&host), None) {
+            for line in header(kind, Passwords::Asked, &long, Some(&host), &empty()) {
                 assert!(line.len() <= 254, "{line}");
             }
         }
         assert!(
-            header(ProfileKind::UserLocked, Passwords::Asked, &long, Some(&host), None)
+            header(ProfileKind::UserLocked, Passwords::Asked, &long, Some(&host), &empty())
                 .contains(&format!("{META_PREFIX}PROFILE={long}"))
         );
     }

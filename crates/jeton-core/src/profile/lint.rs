@@ -87,8 +87,8 @@ pub(super) fn lint_document(
         lint.report(None, "", Rule::ProfileTooLong);
     }
     lint.required(document);
-    if let Subject::Profile { kind, passwords, user } = subject {
-        lint.required_by_kind(document, kind, passwords, user);
+    if let Subject::Profile { kind, passwords, .. } = subject {
+        lint.required_by_kind(document, kind, passwords);
     }
     Findings(lint.findings)
 }
@@ -286,17 +286,15 @@ impl Lint {
         user: &UserName,
     ) {
         for item in &document.items {
-            let (name, named_user) = match &item.kind {
-                ItemKind::Block { name, .. } => (*name, None),
-                ItemKind::Directive(d) if d.is_setenv("USERNAME") => (d.name(), d.arg(1)),
-                ItemKind::Directive(d) => (d.name(), None),
-                ItemKind::Meta { key: key @ "USERNAME", value } => (*key, *value),
-                ItemKind::Meta { key, .. } => (*key, None),
+            let name = match &item.kind {
+                ItemKind::Block { name, .. } => *name,
+                ItemKind::Directive(d) => d.name(),
+                ItemKind::Meta { key, .. } => *key,
                 ItemKind::Fault(_) | ItemKind::Plain => continue,
             };
             if kind::forbids(kind, passwords, item) {
                 self.report(item.line, name, Rule::KindForbids);
-            } else if named_user.is_some_and(|named| named != user.as_str()) {
+            } else if kind::locked_name(item).is_some_and(|named| named != user.as_str()) {
                 self.report(item.line, name, Rule::OtherUser);
             } else if kind == ProfileKind::Autologin && is_encrypted_key(item) {
                 self.report(item.line, name, Rule::EncryptedKey);
@@ -326,7 +324,6 @@ impl Lint {
         document: &OvpnDocument<'_>,
         kind: ProfileKind,
         passwords: Passwords,
-        user: &UserName,
     ) {
         let has_block = |name: &str| document.block(name).is_some();
         let has = |test: fn(&Directive) -> bool| document.directives().any(|(_, d)| test(d));
@@ -341,10 +338,6 @@ impl Lint {
         }
         if passwords.are_asked_by(kind) && !has(|d| d.name() == "auth-user-pass") {
             self.report(None, "", Rule::NoAuthUserPass);
-        }
-        let is_locked = kind::is_locked(kind, passwords, user);
-        if kind == ProfileKind::UserLocked && is_locked && !names_user(document) {
-            self.report(None, "", Rule::NoUsername);
         }
     }
 }
@@ -378,14 +371,6 @@ fn references_a_file(directive: &Directive) -> bool {
 fn has_fingerprint(document: &OvpnDocument<'_>) -> bool {
     document.block("peer-fingerprint").is_some()
         || document.directives().any(|(_, d)| d.name() == "peer-fingerprint")
-}
-
-fn names_user(document: &OvpnDocument<'_>) -> bool {
-    document.items.iter().any(|item| match &item.kind {
-        ItemKind::Directive(directive) => directive.is_setenv("USERNAME"),
-        ItemKind::Meta { key, .. } => *key == "USERNAME",
-        ItemKind::Block { .. } | ItemKind::Fault(_) | ItemKind::Plain => false,
-    })
 }
 
 fn is_encrypted_key(item: &Item<'_>) -> bool {
@@ -606,7 +591,7 @@ mod tests {
         assert_eq!(rules_as(kind, &(profile.clone() + "setenv USERNAME x\n")), [Rule::OtherUser]);
         let autologin = profile.clone() + "# OVPN_ACCESS_SERVER_AUTOLOGIN=1\n";
         assert_eq!(rules_as(kind, &autologin), [Rule::KindForbids]);
-        assert_eq!(rules_as(kind, &identity()), [Rule::NoAuthUserPass, Rule::NoUsername]);
+        assert_eq!(rules_as(kind, &identity()), [Rule::NoAuthUserPass]);
         let locked = profile.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
         assert_eq!(rules_as(kind, &locked), []);
     }

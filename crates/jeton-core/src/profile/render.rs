@@ -31,8 +31,7 @@ pub(super) fn render(
     base: &OvpnDocument<'_>,
     materials: &[Material<'_>],
 ) -> Zeroizing<String> {
-    let asks = base.directives().find(|(_, line)| line.name() == "auth-user-pass");
-    let header = kind::header(kind, passwords, user, host, asks.map(|(_, line)| line));
+    let header = kind::header(kind, passwords, user, host, base);
     let kept = || base.items.iter().filter(|item| is_kept(kind, passwords, item, materials));
     let added = || materials.iter().filter(|material| is_added(kind, base, material));
 
