@@ -192,7 +192,8 @@ impl Management {
     /// Closes a connection, and tells its client to connect again with the password that it has.
     /// Returns `false` if the client has left meanwhile.
     pub fn disconnect(&mut self, id: ConnectionId) -> Result<bool, ManagementError> {
-        self.kill(id, "RESTART,[P]")
+        // OpenVPN 3 keeps its session only if the colon follows. Source: `ClientHalt`, clihalt.hpp.
+        self.kill(id, "RESTART,[P]:")
     }
 
     /// Closes a connection, and tells its client to stop. It thereby forgets its session token.
@@ -314,7 +315,7 @@ mod tests {
         let last = open.clients().unwrap().pop().unwrap();
         assert!(last.name.is_some() && !open.disconnect(last.id).unwrap());
         drop(open);
-        let expected = format!("sesame\nstatus 3\nclient-kill {} RESTART,[P]\n", last.id.0);
+        let expected = format!("sesame\nstatus 3\nclient-kill {} RESTART,[P]:\n", last.id.0);
         assert_eq!(io::read_to_string(server).unwrap(), expected);
     }
 
