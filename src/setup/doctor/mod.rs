@@ -239,7 +239,7 @@ fn missing_program() -> Option<DoctorCheck> {
     }
     let detail =
         "`openvpn` is not installed, so jeton can test no profile and confirm no revocation";
-    Some(DoctorCheck::new(Warning, "handshake", detail).hint("install OpenVPN 2.6 or newer"))
+    Some(DoctorCheck::new(Warning, "handshake", detail).hint("install OpenVPN"))
 }
 
 fn unknown_servers(config: &Config) -> Option<DoctorCheck> {

@@ -190,6 +190,24 @@ def a_machine_without_openvpn_gets_a_warning(site: Site) -> None:
     assert "warning" in site.doctor().results("handshake")
 
 
+def a_client_without_inline_logins_probes_a_server_with_passwords(site: Site) -> None:
+    """A wrapper stands in for OpenVPN 2.5, which has the same message."""
+    wrapper = f"""#!/bin/bash
+text=$(cat)
+if [[ $text == *'<auth-user-pass>'* ]]; then
+    echo "Options error: option 'auth-user-pass' is not expected to be inline (stdin:89)"
+    exit 1
+fi
+exec {shutil.which("openvpn")} "$@" <<<"$text"
+"""
+    old = site.write(site.dir / "old" / "openvpn", wrapper, 0o755).parent
+    site.add("script-security 2", "auth-user-pass-verify /bin/false via-file")
+    site.start_vpn()
+    site.init("--issue")
+    site.serve("env", f"PATH={old}:/usr/bin:/bin")
+    assert proof(site, 0) == "handshake"
+
+
 def doctor_fails_if_a_script_limits_the_depth(site: Site) -> None:
     site.init("--issue")
     site.write("depth.sh", '#!/bin/sh\n[ "$1" -le 1 ]\n', 0o755)
@@ -238,6 +256,7 @@ STORIES: dict[str, Callable[[Site], object]] = {
     "another machine": partial(another_machine_is_probed_from_here, is_old=False),
     "unknown instance": an_unknown_instance_accepts_the_device,
     "no openvpn": a_machine_without_openvpn_gets_a_warning,
+    "OpenVPN 2.5": a_client_without_inline_logins_probes_a_server_with_passwords,
     "depth": doctor_fails_if_a_script_limits_the_depth,
 }
 

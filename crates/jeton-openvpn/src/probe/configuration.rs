@@ -32,7 +32,7 @@ verb 3
 ";
 
 /// A server that requires a password answers no client without one. No user can have this name.
-const LOGIN: &str = "<auth-user-pass>\njeton  doctor\nnone\n</auth-user-pass>\n";
+pub(super) const LOGIN: &str = "jeton  doctor\nnone\n";
 
 /// The options that bear on a handshake, and name no file or program.
 const WORDS: [&str; 22] = [
@@ -75,6 +75,8 @@ pub struct Probe {
     /// Whether users have a certificate that the probe cannot show.
     pub lacks_certificate: bool,
     pub asks_password: bool,
+    /// Whether the client presents [`LOGIN`].
+    logs_in: bool,
     /// Whether only the gate is tested. The handshake has then passed once the server has shown its
     /// certificate, and the server gets neither a certificate nor a login.
     pub(super) is_for_gate: bool,
@@ -117,13 +119,10 @@ impl Probe {
         if !has_pair {
             options.retain(|option| !["cert", "key", "extra-certs"].contains(&option.name()));
         }
-        let mut lines = allowed(&options, dir)?;
-        // OpenVPN starts with nothing less than a certificate or a password.
-        if asks_password || !has_pair {
-            lines.push_str(LOGIN);
-        }
         Ok(Self {
-            lines,
+            lines: allowed(&options, dir)?,
+            // OpenVPN starts with nothing less than a certificate or a password.
+            logs_in: asks_password || !has_pair,
             remotes: remotes(&options, dir)?,
             lacks_certificate,
             asks_password,
@@ -143,10 +142,21 @@ impl Probe {
         self.lines.contains("<tls-crypt-v2>")
     }
 
-    /// Returns the configuration of a client of the relay at `port`.
-    pub(super) fn configuration(&self, remote: &ProbeRemote, port: u16) -> Zeroizing<String> {
+    /// Returns the configuration of a client of the relay at `port`. The login is inline, unless it
+    /// is in `login_file`.
+    pub(super) fn configuration(
+        &self,
+        remote: &ProbeRemote,
+        port: u16,
+        login_file: Option<&Path>,
+    ) -> Zeroizing<String> {
+        let login = match login_file {
+            _ if !self.logs_in => String::new(),
+            None => format!("<auth-user-pass>\n{LOGIN}</auth-user-pass>\n"),
+            Some(file) => format!("auth-user-pass {}\n", file.display()),
+        };
         let relay = format!("remote 127.0.0.1 {port} {}\n", remote.protocol);
-        Zeroizing::new([HARMLESS, &self.lines, &remote.lines, &relay].concat())
+        Zeroizing::new([HARMLESS, &self.lines, &login, &remote.lines, &relay].concat())
     }
 }
 
@@ -177,8 +187,8 @@ fn allowed(options: &[ConfigOption], dir: Option<&Path>) -> Result<Zeroizing<Str
         lines.push(block(name, &material(option, dir)?));
     }
 
-    // With room for the login, because a reallocation would leave an unwiped copy of a key.
-    let len = lines.iter().map(|line| line.len()).sum::<usize>() + LOGIN.len();
+    // Reserved up front, because a reallocation would leave an unwiped copy of a key.
+    let len = lines.iter().map(|line| line.len()).sum();
     let mut text = Zeroizing::new(String::with_capacity(len));
     text.extend(lines.iter().map(|line| line.as_str()));
     Ok(text)
@@ -257,9 +267,10 @@ mod tests {
              verify-x509-name 'CN=a \"b\"'\n<ca>\nx </ca>\n</ca>\n\
              <connection>\nremote h\nhttp-proxy p 1\n</connection>\n",
         );
-        let text = probe.configuration(&probe.remotes[0], 7);
+        let text = probe.configuration(&probe.remotes[0], 7, None);
         let own = "verify-x509-name \"CN=a \\\"b\\\"\"\n<ca>\nx /ca>\n\n</ca>\n";
-        assert_eq!(*text, [HARMLESS, own, LOGIN, "remote 127.0.0.1 7 udp\n"].concat());
+        let login = "<auth-user-pass>\njeton  doctor\nnone\n</auth-user-pass>\n";
+        assert_eq!(*text, [HARMLESS, own, login, "remote 127.0.0.1 7 udp\n"].concat());
     }
 
     #[test]
@@ -273,7 +284,10 @@ mod tests {
             for lines in [format!("setenv opt {line}"), in_block, line] {
                 let text = format!("{pair}{lines}");
                 let named = probe(&text);
-                assert!(named.configuration(&named.remotes[0], 7).contains("sesame"), "{lines}");
+                assert!(
+                    named.configuration(&named.remotes[0], 7, None).contains("sesame"),
+                    "{lines}"
+                );
                 let failure = Probe::from_download(text.as_bytes()).err().unwrap();
                 assert!(failure.reason().ends_with("was not opened"), "{lines}");
             }
@@ -290,9 +304,13 @@ mod tests {
             ("<cert>\nc\n</cert>", true, true),
             ("setenv CLIENT_CERT 0", false, true),
         ] {
-            let probe = probe(text);
+            let probe = probe(&format!("remote h\n{text}"));
             assert_eq!(probe.lacks_certificate, lacks_certificate, "{text}");
-            assert_eq!(probe.lines.contains(LOGIN), logs_in, "{text}");
+            let [inline, with_file] = [None, Some(Path::new("/tmp/login"))]
+                .map(|file| probe.configuration(&probe.remotes[0], 7, file));
+            assert_eq!(inline.contains(LOGIN), logs_in, "{text}");
+            assert_eq!(with_file.contains("\nauth-user-pass /tmp/login\n"), logs_in, "{text}");
+            assert!(!with_file.contains("<auth-user-pass>"), "{text}");
         }
     }
 

@@ -6,19 +6,22 @@
 //! (`session_move_active` in OpenVPN's `ssl.c`). It gives out no address, runs no `client-connect`,
 //! and drops no other client of that name.
 
+use std::fs::Permissions;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use rustix::process::geteuid;
+use tempfile::NamedTempFile;
 
-use super::configuration::{Probe, ProbeRemote};
+use super::configuration::{LOGIN, Probe, ProbeRemote};
 use super::relay::Relay;
 
 /// The user and group of the client if root starts it. No account has this id, unlike that of
@@ -101,20 +104,28 @@ pub(super) fn shake(
         Err(error) => return Handshake::Unreachable(error.kind().to_string()),
     };
 
-    let started = relay.port().and_then(|port| {
-        ProbeClient::start(Command::new(&program), &probe.configuration(remote, port))
-    });
-    let mut client = match started {
-        Ok(client) => client,
+    let goal = if probe.is_for_gate { HandshakeStage::Verified } else { HandshakeStage::Done };
+    let mut attempt = |login_file: Option<&Path>| -> io::Result<_> {
+        let configuration = probe.configuration(remote, relay.port()?, login_file);
+        let mut client = ProbeClient::start(Command::new(&program), &configuration)?;
+        let began = Instant::now();
+        let relayed = client.relay(&mut relay, goal, silence, may_give_up);
+        client.read_log();
+        Ok((client, relayed, began))
+    };
+    // The login is inline where that is possible, because AppArmor may keep the client from a file.
+    let attempted = match attempt(None) {
+        Ok((client, ..)) if refuses_login(client.stage, &client.text()) => {
+            login_file().and_then(|file| attempt(Some(file.path())))
+        }
+        first => first,
+    };
+    let (client, relayed, began) = match attempted {
+        Ok(attempted) => attempted,
         Err(error) => {
             return Handshake::NotRun(format!("cannot start {}: {error}", program.display()));
         }
     };
-
-    let began = Instant::now();
-    let goal = if probe.is_for_gate { HandshakeStage::Verified } else { HandshakeStage::Done };
-    let relayed = client.relay(&mut relay, goal, silence, may_give_up);
-    client.read_log();
     if client.stage >= goal {
         return Handshake::Passed(began.elapsed());
     }
@@ -128,6 +139,22 @@ pub(super) fn shake(
         ) if client.stage == HandshakeStage::Sent => Handshake::Unreachable(kind.to_string()),
         Ok(()) | Err(_) => outcome(client.stage, &client.text(), began.elapsed()),
     }
+}
+
+/// Returns `true` if the client has exited because of the line with its login. OpenVPN accepts an
+/// inline login only since 2.6.
+fn refuses_login(stage: HandshakeStage, log: &str) -> bool {
+    let is_refusal = |line: &str| line.contains("Options error") && line.contains("auth-user-pass");
+    stage == HandshakeStage::Starting && log.lines().any(is_refusal)
+}
+
+/// Writes the login, which is no secret, to a file that the client's user can read. The client needs
+/// `/tmp` anyway, and its environment has no `TMPDIR`.
+fn login_file() -> io::Result<NamedTempFile> {
+    let mut file = NamedTempFile::with_prefix_in("jeton-login-", "/tmp")?;
+    file.write_all(LOGIN.as_bytes())?;
+    file.as_file().set_permissions(Permissions::from_mode(0o444))?;
+    Ok(file)
 }
 
 /// Returns the path of `openvpn`, if it is installed.
@@ -270,7 +297,7 @@ fn outcome(stage: HandshakeStage, log: &str, took: Duration) -> Handshake {
         (HandshakeStage::Answered, None) => Handshake::Dropped,
         (HandshakeStage::Sent, _) => Handshake::Silent,
         (HandshakeStage::Starting, _) => {
-            // OpenVPN 2.5 takes no inline password, and /tmp may be closed.
+            // The login is jeton's own line, and /tmp may be closed.
             let ours = find(&["error", "auth-user-pass"]).or_else(|| find(&["--tmp-dir"]));
             let before_exit = log.lines().rev().skip_while(|line| !line.contains("fatal error"));
             let fatal = before_exit.map(str::to_owned).nth(1);
@@ -300,6 +327,19 @@ mod tests {
             ("Control Channel MTU parms", Starting),
         ] {
             assert_eq!(stage(log), expected, "{log}");
+        }
+    }
+
+    #[test]
+    fn passes_the_login_in_a_file_only_to_a_client_that_refuses_it_inline() {
+        let refusal =
+            "Options error: option 'auth-user-pass' is not expected to be inline (stdin:9)";
+        for (stage, log, expected) in [
+            (Starting, refusal, true),
+            (Starting, "Options error: --tmp-dir\nWARNING: auth-user-pass", false),
+            (Answered, refusal, false),
+        ] {
+            assert_eq!(refuses_login(stage, log), expected, "{log}");
         }
     }
 

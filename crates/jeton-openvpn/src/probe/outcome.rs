@@ -81,9 +81,7 @@ impl ProbeObstacle {
     pub const fn remedy(self) -> Option<&'static str> {
         match self {
             Self::SwitchedOff => None,
-            Self::NoProgram => {
-                Some("install OpenVPN 2.6 or newer, or set `probe = false` under [openvpn]")
-            }
+            Self::NoProgram => Some("install OpenVPN, or set `probe = false` under [openvpn]"),
             Self::NoProber => Some("run `systemctl enable --now jeton-enforce` there"),
         }
     }
