@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use jeton_core::profile::Passwords;
-use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use rustix::process::geteuid;
@@ -14,9 +13,10 @@ use super::authority::{first_in, is_from_former_ca, replaced_certificates};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::loading::LoadedServers;
 use super::pair::Calendar;
+use super::permissions::let_enter;
 use super::published;
 use super::unnamed::UnnamedServer;
-use crate::server::CrlVerify;
+use crate::server::{CrlVerify, Restart};
 
 /// For how many seconds after the date of its last CRL a CA may have signed certificates. A CRL is
 /// dated a minute back, and is renewed once a minute.
@@ -65,6 +65,8 @@ pub struct ServerAdmission {
     pub token_line: Option<String>,
     /// Whether the running server is older than its configuration.
     pub needs_restart: bool,
+    /// Whether the running server has loaded what this value describes.
+    pub restart: Restart,
     pub files: AccessFiles,
 }
 
@@ -147,7 +149,8 @@ fn admission(
         former_cas: former_crls.map(|crl| former_ca(inspection, crl, &revoked)).collect(),
         foreign_cas: foreign_cas(inspection, pki_ca.as_ref(), own_ca),
         password_line: server.login.certificate_optional.as_ref().map(ToString::to_string),
-        needs_restart: inspection.is_older,
+        needs_restart: !inspection.restart().is_not_needed(),
+        restart: inspection.restart(),
         files: inspection.access.clone(),
         revoked,
         ..ServerAdmission::default()
@@ -174,8 +177,9 @@ fn refused_serials(
     pki_ca: Option<&Certificate>,
     now: UnixSeconds,
 ) -> BTreeSet<PkiSerial> {
-    // A server that cannot read the file may go on with the CRL that it read at its start.
-    if inspection.crl_obstacle.is_some() {
+    // A server that cannot find the file goes on with the CRL that it has. One that finds a closed
+    // file has either loaded that file as root, or refuses everyone.
+    if inspection.crl_obstacle.is_some() && !inspection.is_crl_file_closed() {
         return BTreeSet::new();
     }
 
@@ -191,8 +195,11 @@ fn refused_serials(
 
 fn crl_prerequisite(inspection: &ServerInspection) -> Option<String> {
     let server = &inspection.server;
-    if let Some(FileObstacle::Closed(path)) = &inspection.crl_obstacle {
-        return Some(format!("let the server read its CRL: `chmod a+rX {}`", shell::path(path)));
+    // Root makes a closed file readable when it writes a revocation.
+    if let Some(FileObstacle::Closed(dir)) = &inspection.crl_obstacle
+        && !inspection.is_crl_file_closed()
+    {
+        return Some(format!("let the server read its CRL: {}", let_enter(server, dir)));
     }
     match server.crl.as_ref().map(|line| &line.value) {
         Some(CrlVerify::File(_) | CrlVerify::Directory(_)) => None,

@@ -15,9 +15,9 @@ use crate::server::CrlVerify;
 pub(super) fn missing(pair: &Pairing<'_>) -> Option<VpnFinding> {
     let inspection = pair.side.inspection;
     let line = pair.server.crl.as_ref()?;
-    if let Some(FileObstacle::Closed(place)) = &inspection.crl_obstacle {
+    if let Some(FileObstacle::Closed(_)) = &inspection.crl_obstacle {
         // The server keeps its CRLs until it sees that the file has changed.
-        if !inspection.is_crl_newer || place.is_dir() {
+        if !inspection.is_crl_newer || !inspection.is_crl_file_closed() {
             return None;
         }
         let finding = revocation::unreadable(inspection)?;

@@ -294,7 +294,8 @@ impl Examiner<'_> {
         calendar: &Calendar,
     ) -> Vec<VpnFinding> {
         let mut found = check_revocation(side.inspection, RevocationMethod::Certificates);
-        if let Some(written) = self.written_crl {
+        // jeton does not write a file that the server cannot use.
+        if let Some(written) = self.written_crl.filter(|_| found.is_empty()) {
             found.extend(revocation::crl_not_copied(side, &issued.ca, written, calendar));
         }
 

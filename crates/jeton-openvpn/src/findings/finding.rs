@@ -160,6 +160,8 @@ pub struct VpnFinding {
     pub(super) is_about_own_certificate: bool,
     /// Whether links answer 503 because of the finding. The module `stopping` decides that.
     pub stops_downloads: bool,
+    /// Whether the finding is only a guess, which a successful probe of the server outweighs.
+    pub yields_to_probe: bool,
 }
 
 impl VpnFinding {
@@ -173,6 +175,7 @@ impl VpnFinding {
             is_refusal: false,
             is_about_own_certificate: false,
             stops_downloads: false,
+            yields_to_probe: false,
         }
     }
 

@@ -19,7 +19,7 @@ use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
 use crate::server::{
-    ConfigLine, CrlVerify, FixedAddress, PemSource, ServerError, VpnServer, key_digest,
+    ConfigLine, CrlVerify, FixedAddress, PemSource, Restart, ServerError, VpnServer, key_digest,
 };
 
 /// The most entries of a directory that are looked at.
@@ -51,14 +51,19 @@ pub struct ServerInspection {
     pub server: VpnServer,
     /// When the server's process started, if it was found.
     pub started_at: Option<UnixSeconds>,
-    /// Whether the process is older than a file that it reads only at its start.
+    /// Whether the process may have started with other files, even if only a comment differs. See
+    /// [`Self::restart`] for whether that matters.
     pub is_older: bool,
+    /// `None` if it follows from `is_older`, as in the files of jeton 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) restart: Option<Restart>,
     /// Whether the process is older than its configuration.
     #[serde(skip)]
     pub is_config_newer: bool,
-    /// The directory of the process in `/proc`, if a finding lasts until a restart removes it.
+    /// What only the reader watches: the server's secret files, and the directory of the process in
+    /// `/proc` if a finding lasts until a restart removes it.
     #[serde(skip)]
-    pub(super) awaiting_restart: Option<PathBuf>,
+    pub(super) unpublished_stamps: Vec<FileStamp>,
     /// Whether the command line has options that may affect clients, and that `server` lacks.
     pub(super) has_other_options: bool,
     /// The CAs that the server trusts.
@@ -128,12 +133,22 @@ impl ServerInspection {
     ) -> Result<Self, ServerError> {
         let server = VpnServer::read_noting(file, |path| watched.push(FileStamp::new(path)))?;
         let inspection = Self::read(server);
-        watched.extend(inspection.stamps.iter().cloned());
-        watched.extend(inspection.awaiting_restart.as_deref().map(FileStamp::new));
+        watched.extend(inspection.all_stamps());
         Ok(inspection)
     }
 
-    /// Reads the files that `server` names, as far as this user may.
+    /// Returns the files that this inspection depends on, as they were when they were read.
+    pub fn all_stamps(&self) -> Vec<FileStamp> {
+        self.stamps.iter().chain(&self.unpublished_stamps).cloned().collect()
+    }
+
+    /// Returns whether the running server needs a restart to match its files.
+    pub fn restart(&self) -> Restart {
+        self.restart.clone().unwrap_or_else(|| Restart::by_dates(self.is_older))
+    }
+
+    /// Reads the files that `server` names, as far as this user may. Root also records what a new
+    /// process has loaded, for [`Self::restart`].
     pub fn read(server: VpnServer) -> Self {
         let stamps = server.files.iter().map(|file| FileStamp::new(file)).collect();
         let mut inspection = Self { stamps, ..Self::default() };
@@ -145,7 +160,7 @@ impl ServerInspection {
         if let Some(process) = &process {
             inspection.has_other_options =
                 server.process != Some(process.id()) && may_affect_clients(process);
-            inspection.compare_ages(&server, process);
+            inspection.compare_with(&server, process);
         }
 
         inspection.read_crls(&server);
@@ -162,7 +177,7 @@ impl ServerInspection {
             inspection.low_task_limit = process.as_ref().and_then(task_limit::find_low);
         }
         if inspection.is_older || inspection.low_task_limit.is_some() {
-            inspection.awaiting_restart = process.map(|process| process.entry);
+            inspection.unpublished_stamps.extend(process.map(|it| FileStamp::new(&it.entry)));
         }
         Self { server, ..inspection }
     }
@@ -170,6 +185,15 @@ impl ServerInspection {
     /// Returns `true` if the directory of `crl-verify DIR dir` revokes this serial number.
     pub(super) fn has_serial_file(&self, serial: &[u8]) -> bool {
         !self.revoked_serials.is_empty() && self.revoked_serials.contains(&decimal_serial(serial))
+    }
+
+    /// Returns `true` if the server's user can reach the CRL file, but may not read it.
+    pub(super) fn is_crl_file_closed(&self) -> bool {
+        let Some(FileObstacle::Closed(place)) = &self.crl_obstacle else { return false };
+        // The service may be unable to look at a place that root has published.
+        place.is_file()
+            || (!place.is_dir()
+                && self.server.crl_file().is_some_and(|file| file.file_name() == place.file_name()))
     }
 
     /// Returns the user and the group of the server, if it drops the privileges of root.
@@ -265,15 +289,21 @@ impl ServerInspection {
         }
     }
 
-    /// Notes which files have changed since the process started.
-    fn compare_ages(&mut self, server: &VpnServer, process: &ServerProcess) {
+    /// Notes what has changed since the process started.
+    fn compare_with(&mut self, server: &VpnServer, process: &ServerProcess) {
         self.started_at = (process.started_ms / 1_000).try_into().ok().map(UnixSeconds::new);
         self.is_config_newer = server.files.iter().any(|file| process.is_older_than(file));
         self.is_crl_newer = server.crl_file().is_some_and(|file| process.is_older_than(file));
 
+        self.unpublished_stamps.extend(server.secret_files.iter().map(|it| FileStamp::new(it)));
+        let mut read_once = self.all_stamps();
         // `ca` and `crl-verify` may name the same file, and jeton writes the CRL.
-        let mut read_once = self.stamps.iter().filter(|file| Some(&file.path) != server.crl_file());
-        self.is_older = read_once.any(|file| process.is_older_than(&file.path));
+        read_once.retain(|file| Some(&file.path) != server.crl_file());
+        let is_older = || read_once.iter().any(|file| process.is_older_than(&file.path));
+
+        let restart = Restart::find(server, process.id(), is_older);
+        self.is_older = is_older() || !restart.is_not_needed();
+        self.restart = self.is_older.then_some(restart);
     }
 
     /// Reads `capath`, in which OpenSSL finds `HASH.0` and the CRL `HASH.r0`.

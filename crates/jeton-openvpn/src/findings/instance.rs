@@ -36,14 +36,10 @@ fn unknown_option(inspection: &ServerInspection) -> Option<VpnFinding> {
 }
 
 fn not_restarted(inspection: &ServerInspection) -> Option<VpnFinding> {
-    if !inspection.is_older {
-        return None;
-    }
-    Some(VpnFinding::warning(
-        FindingName::ServerNotRestarted,
-        "the server started before its configuration, its certificates or its TLS key last changed",
-        "restart it: until then, it runs with the old files",
-    ))
+    let restart = inspection.restart();
+    let remedy = "restart it: until then, it runs with the old files";
+    let finding = VpnFinding::warning(FindingName::ServerNotRestarted, restart.describe()?, remedy);
+    Some(VpnFinding { yields_to_probe: !restart.leaves_doubt(true), ..finding })
 }
 
 /// Downloads go on with this fault: the profiles are good, and connect as soon as there is room.

@@ -11,11 +11,16 @@ use crate::server::{ConfigLine, VpnServer};
 /// Returns the remedy that lets the server's user read a file, or enter a directory.
 pub(super) fn open_up(server: &VpnServer, place: &Path) -> String {
     if place.is_dir() {
-        let user = server.user.as_ref().map_or("", |user| &user.value);
-        format!("run `setfacl -m {} {}`", shell::word(&format!("u:{user}:x")), shell::path(place))
+        let_enter(server, place)
     } else {
         format!("run `chmod 644 {}`", shell::path(place))
     }
+}
+
+/// Returns the remedy that lets the server's user enter `dir`.
+pub(super) fn let_enter(server: &VpnServer, dir: &Path) -> String {
+    let user = server.user.as_ref().map_or("", |user| &user.value);
+    format!("run `setfacl -m {} {}`", shell::word(&format!("u:{user}:x")), shell::path(dir))
 }
 
 /// Returns the finding `name` if the server cannot run the program of the line at `place`.

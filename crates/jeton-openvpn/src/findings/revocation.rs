@@ -11,7 +11,7 @@ use super::finding::{FindingName, VpnFinding};
 use super::gate::{self, REVOKED_DEVICES_CONNECT};
 use super::inspection::{FileObstacle, ServerInspection};
 use super::pair::{Calendar, ServerSide, is_same_file};
-use crate::findings::permissions::open_up;
+use crate::findings::permissions::let_enter;
 use crate::server::CrlVerify;
 
 /// How many seconds a new CRL gets to reach the server's file.
@@ -106,13 +106,24 @@ pub(super) fn unreadable(inspection: &ServerInspection) -> Option<VpnFinding> {
     };
 
     let user = &server.user.as_ref()?.value;
-    let effect = if place.is_dir() {
-        "learns of no revocation"
-    } else {
-        "refuses every client once the file changes"
+    let effect = match (inspection.is_crl_file_closed(), inspection.is_crl_newer) {
+        (false, _) => "learns of no revocation",
+        (true, false) => "refuses every client once the file changes",
+        (true, true) => "now refuses every client that connects",
     };
     let cause = format!("the server's user {user} cannot read {file}, so the server {effect}");
-    Some(VpnFinding::fault(FindingName::CrlUnreadable, cause, open_up(server, place)))
+    Some(VpnFinding::fault(FindingName::CrlUnreadable, cause, access_remedy(inspection, place)))
+}
+
+/// Returns how the server gets access to its CRL, which the closed `place` keeps from it.
+fn access_remedy(inspection: &ServerInspection, place: &Path) -> String {
+    if !inspection.is_crl_file_closed() {
+        return let_enter(&inspection.server, place);
+    }
+    "start the service jeton-enforce, which makes the file readable. If it is running, replace the \
+     file with a copy that contains only the CRL: jeton changes no file with other content or with \
+     a second link"
+        .to_owned()
 }
 
 /// Reports a server whose file lacks revocations that the node has put into the file `written`.

@@ -37,6 +37,11 @@ static OPTIONS: LazyLock<HashMap<&str, Option<OptionForm>>> = LazyLock::new(|| {
     options
 });
 
+/// Returns `true` if OpenVPN 2.6 or 2.7 has an option of this name.
+pub(super) fn is_known(name: &str) -> bool {
+    OPTIONS.contains_key(name)
+}
+
 /// Returns `true` if an option of this name may key on the common name.
 pub(super) fn may_key_on_name(name: &str) -> bool {
     matches!(OPTIONS.get(name), Some(Some(form)) if form.keys_on_name)

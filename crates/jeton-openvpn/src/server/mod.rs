@@ -4,7 +4,8 @@
 //! `config` and `cd`. `options.txt` says what each option bears on, and `read`, `transport`,
 //! `client_checks`, `key_check`, `pool` and `paths` say what it means. The result is plain data
 //! without secrets (`value`), so root can publish it for a node that may not read the files.
-//! `running` adds what the process of the server shows.
+//! `running` adds what the process of the server shows. `loaded` records what that process has
+//! loaded, and `restart` compares it with the files.
 
 mod argument;
 mod client_checks;
@@ -14,12 +15,14 @@ pub mod fuzzing;
 mod key_check;
 mod key_digest;
 mod known;
+mod loaded;
 mod management_settings;
 mod paths;
 mod pool;
 pub mod process;
 mod queries;
 mod read;
+mod restart;
 mod running;
 #[cfg(test)]
 mod tests;
@@ -32,8 +35,10 @@ pub use client_list::{ListedClient, admitted_clients};
 pub use fault::{ServerFault, ServerFaultKind};
 pub use key_check::{GATE_SCRIPT, KeyHandover};
 pub use key_digest::key_digest;
+pub use loaded::OWN_CA_DIRECTORY;
 pub use management_settings::{ManagementChoice, ManagementSettings};
 pub use pool::{AddressPool, FixedAddress, MovedPool, PoolObstacle};
+pub use restart::Restart;
 pub use running::IMAGE_SETTINGS;
 pub(crate) use running::OtherProcess;
 pub use transport::{DEFAULT_MTU, port_number};

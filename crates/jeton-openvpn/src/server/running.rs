@@ -142,7 +142,7 @@ fn find_launch(server: &VpnServer) -> Option<ServerLaunch> {
     ServerLaunch::find(&wanted(server))
 }
 
-fn wanted(server: &VpnServer) -> WantedServer<'_> {
+pub(super) fn wanted(server: &VpnServer) -> WantedServer<'_> {
     let directory = server.chroot.as_ref().map_or(&server.directory, |jail| &jail.value);
     let account = server.user.as_ref().and_then(|user| Account::after_change(&user.value, None));
     WantedServer {

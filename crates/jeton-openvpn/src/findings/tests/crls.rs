@@ -73,11 +73,12 @@ pub(super) const CASES: &[Case] = &[
         site.issue();
         fs::remove_file(site.path("crl.pem")).unwrap();
     }),
-    warning(CrlUnreadable, "closed to the server's user", close_crl).saying("chmod 644"),
+    warning(CrlUnreadable, "closed to the server's user", close_crl).saying("jeton-enforce"),
     stops(CrlUnreadable, "closed, and changed since the start", |site| {
         close_crl(site);
         site.observe(|inspection| inspection.is_crl_newer = true);
-    }),
+    })
+    .saying("now refuses every client"),
     absent(CrlUnreadable, "open to the server's user", |site| site.server("user daemon")),
     absent(CrlUnreadable, "the server stays root", |site| site.chmod("crl.pem", 0o600)),
     fault(CrlFileDiffers, "jeton's CRL was never copied", write_own_crl),

@@ -7,6 +7,7 @@ use crate::findings::FindingName::{
     GateTaskLimitLow, ManagementSocketExposed, ProfilesUnreadable, ServerNotRestarted,
     ServerUnreadable,
 };
+use crate::server::Restart;
 
 pub(super) const CASES: &[Case] = &[
     warning(ServerUnreadable, "an included file is missing", |site| site.server("config more"))
@@ -20,6 +21,16 @@ pub(super) const CASES: &[Case] = &[
     }),
     warning(ServerNotRestarted, "older than its files", |site| {
         site.observe(|inspection| inspection.is_older = true);
+    }),
+    warning(ServerNotRestarted, "a line differs", |site| {
+        site.observe(|inspection| inspection.restart = Some(Restart::Pending(["ca".into()].into())));
+    })
+    .saying("`ca`"),
+    absent(ServerNotRestarted, "only a comment is newer", |site| {
+        site.observe(|inspection| {
+            inspection.is_older = true;
+            inspection.restart = Some(Restart::NotNeeded);
+        });
     }),
     absent(ServerNotRestarted, "only the CRL is newer", |site| {
         site.running();

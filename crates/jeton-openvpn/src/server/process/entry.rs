@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::os::input;
 use rustix::param::clock_ticks_per_second;
 use rustix::time::{ClockId, clock_gettime};
+use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 /// By how many milliseconds the start of a process may seem earlier than it was: it is counted in
@@ -18,7 +19,7 @@ const SLACK_MS: i64 = 20;
 pub(super) const OWN_ENTRY: &str = "/proc/thread-self";
 
 /// Identifies a process, even if its number is used again. A later process is greater.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct ProcessId {
     start_ticks: i64,
     pub pid: u32,
