@@ -437,8 +437,10 @@ def the_list_is_not_read(site: Site) -> None:
     for _ in range(3):
         wait_until("the fault", lambda: metric(site, "fault", "crl-unreadable") > 0, NEXT_LOOK_S)
         for finding in checked(site)["faults"]:
-            follow(site, finding)
-        if not checked(site)["faults"]:
+            # Root makes the file readable by itself, but changes no directory.
+            if "jeton-enforce" not in finding:
+                follow(site, finding)
+        if not any("setfacl" in finding for finding in checked(site)["faults"]):
             break
     site.start_vpn()
     gone(site, "crl-unreadable")

@@ -3,6 +3,7 @@
 Whatever happens to those files, a revoked user stays out and the other users get in.
 """
 
+import json
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -95,15 +96,74 @@ def the_crl_of_an_untrusted_ca_can_be_removed(site: Site) -> None:
     assert stray not in (site.vpn / "crl.pem").read_text()
 
 
-def a_file_that_only_root_can_read_is_not_touched(site: Site) -> None:
-    (site.vpn / "crl.pem").chmod(0o600)
+def close_crl(site: Site) -> None:
+    """Revokes noor as `pivpn revoke` does, which leaves a CRL that only root can read."""
+    site.easy_rsa("revoke", "noor")
+    site.easy_rsa("gen-crl")
+    said(site.run("sh", "-ec", f"cd {site.vpn}; chmod 600 {site.pki}/crl.pem; cp -a {site.pki}/crl.pem ."), 0)
+
+
+def is_readable(site: Site) -> bool:
+    return site.run("runuser", "-u", "nobody", "--", "cat", site.vpn / "crl.pem").returncode == 0
+
+
+def problem_names(site: Site) -> list[str]:
+    problems = json.loads(site.jeton("status", "--format", "json").stdout)["problems"]
+    return [problem["name"] for problem in problems]
+
+
+def root_makes_a_closed_crl_readable(site: Site) -> None:
+    by_hand = site.by_hand("noor")
     site.start_vpn()
     site.init("--issue")
     site.serve()
-    wait_until("the remedy", lambda: "chmod 644" in revoke(site, 1, "--wait", 2))
-    assert not is_refused(site, site.by_hand("noor"))
-    (site.vpn / "crl.pem").chmod(0o644)
+    downloaded = site.download("mira")
     revoke(site, 0)
+    close_crl(site)
+    wait_until("a readable CRL", lambda: is_readable(site))
+    wait_until("jeton's CRL", lambda: (site.vpn / "crl.pem").read_text().count("END X509 CRL") >= 2)
+    assert is_refused(site, by_hand) and is_refused(site, downloaded)
+    assert not is_refused(site, site.by_hand("mira"))
+
+
+def a_server_that_failed_to_load_its_crl_loads_it_again(site: Site) -> None:
+    site.use_tls_crypt_v2()
+    server = site.start_vpn()
+    site.init()
+    site.serve()
+    profile = site.download("mira")
+    site.node.stop()
+    close_crl(site)
+    assert not site.connects(profile, wait_s=3) and server.has_logged("CRL not loaded")
+
+    # With a gate, jeton adds nothing to the CRL that would make the server look again.
+    content = (site.vpn / "crl.pem").read_text()
+    site.serve()
+    wait_until("a readable CRL", lambda: is_readable(site))
+    assert site.connects(profile)
+    assert (site.vpn / "crl.pem").read_text() == content
+
+
+def a_closed_file_with_a_key_stays_closed_and_is_one_problem(site: Site) -> None:
+    crl = site.vpn / "crl.pem"
+    site.start_vpn()
+    site.init("--issue")
+    site.serve()
+    site.download("mira")
+    revoke(site, 0)
+    site.node.stop()
+    close_crl(site)
+    site.add((site.vpn / "gateway.key").read_text(), to=crl)
+    content = crl.read_text()
+    site.serve()
+    wait_until("the remedy", lambda: "only the CRL" in revoke(site, 1, "--wait", 2))
+    wait_until("one problem", lambda: problem_names(site) == ["crl-unreadable"])
+    assert "now refuses every client" in said(site.jeton("status"), 1)
+    assert crl.read_text() == content and not is_readable(site)
+
+    said(site.run("cp", "-a", site.pki / "crl.pem", crl), 0)
+    revoke(site, 0)
+    wait_until("no problem", lambda: not problem_names(site))
 
 
 def a_read_only_directory_gets_a_remedy_for_the_sandbox(site: Site) -> None:
@@ -188,7 +248,9 @@ class SharedFiles(Case):
             a_new_crl_arrives_however_it_is_written,
             the_crl_outlives_a_writer_that_dies,
             the_crl_of_an_untrusted_ca_can_be_removed,
-            a_file_that_only_root_can_read_is_not_touched,
+            root_makes_a_closed_crl_readable,
+            a_server_that_failed_to_load_its_crl_loads_it_again,
+            a_closed_file_with_a_key_stays_closed_and_is_one_problem,
             a_read_only_directory_gets_a_remedy_for_the_sandbox,
             a_mounted_file_is_written_in_place,
             the_service_can_neither_stall_nor_open_the_gate,

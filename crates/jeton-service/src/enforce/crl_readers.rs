@@ -1,16 +1,15 @@
 //! The VPN servers that read one CRL file.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use jeton_core::failure::Failure;
-use jeton_core::os::acl::READ;
-use jeton_core::os::{durable, input};
-use jeton_core::text::shell;
+use jeton_core::os::file_version::FileWatch;
+use jeton_core::os::input;
 use jeton_core::x509::Certificate;
-use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::{PemSource, VpnServer};
 
+use super::crl_access::{ClosedCrl, ServerAccounts};
 use super::root_files;
 
 /// The servers whose `crl-verify` leads to one file.
@@ -57,30 +56,39 @@ impl CrlReaders {
         Some(cas)
     }
 
-    /// Fails if a change of `crl_file` would take a running server down. OpenVPN reads the file as
-    /// root when it starts. After a change it drops those CRLs, and reads the file as its `user`.
-    pub(super) fn check_can_reload(&self, crl_file: &Path) -> Result<(), Failure> {
-        for server in &self.servers {
-            let Some(account) = ServerInspection::account(server) else { continue };
-            let obstacle = account.obstacle(crl_file, durable::parent(crl_file), READ);
-            if obstacle.is_some_and(|place| place.is_file()) && is_running(server) {
-                let cause = format!(
-                    "the server's user cannot read {}, so the server would refuse every client if \
-                     jeton changed that file",
-                    crl_file.display()
-                );
-                return Err(Failure::say(
-                    cause,
-                    format!("run `chmod 644 {}`", shell::path(crl_file)),
-                ));
-            }
-        }
-        Ok(())
+    pub(super) fn accounts(&self) -> ServerAccounts {
+        ServerAccounts::of(&self.servers)
     }
 }
 
-fn is_running(server: &VpnServer) -> bool {
-    ServerInspection::read(server.clone()).started_at.is_some()
+/// Makes a CRL file readable for its servers again whenever another program has closed it.
+#[derive(Debug, Default)]
+pub(super) struct CrlModeWatch {
+    files: FileWatch,
+    /// The mode, owner and group at the last look. A file's version can miss a change that follows
+    /// another within milliseconds, as the steps of `cp -a` do.
+    permissions: Option<[u32; 3]>,
+}
+
+impl CrlModeWatch {
+    /// Looks at `crl_file`, which some of the servers with these `configurations` may read.
+    pub(super) fn keep_readable(&mut self, configurations: &[PathBuf], crl_file: &Path) {
+        let permissions = crl_file.metadata().ok().map(|it| [it.mode(), it.uid(), it.gid()]);
+        if !self.files.has_changed() && permissions == self.permissions {
+            return;
+        }
+        self.files = FileWatch::new(configurations.iter().map(PathBuf::as_path).chain([crl_file]));
+        self.permissions = permissions;
+        if permissions.is_none_or(|[mode, ..]| mode & 0o444 == 0o444) {
+            return;
+        }
+
+        let accounts = CrlReaders::find(configurations, crl_file).accounts();
+        if let Some(closed) = ClosedCrl::at(crl_file, accounts) {
+            // The problem `crl-unreadable` reports a file that stays closed.
+            let _ = closed.make_readable();
+        }
+    }
 }
 
 /// Returns the certificates of `ca` and `capath`, or `None` unless all of them can be read.

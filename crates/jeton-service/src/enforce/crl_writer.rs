@@ -16,7 +16,8 @@ use jeton_core::token::UnixSeconds;
 use jeton_openvpn::server::{ServerFault, ServerFaultKind};
 
 use super::control_loop::{EnforcementSettings, EnforcementTarget};
-use super::crl_readers::CrlReaders;
+use super::crl_access;
+use super::crl_readers::{CrlModeWatch, CrlReaders};
 use super::paths::{self, damaged_path, kept_path};
 use super::root_files;
 use super::shared_file::{ATTEMPTS, FileReading, ReplaceError, SETTLED_AFTER, SharedFile};
@@ -48,6 +49,7 @@ pub struct CrlWriter {
     settings: EnforcementSettings,
     /// The files as they were before the last update.
     watch: FileWatch,
+    mode_watch: CrlModeWatch,
     /// Whether the last update has to be repeated, even if no file changes.
     must_retry: bool,
     /// The last update, if it found nothing to do.
@@ -95,11 +97,13 @@ impl EnforcementTarget for CrlWriter {
     fn configure(&mut self, settings: &EnforcementSettings) {
         if self.settings != *settings {
             self.settings.clone_from(settings);
+            self.mode_watch = CrlModeWatch::default();
             self.watch = FileWatch::default();
         }
     }
 
     fn restore(&mut self, now: UnixSeconds) {
+        self.mode_watch.keep_readable(&self.settings.servers, self.file.path());
         if self.must_retry || self.has_input_changed() {
             // The next update with a node's CRL reports what is wrong.
             let _ = self.update(None, now);
@@ -122,6 +126,7 @@ impl CrlWriter {
             file: SharedFile::new(path),
             settings: EnforcementSettings::default(),
             watch: FileWatch::default(),
+            mode_watch: CrlModeWatch::default(),
             must_retry: false,
             settled: None,
             kept: Vec::new(),
@@ -186,6 +191,7 @@ impl CrlWriter {
         desired: &DesiredState,
         now: UnixSeconds,
     ) -> Result<(), ServerFault> {
+        self.mode_watch.keep_readable(&self.settings.servers, self.file.path());
         let Some(offered) = &desired.crl else {
             let why = desired.crl_error.as_deref().unwrap_or_default();
             let cause = format!("cannot write {} for the VPN server: {why}", self.path().display());
@@ -322,7 +328,7 @@ impl CrlWriter {
         self.write_copy(&plan.kept).map_err(|error| root_files::failure("write", &path, &error))?;
 
         let Some(content) = &plan.file else { return Ok(WriteOutcome::Done) };
-        readers.check_can_reload(&path)?;
+        self.file.readers = readers.accounts();
         self.file.is_mounted_elsewhere = readers.have_file_mounted();
 
         match self.replace_file(plan.state, reading, content, pause) {
@@ -332,6 +338,7 @@ impl CrlWriter {
                 format!("process {pid} has {} open for writing", path.display()),
                 "let that process finish, or stop it; jeton then adds its CRL",
             )),
+            Err(ReplaceError::Unreadable) => Err(crl_access::unwritable(&path)),
             Err(ReplaceError::Io(error)) => Err(root_files::failure("write", &path, &error)),
         }
     }

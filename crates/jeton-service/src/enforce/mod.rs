@@ -16,15 +16,19 @@
 //! enforcer         one server: writes its files, then disconnects revoked devices
 //! crl_writer       the file of `crl-verify`
 //! crl_readers      the servers that read that file, and the CAs that they trust
+//! crl_access       making that file readable for those servers
 //! shared_file      replacing a file that other programs write, too
 //! open_writer      finding a process that has a file open for writing
 //! rules_writer     the file of the gate's rules
 //! gate             decides by those rules, when OpenVPN asks about a key
 //! tunnels          which clients to disconnect
 //! watch            the server's configuration, and whether the running server has read it
+//! revoking_lines   whether the running server has its `crl-verify` and gate lines
 //! server_identity  what tells one run of a server from the next
 //! prober           a second loop, which confirms revocations by a handshake
+//! probe_leftovers  ending the handshakes that a probe leaves unfinished
 //! progress         what is remembered of a server across restarts
+//! old_progress     renaming the progress files of earlier releases
 //! paths            where jeton's own files are
 //! pki              revoking in the installer's PKI, beside the loop
 //! root_files       reading and locking files as root
@@ -34,15 +38,19 @@
 
 mod control_loop;
 pub(crate) mod coordinator;
+mod crl_access;
 mod crl_readers;
 mod crl_writer;
 mod enforcer;
 pub mod gate;
+mod old_progress;
 mod open_writer;
 mod paths;
 pub mod pki;
+mod probe_leftovers;
 mod prober;
 mod progress;
+mod revoking_lines;
 mod root_files;
 mod rules_writer;
 mod server_identity;
@@ -56,6 +64,7 @@ pub use control_loop::{
     CHECK_EVERY, EnforcementLoop, EnforcementSettings, EnforcementTarget, ReportDelivery,
     StateSource,
 };
+pub use crl_access::ClosedCrl;
 pub use crl_writer::CrlWriter;
 pub use enforcer::{Enforcer, instance_names};
 pub use open_writer::OpenWriter;

@@ -9,6 +9,10 @@ use jeton_openvpn::server::VpnServer;
 use rustix::fs::{Access, access};
 use rustix::process::geteuid;
 
+/// The ending of a progress file. Without it, the name would end as the server's name does, and
+/// OpenVPN's units and clients start each `*.conf` or `*.ovpn`.
+pub(super) const PROGRESS_ENDING: &str = ".progress";
+
 /// Returns `PATH.jeton-SUFFIX`.
 fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
@@ -28,7 +32,7 @@ pub(super) fn damaged_path(path: &Path) -> PathBuf {
 
 /// Returns the progress file of the server `name`, which reads the file at `path`.
 pub(super) fn progress_path(path: &Path, name: &str) -> PathBuf {
-    beside(path, &name.replace('/', "-"))
+    beside(path, &(name.replace('/', "-") + PROGRESS_ENDING))
 }
 
 /// Returns `true` if `path` is in the service's cache directory, which may be removed at any time.

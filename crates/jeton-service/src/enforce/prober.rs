@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::control_loop::CHECK_EVERY;
 use super::enforcer::instance_names;
-use super::server_identity;
+use super::{probe_leftovers, server_identity};
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
@@ -82,6 +82,12 @@ impl<S: ProbeSource> Prober<'_, S> {
         let result =
             ProbeResult { server: job.server.clone(), id: job.id, outcome: outcome.clone() };
         let _ = self.source.finish_probe(result);
+
+        // Any other outcome is retried soon, and the server logs each visit to its socket.
+        if let (ProbeOutcome::Refused, Some(server)) = (&outcome, &server) {
+            // Without a socket, the handshakes time out.
+            let _ = probe_leftovers::clear(server);
+        }
         outcome
     }
 

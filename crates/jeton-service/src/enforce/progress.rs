@@ -15,7 +15,7 @@ use jeton_core::os::{durable, input};
 use jeton_ledger::RevocationPosition;
 use rustix::process::geteuid;
 
-const FIRST_LINE: &str = "jeton enforce 1\n";
+pub(super) const FIRST_LINE: &str = "jeton enforce 1\n";
 
 /// The progress at one server. If it is lost, the users of all revoked devices are disconnected
 /// once more.

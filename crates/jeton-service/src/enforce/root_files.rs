@@ -11,7 +11,7 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::os::file_access::{LINKS_MAX, check_writers};
 use jeton_core::os::{durable, input};
-use rustix::fs::{FlockOperation, Mode, OFlags, fchmod, flock, open};
+use rustix::fs::{FlockOperation, Mode, OFlags, fchmod, flock, open, openat};
 use rustix::process::geteuid;
 
 pub(super) use crate::people::connections::AS_ROOT;
@@ -58,6 +58,42 @@ pub(super) fn canonical_name(path: &Path) -> Option<PathBuf> {
 /// that root or this user control.
 pub fn open_untrusted(path: &Path) -> io::Result<File> {
     input::open_regular(&resolved(path))
+}
+
+/// Opens a regular file as [`open_untrusted`] does, and applies the same rule to the links among its
+/// directories.
+pub(super) fn open_without_foreign_links(path: &Path) -> io::Result<File> {
+    let path = without_links(&absolute(path)?)?;
+    // Each step refuses a link, in case another user has put one there since.
+    let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    let mut dir = open("/", flags, Mode::empty())?;
+    for name in durable::parent(&path) {
+        dir = openat(&dir, name, flags | OFlags::DIRECTORY, Mode::empty())?;
+    }
+    let name = path.file_name().ok_or(ErrorKind::IsADirectory)?;
+    let file = File::from(openat(&dir, name, flags, Mode::empty())?);
+    if !file.metadata()?.is_file() {
+        return Err(io::Error::other("it is not a regular file"));
+    }
+    Ok(file)
+}
+
+/// Replaces each link in the absolute `path` by its target. Fails if another user can change one.
+fn without_links(path: &Path) -> io::Result<PathBuf> {
+    let mut path = path.to_owned();
+    for _ in 0..LINKS_MAX {
+        let Some(link) = path.ancestors().filter(|step| step.is_symlink()).last() else {
+            return Ok(path);
+        };
+        if !is_in_trusted_directory(link) {
+            let cause = format!("another user can change the symbolic link {}", link.display());
+            return Err(io::Error::other(cause));
+        }
+        let mut target = durable::parent(link).join(fs::read_link(link)?);
+        target.extend(path.components().skip(link.components().count()));
+        path = target;
+    }
+    Err(rustix::io::Errno::LOOP.into())
 }
 
 /// Reads a regular file. A missing file counts as empty.

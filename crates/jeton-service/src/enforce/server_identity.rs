@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use jeton_core::os::file_version::FileStamp;
 use jeton_core::text::hex;
 use jeton_core::token::UnixSeconds;
+use jeton_openvpn::findings::ServerInspection;
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{VpnListener, VpnProtocol, VpnServer};
 use sha2::{Digest as _, Sha256};
@@ -28,9 +29,13 @@ pub(super) fn process(server: &VpnServer) -> Option<String> {
     ServerProcess::find(server).map(|process| digest(&process.id()))
 }
 
-/// Returns the identity of `server`, which runs as `process`.
-pub(super) fn read(server: &VpnServer, process: Option<String>) -> ServerIdentity {
-    let stamps: Vec<_> = deciding_files(server).iter().map(|file| FileStamp::new(file)).collect();
+/// Returns the identity of the inspected server, which runs as `process`.
+pub(super) fn read(inspection: &ServerInspection, process: Option<String>) -> ServerIdentity {
+    let server = &inspection.server;
+    // The process stands for the files that it has loaded, so a new comment causes no probe.
+    let has_loaded_all = process.is_some() && inspection.restart().is_not_needed();
+    let files = if has_loaded_all { scripts(server) } else { deciding_files(server) };
+    let stamps: Vec<_> = files.iter().map(|file| FileStamp::new(file)).collect();
     let has_udp = server.listeners.iter().any(|listener| listener.protocol == VpnProtocol::Udp);
     let max_clients = server.max_clients.as_ref().map(|line| line.value);
     ServerIdentity {
@@ -50,14 +55,17 @@ pub(super) fn changed_at(server: &VpnServer) -> Option<UnixSeconds> {
     changes.chain([UnixSeconds::new(started_at)]).max()
 }
 
+/// Returns the programs that `server` runs for each client.
+fn scripts(server: &VpnServer) -> Vec<PathBuf> {
+    let gate = server.gate.command.iter().filter_map(|command| command.value.first());
+    let others = server.name_rules.iter().filter_map(|rule| rule.program.as_ref());
+    gate.chain(others).map(|program| server.directory.join(program)).collect()
+}
+
 /// Returns the files that decide whether `server` accepts a client. The CRL file is left out, even
 /// if it is also the CA file: each probe changes it, and would cause the next probe.
 fn deciding_files(server: &VpnServer) -> Vec<PathBuf> {
-    let gate = server.gate.command.iter().filter_map(|command| command.value.first());
-    let scripts = server.name_rules.iter().filter_map(|rule| rule.program.as_ref());
-
-    let mut files = server.files.clone();
-    files.extend(gate.chain(scripts).map(|program| server.directory.join(program)));
+    let mut files = [server.files.clone(), scripts(server)].concat();
     files.extend(server.ca.iter().filter_map(|ca| ca.value.file()).map(PathBuf::from));
 
     if let Some(crl) = server.crl_file().and_then(|file| file.canonicalize().ok()) {

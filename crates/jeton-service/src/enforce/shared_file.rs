@@ -17,6 +17,7 @@ use jeton_core::os::{durable, input};
 use rustix::fs::{CWD, Mode, OFlags, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
+use super::crl_access::{self, ServerAccounts};
 use super::open_writer::OpenWriter;
 use super::root_files;
 
@@ -45,6 +46,8 @@ pub(super) struct SharedFile {
     writer: Option<OpenWriter>,
     /// Whether a container has this very file mounted, and so would not see a file that replaces it.
     pub(super) is_mounted_elsewhere: bool,
+    /// The accounts that must be able to read whatever is written.
+    pub(super) readers: ServerAccounts,
 }
 
 /// A file as it was read.
@@ -63,6 +66,8 @@ pub(super) enum ReplaceError {
     Changed,
     /// The process with this id has it open for writing.
     OpenForWriting(u32),
+    /// A server could not read the new file.
+    Unreadable,
     Io(io::Error),
 }
 
@@ -73,13 +78,14 @@ impl From<io::Error> for ReplaceError {
 }
 
 impl SharedFile {
-    pub(super) const fn new(path: PathBuf) -> Self {
+    pub(super) fn new(path: PathBuf) -> Self {
         Self {
             path,
             last_seen: None,
             replaced: VecDeque::new(),
             writer: None,
             is_mounted_elsewhere: false,
+            readers: ServerAccounts::default(),
         }
     }
 
@@ -132,7 +138,8 @@ impl SharedFile {
     }
 
     /// Gives the file `content`, if it is still as in the last `reading` after a `pause`. The file
-    /// keeps its owner, mode, ACL and hard links.
+    /// keeps its owner, mode, ACL and hard links, except that public content becomes readable for
+    /// the servers.
     pub(super) fn replace(
         &mut self,
         reading: &FileReading,
@@ -143,6 +150,12 @@ impl SharedFile {
             Some(old) => durable::write_beside_like(&self.path, old, content)?,
             None => durable::write_beside(&self.path, NEW_MODE, content)?,
         };
+        if !self.readers.can_read(&staged) && crl_access::is_public(content) {
+            crl_access::let_everyone_read(&own_file(&staged, content)?)?;
+        }
+        if !self.readers.can_read(&staged) {
+            return Err(ReplaceError::Unreadable);
+        }
         pause();
         self.install(staged, reading, content)
     }
@@ -196,6 +209,9 @@ impl SharedFile {
         old: &Metadata,
         content: &[u8],
     ) -> Result<(), ReplaceError> {
+        if !self.readers.can_read(&self.path) {
+            return Err(ReplaceError::Unreadable);
+        }
         let flags = OFlags::WRONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         let opened = rustix::fs::open(&self.path, flags, Mode::empty()).map_err(io::Error::from)?;
         let mut file = File::from(opened);
@@ -218,6 +234,15 @@ impl SharedFile {
         }
         Ok(())
     }
+}
+
+/// Opens the `staged` file. Fails unless it still has `content`: the owner of its directory can put
+/// another file in its place.
+fn own_file(staged: &Path, content: &[u8]) -> Result<File, ReplaceError> {
+    let file = input::open_regular(staged)?;
+    let is_own =
+        file.metadata()?.nlink() == 1 && *input::opened(&file, input::LIST_MAX)? == content;
+    if is_own { Ok(file) } else { Err(ReplaceError::Changed) }
 }
 
 /// OpenVPN reads the file again only if its length or its second differs (`tls_ctx_reload_crl`).

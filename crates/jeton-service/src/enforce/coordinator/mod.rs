@@ -36,5 +36,5 @@ mod verdict;
 pub(crate) use desired::StateScope;
 pub(crate) use error::EnforcementError;
 pub(crate) use probing::ProberKind;
-pub(crate) use problems::FailingServer;
+pub(crate) use problems::{FailingServer, ServerStanding};
 pub(crate) use state::Coordinator;

@@ -7,7 +7,7 @@ use jeton_openvpn::server::ServerFaultKind;
 use super::confirmation::parse_facts;
 use super::state::Coordinator;
 use crate::api::enforcement::ServerFacts;
-use crate::api::servers::{ServerInfo, ServerState};
+use crate::api::servers::{Proof, ServerInfo, ServerState};
 
 /// The name of a problem that keeps a server from refusing revoked devices.
 const NOT_IN_EFFECT: &str = "revocations-not-in-effect";
@@ -21,6 +21,18 @@ pub(crate) struct FailingServer {
     pub(crate) failure: ControlFailure,
 }
 
+/// What the reports of one server mean for its other problems.
+#[derive(Default)]
+pub(crate) struct ServerStanding {
+    pub(crate) label: String,
+    /// Whether the server was seen to refuse a revoked test device.
+    pub(crate) is_proven: bool,
+    /// Why the server may admit revoked devices.
+    pub(crate) not_in_effect: Option<Problem>,
+    /// Whether it runs without its `crl-verify` or gate line.
+    pub(crate) lacks_lines: bool,
+}
+
 impl Coordinator {
     /// Returns the problems with the revocations at the VPN servers, and in the files of `[gate]`.
     pub(crate) fn problems(&self) -> Vec<Problem> {
@@ -28,13 +40,7 @@ impl Coordinator {
         for (server, facts) in self.reported_servers() {
             let label = &server.label;
             problems.extend(untried(label, &facts));
-            if self.may_admit_revoked_devices(&server, &facts)
-                && let Some(cause) = &server.cause
-                && let Some(remedy) = &server.remedy
-            {
-                let cause = format!("the VPN server {label} may admit revoked devices: {cause}");
-                problems.push(Problem::fault(cause).named(NOT_IN_EFFECT).with_remedy(remedy));
-            }
+            problems.extend(self.not_in_effect(&server, &facts));
             if let Some(alarm) = facts.alarm() {
                 let cause = format!("the VPN server {label}: {}", alarm.cause);
                 problems.push(Problem { cause, ..alarm.named(FILE_DISTURBED) });
@@ -49,6 +55,17 @@ impl Coordinator {
             problems.extend(file.facts.alarm().map(|alarm| alarm.named(FILE_DISTURBED)));
         }
         problems
+    }
+
+    pub(crate) fn standings(&self) -> Vec<ServerStanding> {
+        let standing = |(server, facts): (ServerInfo, ServerFacts)| ServerStanding {
+            is_proven: server.proof == Proof::Handshake,
+            not_in_effect: self.not_in_effect(&server, &facts),
+            lacks_lines: server.state == ServerState::Failed
+                && facts.fault.is_some_and(|fault| fault.kind == ServerFaultKind::Restart),
+            label: server.label,
+        };
+        self.reported_servers().into_iter().map(standing).collect()
     }
 
     /// Returns the servers that report, and that have failed the valid test device.
@@ -77,6 +94,13 @@ impl Coordinator {
             servers.push((server, report.and_then(parse_facts).unwrap_or_default()));
         }
         servers
+    }
+
+    fn not_in_effect(&self, server: &ServerInfo, facts: &ServerFacts) -> Option<Problem> {
+        let cause =
+            server.cause.as_ref().filter(|_| self.may_admit_revoked_devices(server, facts))?;
+        let cause = format!("the VPN server {} may admit revoked devices: {cause}", server.label);
+        Some(Problem::fault(cause).named(NOT_IN_EFFECT).with_remedy(server.remedy.as_ref()?))
     }
 
     fn may_admit_revoked_devices(&self, server: &ServerInfo, facts: &ServerFacts) -> bool {

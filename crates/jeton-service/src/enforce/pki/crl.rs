@@ -15,8 +15,8 @@ use jeton_openvpn::server::{CrlVerify, VpnServer};
 
 use crate::certificates::ca::CertificateAuthority;
 use crate::enforce::crl_readers::CrlReaders;
-use crate::enforce::root_files;
 use crate::enforce::shared_file::{ATTEMPTS, ReplaceError, SETTLED_AFTER, SharedFile};
+use crate::enforce::{crl_access, root_files};
 
 /// The places that must know each revocation of one PKI.
 pub(super) struct CrlPlaces<'a> {
@@ -139,10 +139,9 @@ impl<'a> CrlPlaces<'a> {
         before_rename: &mut dyn FnMut(),
     ) -> Result<(), Failure> {
         let readers = CrlReaders::find(&self.server_files, path);
-        readers.check_can_reload(path)?;
-
         let _lock = root_files::lock(path);
         let mut file = SharedFile::new(path.to_owned());
+        file.readers = readers.accounts();
         file.is_mounted_elsewhere = readers.have_file_mounted();
         for _ in 0..ATTEMPTS {
             let reading = file.read().map_err(|error| root_files::failure("read", path, &error))?;
@@ -150,6 +149,7 @@ impl<'a> CrlPlaces<'a> {
                 match file.replace(&reading, &content, before_rename) {
                     Ok(()) => return Ok(()),
                     Err(ReplaceError::Changed | ReplaceError::OpenForWriting(_)) => {}
+                    Err(ReplaceError::Unreadable) => return Err(crl_access::unwritable(path)),
                     Err(ReplaceError::Io(error)) => {
                         return Err(root_files::failure("write", path, &error));
                     }

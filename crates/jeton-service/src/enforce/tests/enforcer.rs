@@ -1,6 +1,7 @@
 //! The order of the steps at one server, and what is reported after each.
 
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -10,7 +11,7 @@ use jeton_openvpn::server::ServerFaultKind;
 use jeton_openvpn::server::ServerFaultKind::{Finding, Passing, Restart};
 
 use super::management::FakeManagement;
-use super::site::{NOW, Site, TestPki, read, revoked_in, write};
+use super::site::{NOW, Site, TestPki, chmod, read, revoked_in, write};
 use crate::api::enforcement::{DesiredState, RevokedBy, ServerFacts};
 use crate::enforce::{EnforcementSettings, EnforcementTarget as _, Enforcer, instance_names};
 
@@ -169,6 +170,77 @@ fn needs_no_restart_after_an_edit_of_other_lines() {
         assert_eq!(server.round(&desired).0, fault, "{lines}");
     }
     assert_eq!(revoked_in(&server.site.path("other-crl.pem")), [1]);
+}
+
+#[test]
+fn asks_a_server_that_lacks_its_lines_again_only_at_the_next_revocation() {
+    let mut server = Server::new(CRL);
+    server.management.set_started_at(EDITED_AT - 1);
+    let mut desired = server.revoking(1);
+    assert_eq!(server.round(&desired).0, Some(Restart));
+    server.management.take_visits();
+    for version in ["a", "b"] {
+        desired.version = version.to_owned();
+        assert_eq!((server.round(&desired).0, server.management.take_visits()), (Some(Restart), 0));
+    }
+
+    server.management.set_started_at(EDITED_AT + 1);
+    assert_eq!(server.round(&server.revoking(2)).0, None);
+}
+
+#[test]
+fn takes_over_the_progress_file_of_release_0_4_0_without_a_revocation() {
+    let mut server = Server::new(CRL);
+    let old = server.site.path("crl.pem.jeton-server.conf");
+    write(&old, "jeton enforce 1\ncut 1\nlines a\n");
+    server.enforcer.configure(&server.settings);
+    assert!(!old.exists());
+    assert_eq!(server.round(&server.revoking(1)), (None, String::new()));
+
+    server.round(&server.revoking(2));
+    let files = fs::read_dir(server.site.path("")).unwrap().map(|file| file.unwrap().path());
+    let started = files.filter(|file| file.extension().is_some_and(|ending| ending == "conf"));
+    assert_eq!(started.collect::<Vec<_>>(), [server.site.path("server.conf")]);
+}
+
+#[test]
+fn makes_a_closed_crl_readable_without_a_node_and_without_a_ca() {
+    let mut server = Server::new(&format!("{CRL}\nuser daemon"));
+    server.settings.ca_cert = None;
+    server.enforcer.configure(&server.settings);
+    let file = server.site.path("crl.pem");
+    write(&file, &server.ca.crl(0, &[1]));
+    for _ in 0..2 {
+        chmod(&file, 0o600);
+        server.enforcer.restore(NOW);
+        assert_eq!(file.metadata().unwrap().mode() & 0o777, 0o644);
+    }
+}
+
+#[test]
+fn never_writes_a_crl_that_the_server_cannot_read() {
+    let remove: fn(&Site) = |site| fs::remove_file(site.path("crl.pem")).unwrap();
+    let link: fn(&Site) = |site| fs::hard_link(site.path("crl.pem"), site.path("second")).unwrap();
+    for (why, more, change, is_written) in [
+        ("a plain copy", "", (|_| {}) as fn(&Site), true),
+        ("a closed file was removed", "a secret\n", remove, true),
+        ("other content", "a secret\n", |_| {}, false),
+        ("a second link", "", link, false),
+    ] {
+        let mut server = Server::new(&format!("{CRL}\nuser daemon"));
+        let file = server.site.path("crl.pem");
+        write(&file, "a secret\n");
+        chmod(&file, 0o600);
+        server.round(&server.revoking(1));
+
+        let theirs = server.site.pki("other").crl(0, &[]) + more;
+        fs::write(&file, &theirs).unwrap();
+        change(&server.site);
+        let (fault, _) = server.round(&server.revoking(2));
+        assert_eq!((fault.is_none(), read(&file) != theirs), (is_written, is_written), "{why}");
+        let mode = file.metadata().unwrap().mode() & 0o777;
+        assert_eq!(mode, if is_written { 0o644 } else { 0o600 }, "{why}");
+    }
 }
 
 #[test]

@@ -163,5 +163,5 @@ fn writes_rules_only_where_the_gate_reads_them() {
     assert!(paths::is_in_cache(Path::new("/var/cache/jeton/crl.pem")));
     assert!(!paths::is_in_cache(Path::new("/var/cache/other/crl.pem")));
     let progress = paths::progress_path(Path::new("/etc/crl.pem"), "/a/server.conf");
-    assert_eq!(progress, Path::new("/etc/crl.pem.jeton--a-server.conf"));
+    assert_eq!(progress, Path::new("/etc/crl.pem.jeton--a-server.conf.progress"));
 }

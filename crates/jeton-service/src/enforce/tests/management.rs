@@ -24,6 +24,7 @@ struct Inner {
     killed: Vec<String>,
     started_at: u64,
     is_broken: bool,
+    visits: usize,
 }
 
 impl FakeManagement {
@@ -59,7 +60,13 @@ impl FakeManagement {
         mem::take(&mut self.0.lock().killed).join(" ")
     }
 
+    /// Returns the number of connections since the last call.
+    pub(crate) fn take_visits(&self) -> usize {
+        mem::take(&mut self.0.lock().visits)
+    }
+
     fn serve(&self, mut peer: &UnixStream) -> io::Result<()> {
+        self.0.lock().visits += 1;
         peer.write_all(b">INFO:OpenVPN Management Interface\n")?;
         for command in BufReader::new(peer).lines() {
             let answer = self.0.lock().answer(&command?);
