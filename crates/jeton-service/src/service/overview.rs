@@ -1,6 +1,7 @@
 //! The state of the service, its VPN servers and its users, on one screen.
 
 use super::Service;
+use super::health::causes::without_consequences;
 use crate::api::people::{Overview, ProblemInfo, ServerOverview};
 use crate::people::People;
 
@@ -10,6 +11,7 @@ impl Service {
         let sign_in = self.sign_in.overview().await;
         let provider_error = sign_in.as_ref().and_then(|provider| provider.problem.clone());
         let problems = self.problems(&members, &self.full_survey(people, provider_error).await);
+        let problems = without_consequences(problems, &self.coordinator.standings());
 
         Overview {
             version: env!("CARGO_PKG_VERSION").to_owned(),

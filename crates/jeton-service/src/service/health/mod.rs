@@ -4,6 +4,7 @@
 //! ```text
 //! survey        what takes long to find out: the ways in of users, and the room on the disks
 //! surveying     making a survey, on request and in the background
+//! causes        leaving out the problems that another one explains
 //! node          the ledger, its members, and the audit log
 //! stalls        members that answer, but make no progress
 //! differences   nodes that have other keys or files than the rest
@@ -12,6 +13,7 @@
 //! disks         full file systems
 //! ```
 
+pub(super) mod causes;
 mod certificate;
 mod differences;
 mod disks;
@@ -51,6 +53,8 @@ impl Service {
             findings.retain(|finding| !finding.name.is_about_people());
             findings.extend(about_people.iter().cloned());
         }
+        let standings = self.coordinator.standings();
+        findings.retain(|finding| !causes::is_settled(finding, &standings));
         problems.extend(findings.iter().map(VpnFinding::to_problem));
         // Such a finding already says why a server refuses the test device.
         if !findings.iter().any(VpnFinding::is_refusal) {
