@@ -52,7 +52,7 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
         0 => Ok(()),
         faults => Err(Failure::say(
             format!("{}, see above", counted(faults, "fault")),
-            "docs/reference/problems.md explains what to do",
+            "\"Problems\" in the manual explains what to do",
         )),
     }
 }

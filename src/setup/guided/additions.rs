@@ -149,7 +149,7 @@ pub(super) fn missing(
         && ca_directory::own_directory(server).is_none()
     {
         let loss = "So apps such as Passepartout cannot connect: see \"Clients that send no chain\" \
-                    in docs/reference/ca.md.";
+                    in the manual.";
         take(chooser.ca_directory(), "`capath` for jeton's CA", loss);
     }
     // An outdated line of jeton's is removed.

@@ -25,7 +25,7 @@ pub(super) fn check(request: &SetupRequest<'_>, config: &Config) -> Result<(), F
 
     let issues = config.ca_cert().is_some();
     if request.certificates.is_some_and(|wanted| (wanted == CertificateChoice::Device) != issues) {
-        let remedy = "change [profiles] as docs/reference/ca.md says".to_owned();
+        let remedy = "change [profiles]: see \"CA and keys\" in the manual".to_owned();
         return conflict("a `profiles.source` that --certificates contradicts", remedy);
     }
 

@@ -151,7 +151,7 @@ fn listen(
         let name = config.name();
         let hint = format!(
             "choose another port, or set `public_url` and [public] in {name} as \
-             docs/guide/proxies.md says"
+             described under \"HTTPS\" in the manual"
         );
         Err(Failure::say(what, hint))
     };

@@ -61,7 +61,7 @@ pub(super) fn lines_for(program: Option<&str>, url: &PublicUrl, listen: SocketAd
     let Some(example) = program.and_then(example) else {
         return format!(
             "Let {name} pass {url} on to http://{listen}, with X-Forwarded-For, without a cache and \
-             without paths in its logs. docs/guide/proxies.md says why."
+             without paths in its logs. \"HTTPS\" in the manual explains why."
         );
     };
     let example =

@@ -167,7 +167,7 @@ impl FoundServer {
         if self.authority.is_some() && self.crl.is_none() {
             return Some(
                 "The server has no `crl-verify FILE`, so a revoked device can still connect:\n\
-                 docs/reference/vpn-server.md says how to change that."
+                 see \"Add a CRL file\" in the manual."
                     .to_owned(),
             );
         }

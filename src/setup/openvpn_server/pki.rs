@@ -66,7 +66,7 @@ pub(super) fn choose(
             format!("found neither an easy-rsa PKI nor the key of the server's CA near {place}"),
             format!(
                 "{hint}; for a key with another name, add --ca-key FILE; for a key on another \
-                 machine, see docs/reference/ca.md"
+                 machine, see \"CA and keys\" in the manual"
             ),
         ));
     }

@@ -11,7 +11,7 @@ use super::finding::{FindingName, VpnFinding};
 use super::pair::ServerSide;
 
 /// The remedy for a CA that cannot stay.
-pub(super) const REPLACE: &str = "follow \"Replace the CA\" in docs/guide/authority.md";
+pub(super) const REPLACE: &str = "follow \"Replace the CA\" in the manual";
 
 /// Returns the first certificate in a file.
 pub(super) fn first_in(file: &Path) -> Option<Certificate> {
@@ -91,7 +91,7 @@ pub(super) fn former_cas(side: &ServerSide<'_>, ca: &Certificate) -> Vec<VpnFind
              connect, and jeton cannot revoke them"
         );
         let remedy =
-            "if that CA is no longer used, revoke it in the PKI as docs/guide/authority.md says";
+            "if that CA is no longer used, revoke it: see \"Replace the CA\" in the manual";
         let finding = VpnFinding::warning(FindingName::OtherAuthority, cause, remedy);
         found.push(finding.at(&side.server.file));
     }

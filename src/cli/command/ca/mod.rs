@@ -27,7 +27,7 @@ If the key of the VPN's CA is on another machine:
                                      there
   jeton ca install answer.crt        here
 
-docs/reference/ca.md explains what the VPN server needs, and what to do after a theft.";
+The manual explains what the VPN server needs, and how to replace the CA after a theft.";
 
 /// Create, renew and show the CA that signs device certificates
 #[derive(Args)]

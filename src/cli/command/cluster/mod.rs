@@ -23,7 +23,7 @@ voters tolerate the loss of one, five the loss of two. Further nodes stay learne
 serve links as well, but do not count for the majority. Two voters would be no better than
 one, so the number of voters is always odd.
 
-All nodes need correct clocks: run NTP. docs/guide/ explains upgrades, lost nodes,
+All nodes need correct clocks: run NTP. The manual explains upgrades, lost nodes,
 backups and stolen keys.";
 
 /// Run jeton on several machines that share their data

@@ -71,7 +71,7 @@ pub(super) fn run(args: &StatusArgs, global: &Global) -> Result<(), Failure> {
     if args.check && !members.alarms.is_empty() {
         return Err(Failure::say(
             format!("alarms: {}, see above", members.alarms.len()),
-            "docs/reference/problems.md explains what to do",
+            "\"Problems\" in the manual explains what to do",
         ));
     }
     Ok(())

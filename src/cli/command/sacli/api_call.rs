@@ -35,7 +35,7 @@ pub(super) fn read(args: &SacliArgs) -> Result<ApiCall, Failure> {
     if path != "api/token-url" || !method.eq_ignore_ascii_case("POST") {
         return Err(Failure::say(
             format!("apicall does not support {method} {path}"),
-            "it supports POST api/token-url; docs/reference/api.md lists jeton's own API",
+            "it supports POST api/token-url; the manual describes jeton's own API",
         ));
     }
     let wrong = |error: &dyn fmt::Display| {

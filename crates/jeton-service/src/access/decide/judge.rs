@@ -146,7 +146,7 @@ impl AccessFacts {
             "the device {} dates from jeton's former CA {:?}, for which jeton signs no CRL",
             device.name, ca.name
         );
-        let remedy = "revoke that CA as \"Replace the CA\" in docs/guide/authority.md says; all \
+        let remedy = "revoke that CA as described under \"Replace the CA\" in the manual; all \
                       users with a device from that CA then need a new link";
         Some(WayIn::new(WayInKind::FormerCa, cause, remedy))
     }

@@ -7,7 +7,7 @@ use crate::service::Service;
 /// The name of the warning about a certificate that should have been issued or renewed.
 pub(super) const OVERDUE: &str = "links-certificate-overdue";
 
-const SEE_GUIDE: &str = "see docs/guide/certificate.md";
+const SEE_GUIDE: &str = "see \"HTTPS\" in the manual";
 
 /// What is known of the certificate that recipients see.
 #[derive(Debug, Default)]
