@@ -21,14 +21,13 @@ from statistics import median
 import matplotlib.pyplot as plot
 
 import costs as model_costs
-from pages import DOCS, filled, here_and_now, table
+from pages import DOCS, here_and_now, pages_with, table
 from peers import NGINX_GUARDS, QUIET, Contenders, minted, thread_seconds
 from processes import JETON, must, wait_until
 
 ROOT = DOCS.parent
 PEERS = ROOT / "benches/peers"
-PAGE = DOCS / "performance.md"
-MODEL, MODEL_PAGE = ROOT / "benches/scaling.rs", DOCS / "reference/scaling.md"
+MODEL = ROOT / "benches/scaling.rs"
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("parts", nargs="*", metavar="PART", help="by default, all")
@@ -235,8 +234,8 @@ def certificates(report, contenders):
         report.headline(f"a download with a new certificate, {connection}", "cfssl", issued, cfssl)
         if not keeps:
             report.headline(f"a download with a new certificate, {connection}", "easy-rsa", issued, easy_rsa)
-    head = ["", "processor time", "relative to an existing certificate", "downloads per second"]
-    head += ["processor time of cfssl", "processor time of easy-rsa"]
+    head = ["", "CPU time", "relative to an existing certificate", "downloads per second"]
+    head += ["CPU time of cfssl", "CPU time of easy-rsa"]
     report.table("certificates", head, rows)
 
 
@@ -293,10 +292,9 @@ def costs(report, contenders):
     measured = model_costs.measure(contenders, LINKS, min(ROUNDS, 3))
     report.table("costs", ["cost", "microseconds"], [[name, number(ns / 1e3)] for name, ns in measured.items()])
     model = model_costs.in_model(MODEL.read_text(), measured)
-    page = filled(MODEL_PAGE, {"run of costs": report.parts["run of costs"]})
+    write({"run of costs": report.parts["run of costs"]})
     if not IS_SMOKE:
         MODEL.write_text(model)
-        MODEL_PAGE.write_text(page)
 
 
 def ledger_alone(report):
@@ -381,7 +379,7 @@ def one_node(report, contenders):
     times = spread([one / other for one, other in zip(more, fewer)])
     memory = f"{number(max(more))} MB, {times} times that for 100,000"
     rows.append(["`jeton mint --csv` for a million different users", "", memory])
-    report.table("one node", ["", "time", "most memory"], rows)
+    report.table("one node", ["", "time", "peak memory"], rows)
 
 
 def with_contenders(part):
@@ -408,9 +406,9 @@ HEADLINE_PARTS = ["downloads", "certificates"]
 
 
 def write(parts):
-    text = filled(PAGE, parts)
-    if not IS_SMOKE:
-        PAGE.write_text(text)
+    for page, text in pages_with(parts).items():
+        if not IS_SMOKE:
+            page.write_text(text)
 
 
 def main():
@@ -428,7 +426,7 @@ def main():
             write(report.parts)
         if part in HEADLINE_PARTS and set(HEADLINE_PARTS) <= set(headlines):
             rows = [row for one in HEADLINE_PARTS for row in headlines[one]]
-            first = table(["job", "peer", "processor time, jeton / peer"], rows)
+            first = table(["job", "peer", "CPU time, jeton / peer"], rows)
             command = f'make bench PARTS="{" ".join(HEADLINE_PARTS)}"'
             write({"headlines": f"{first}\n\n{run_line(command)}"})
 

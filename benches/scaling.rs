@@ -27,7 +27,7 @@ const MICRO: Nanos = 1_000;
 const MILLI: Nanos = 1_000 * MICRO;
 const SECOND: Nanos = 1_000 * MILLI;
 
-/// The cost of each operation on one core or one disk. `docs/reference/scaling.md` says how they were
+/// The cost of each operation on one core or one disk. `docs/performance.md` says how they were
 /// measured.
 struct Costs {
     /// A download without its spend, on a core of the node that serves it: TLS handshake, signature

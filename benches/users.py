@@ -1,6 +1,6 @@
 """`make bench-users`: how the processor time of each job grows from 2,000 to 20,000 users. Fails if
 a job about one user takes more than twice as long, or a job about all users more than twelve times
-the time or the memory. A run of all rows writes its table into docs/performance.md.
+the time or the memory. A run of all rows writes its table into benches/results.md.
 
 A tenth as many certificates as there are users are revoked, and a tenth of the users' certificates
 are due for renewal. These certificates are copies of one, each with its own name and serial number,
@@ -19,7 +19,7 @@ from pathlib import Path
 from statistics import median
 
 from fixtures import directory_source, easy_rsa_source, vpn_directory
-from pages import DOCS, filled, here_and_now, table
+from pages import RESULTS, filled, here_and_now, table
 from processes import JETON, must
 from user_jobs import JOBS, NAME, Company, Job
 
@@ -136,8 +136,7 @@ def main() -> None:
 
     if options.users == USERS and not options.source and not options.command:
         run = f"`make bench-users`: {must([JETON, '--version']).strip()}, {here_and_now()}."
-        page = DOCS / "performance.md"
-        page.write_text(filled(page, {"users": f"{table(head, rows)}\n\n{run}"}))
+        RESULTS.write_text(filled(RESULTS, {"users": f"{table(head, rows)}\n\n{run}"}))
     if failed:
         sys.exit(f"error: above the limit: {', '.join(failed)}")
 

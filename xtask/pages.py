@@ -1,4 +1,4 @@
-"""Writes measured figures into the pages of docs/."""
+"""Writes measured figures into docs/performance.md and benches/results.md."""
 
 import datetime
 import os
@@ -6,6 +6,8 @@ import re
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[1] / "docs"
+PERFORMANCE = DOCS / "performance.md"
+RESULTS = DOCS.parent / "benches" / "results.md"
 
 
 def table(head, rows):
@@ -19,6 +21,13 @@ def here_and_now():
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     kind = model[1] if model else os.uname().machine
     return f"{datetime.date.today()}, {os.cpu_count()} processors ({kind})"
+
+
+def pages_with(parts):
+    """Returns the new text of each page. The long tables are not in the manual."""
+    detailed = {name: part for name, part in parts.items() if f"<!-- {name} -->" in RESULTS.read_text()}
+    others = {name: part for name, part in parts.items() if name not in detailed}
+    return {RESULTS: filled(RESULTS, detailed), PERFORMANCE: filled(PERFORMANCE, others)}
 
 
 def filled(page, parts):

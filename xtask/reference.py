@@ -8,7 +8,6 @@ import argparse
 import json
 import re
 import sys
-import textwrap
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -18,8 +17,23 @@ HELP = "tests/cmd/help"
 EXIT_CODES = "src/main.rs"
 OPENAPI = "docs/openapi.json"
 
-KEY = re.compile(r"(#?)([a-z0-9_]+) = .*")
-GLOBAL_OPTIONS = re.compile(r"(?m)^Global options:\n(?:(?: .*)?\n)*")
+CONFIGURATION = """\
+This page lists every setting of `jeton.toml` with its default, as `jeton config example` prints it.
+A setting that is commented out has no default, and the value shown is an example. Relative paths
+start at the directory of `jeton.toml`. `jeton config check` reports all mistakes at once.
+
+An environment variable overrides each setting. Its name is `JETON_SECTION_KEY`: for example,
+`JETON_PUBLIC_TLS_CERT` sets `tls_cert` in `[public]`, and `JETON_PUBLIC_URL` sets `public_url`.
+Separate the elements of a list with commas. An unknown `JETON_*` variable causes a warning, or an
+error if it looks like a mistyped setting.
+"""
+COMMANDS = """\
+This page is an index of all commands. For the options and examples of one, run
+`jeton help COMMAND`, for example `jeton help user block`, or `man jeton-user-block`.
+
+All commands accept `--config FILE`, `--log-format` and `--log-level`. Without `--config`, jeton
+reads `./jeton.toml`, or else `/etc/jeton/jeton.toml`.
+"""
 
 
 def read(path: str) -> str:
@@ -40,23 +54,15 @@ def table(columns: list[str], rows: list[list[str]]) -> str:
     return "\n".join([lines[0], "|---" * len(columns) + "|", *lines[1:]]) + "\n"
 
 
-def variables(section: str, text: str) -> str:
-    """Returns the sentence that names the environment variables of a section's keys."""
-    keys = dict.fromkeys(found[2] for found in map(KEY.fullmatch, text.splitlines()) if found)
-    names = ["_".join(filter(None, ["jeton", section, key])).upper() for key in keys]
-    return textwrap.fill(f"Variables: {', '.join(f'`{name}`' for name in names)}.", 100) + "\n"
-
-
 def configuration() -> str:
     """Returns a section for each table of the example, with its comments as they are."""
-    preface, _, rest = read(EXAMPLE).partition("\n\n")
-    sentences = [line.removeprefix("#").strip() for line in preface.splitlines()]
-    parts = [head("Configuration", EXAMPLE), "\n".join(sentences) + "\n"]
+    _, _, rest = read(EXAMPLE).partition("\n\n")
+    parts = [head("Configuration", EXAMPLE), CONFIGURATION]
     # A table begins with the comment above its header.
     for text in re.split(r"\n\n(?=(?:#.*\n)*\[\w+\]\n)", rest):
         header = re.search(r"(?m)^\[(\w+)\]$", text)
         section = header[1] if header else ""
-        parts += [f"## {section or 'Top level'}\n", block("toml", text), variables(section, text)]
+        parts += [f"## {section or 'Top level'}\n", block("toml", text)]
     return "\n".join(parts)
 
 
@@ -79,25 +85,21 @@ def commands() -> str:
     codes = re.findall(r"(?m)^//! \| (\d+) \| (.*) \|$", read(EXIT_CODES))
     if not codes:
         sys.exit(f"error: {EXIT_CODES} has no table of exit codes")
-    index = [
-        [f"[`{name}`](#{name.replace(' ', '-')})", text.splitlines()[0].removesuffix(".")]
-        for name, text in texts.items()
-        if name.count(" ") == 1
-    ]
-    parts = [
-        head("Commands", f"{HELP}/"),
-        "Each section is the `--help` of a command. All take the global options of `jeton`.\n"
-        "`jeton --help` prints a summary of one screen. `jeton help` prints the full list that is\n"
-        "shown here.\n",
-        table(["command", "purpose"], index),
+    parts = [head("Commands", f"{HELP}/"), COMMANDS]
+    # The list of commands has a line such as `-- Set up --` above each group.
+    for title, listing in re.findall(r"(?m)^  -- (.*) --\n((?:  [a-z].*\n)+)", texts["jeton"]):
+        group = re.findall(r"(?m)^  (\S+)", listing)
+        rows = [
+            [f"`{name}`", text.splitlines()[0].removesuffix(".")]
+            for name, text in texts.items()
+            if " " in name and name.split()[1] in group and "\nCommands:\n" not in text
+        ]
+        parts += [f"## {title}\n", table(["command", "purpose"], rows)]
+    parts += [
         "## Exit codes\n",
         table(["code", "meaning"], [list(row) for row in codes]),
-        "The help of a command says so if it gives 0 and 1 a meaning of its own.\n",
+        "If a command gives 0 and 1 a more specific meaning, its help says so.\n",
     ]
-    for name, text in texts.items():
-        level = "##" if name.count(" ") < 2 else "###"
-        shown = text if name == "jeton" else GLOBAL_OPTIONS.sub("", text)
-        parts += [f"{level} {name}\n", block("text", shown)]
     return "\n".join(parts)
 
 

@@ -34,8 +34,7 @@ fn every_test_that_a_page_names_exists() {
     let code: String = files("", &["rs", "py"]).iter().map(read).collect();
     let mut pages = files("", &["md"]);
     pages.retain(|page| {
-        page.ends_with("docs/reference/checks.md")
-            || page.parent().unwrap().ends_with("docs/internals")
+        page.ends_with("tests/claims.md") || page.parent().unwrap().ends_with("docs/internals")
     });
     let text: String = pages.iter().map(read).collect();
     let is_test = |name: &&str| {

@@ -9,7 +9,7 @@ use jeton_core::os::input;
 use jeton_core::token::url::PublicUrl;
 
 /// The tests run the examples of this page.
-const GUIDE: &str = include_str!("../../../docs/guide/proxies.md");
+const GUIDE: &str = include_str!("../../../docs/guide/https.md");
 
 /// The name of each program, and the heading of its example.
 const EXAMPLES: [(&str, &str); 4] = [

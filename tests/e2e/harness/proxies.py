@@ -1,4 +1,4 @@
-"""Front proxies with the files of docs/guide/proxies.md.
+"""Front proxies with the files of docs/guide/https.md.
 
 Only addresses and paths differ from the guide. No proxy asks for a certificate or a new version.
 """
@@ -50,7 +50,7 @@ class Proxy:
 
     def files(self, changes: Mapping[str, str]) -> dict[str, str]:
         """Returns the guide's files by their names."""
-        guide = (ROOT / "docs" / "guide" / "proxies.md").read_text()
+        guide = (ROOT / "docs" / "guide" / "https.md").read_text()
         section = guide.partition(f"# {self.heading}\n")[2].partition("\n##")[0]
         tls, live = self.world.dir / "tls", "/etc/letsencrypt/live/vpn.example.com"
         both = (tls / "cert.pem").read_text() + (tls / "key.pem").read_text()

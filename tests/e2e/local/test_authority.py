@@ -222,7 +222,7 @@ class BesideAServer(Directory):
         with (self.dir / "crl.pem").open("ab") as lists:
             lists.write(world.get("/crl.pem").body)
         vpn.with_server(self, self.dir, "server", vpn.connects(profile))
-        # As docs/guide/authority.md says it.
+        # As in docs/guide/ca.md.
         shutil.copy(world.dir / "ca/ca.crt", server.pki / "issued/jeton.crt")
         server.revoke("jeton")
         vpn.with_server(self, self.dir, "server", refused)

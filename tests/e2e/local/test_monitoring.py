@@ -29,13 +29,13 @@ class Prometheus:
     """A server that scrapes the metrics of a world's node each second."""
 
     def __init__(self, world):
-        config, rules = re.findall(r"(?ms)^```yaml\n(.*?)^```$", (DOCS / "reference" / "metrics.md").read_text())
+        [config] = re.findall(r"(?ms)^```yaml\n(.*?)^```$", (DOCS / "reference" / "metrics.md").read_text())
         config = config.replace("127.0.0.1:8444", f"127.0.0.1:{world.admin_port}")
         config = config.replace("scrape_interval: 15s", "scrape_interval: 1s")
         intervals = "global: {evaluation_interval: 1s}\nrule_files: [rules.yml]\n"
         self.config = world.dir / "prometheus.yml"
         self.config.write_text(intervals + config)
-        (world.dir / "rules.yml").write_text(rules)
+        (world.dir / "rules.yml").write_text((DOCS / "alerts.yml").read_text())
         self.address = f"127.0.0.1:{free_port()}"
         self.data = world.dir / "prometheus"
 

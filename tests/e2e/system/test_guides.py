@@ -73,7 +73,7 @@ class Guide(Case):
     """A machine with the VPN server of an installer, on which the test does what a page says."""
 
     installer = staticmethod(installers.angristan)
-    set_up_by = ("../reference/setup.md", "Step by step")
+    set_up_by = ("../reference/setup.md", "Manual setup")
 
     def setUp(self):
         self.machine = Machine(self)
@@ -98,7 +98,7 @@ class Guide(Case):
                 self.file("/root/" + re.search(r"`(\w+\.csv)`", before)[1]).write_text(block)
             elif language == "toml":
                 said = " ".join(before.split())
-                self.assertIn("eplace `[public]` in `/etc/jeton/jeton.toml` by:", said)
+                self.assertIn("eplace `[public]` in `/etc/jeton/jeton.toml` with:", said)
                 self.replace_public(block)
             else:
                 path = re.search(r"(?m)^# (/\S+)$", block)[1]
@@ -167,7 +167,7 @@ class Install(Guide):
         self.file("/root/alice.ovpn").write_text(profile)
         self.must(vpn.SOURCE + vpn.connects("alice.ovpn"))
         crl = self.file("/etc/openvpn/server/crl.pem")
-        self.follow("leaver.md")
+        self.follow("revoke.md", "Someone leaves")
         self.assertEqual(self.download(unused), 410)
         # The file also changes when the node's first list arrives, which is empty.
         wait_until("a revoked certificate", lambda: "Revocation Date" in vpn.crl_text(crl))
@@ -184,11 +184,11 @@ class Readme(Guide):
         self.assertIn("<key>", self.profile_of("alice"))
         self.follow("links.md")
         self.follow("links.md", "See what became of a link")
-        self.follow("many.md")
+        self.follow("import.md", "Mint links from a table")
         links = list(csv.DictReader(self.must("cat links.csv").splitlines()))
         self.assertEqual([link["email"] for link in links], ["alice@example.com", "bob@example.com"])
         self.assertEqual([self.download(links[1]["token"]) for _ in "12"], [200, 410])
-        self.follow("many.md", "A sheet to print")
+        self.follow("import.md", "Print a sheet")
         self.assertIn("bob", self.must("cat links.html"))
 
 
@@ -219,29 +219,29 @@ class Proxies(Guide):
 
     def test_nginx(self):
         self.start_acme()
-        self.follow("proxies.md", "jeton's settings")
+        self.follow("https.md", "jeton's settings")
         self.must("systemctl start nginx")
-        self.follow("proxies.md", "nginx")
+        self.follow("https.md", "nginx")
         self.assert_passes_on("cat /var/log/nginx/jeton.log")
 
     def test_caddy(self):
         self.start_acme()
-        self.follow("proxies.md", "jeton's settings")
+        self.follow("https.md", "jeton's settings")
         acme = {"# For all logs": f"acme_ca {ACME_URL}\n\t# For all logs"}
-        self.follow("proxies.md", "Caddy", **acme)
+        self.follow("https.md", "Caddy", **acme)
         wait_until("its certificate", lambda: self.get("/readyz", "127.0.0.1")[0] == 200)
         self.assert_passes_on("journalctl --unit caddy")
 
     def test_haproxy(self):
         before = self.file("/etc/haproxy/haproxy.cfg").read_text()
-        self.follow("proxies.md", "HAProxy")
+        self.follow("https.md", "HAProxy")
         self.assert_passes_on("journalctl --unit haproxy")
         self.must("jeton healthcheck")
         self.file("/etc/haproxy/haproxy.cfg").write_text(before)
         self.must("cat /etc/jeton/tls/*.pem > /etc/haproxy/vpn.example.com.pem")
-        self.follow("proxies.md", "jeton's settings")
+        self.follow("https.md", "jeton's settings")
         self.must("journalctl --rotate --vacuum-time=1s")
-        self.follow("proxies.md", "HAProxy with the certificate")
+        self.follow("https.md", "HAProxy with the certificate")
         self.assert_passes_on("journalctl --unit haproxy")
 
 
@@ -254,7 +254,7 @@ class Certificates(Guide):
 
     def test_certbot(self):
         self.start_acme()
-        self.follow("certificate.md", "certbot")
+        self.follow("https.md", "certbot")
         self.assert_is_trusted()
         self.must("certbot renew --force-renewal --no-random-sleep-on-renew")
         # The hook has the service reload, which lets its user read the new files.
@@ -262,14 +262,14 @@ class Certificates(Guide):
         new = self.must(f"{hash_of} -in /etc/letsencrypt/live/{NAME}/cert.pem")
         served = f"openssl s_client -connect {NAME}:443 </dev/null 2>&1 | {hash_of}"
         wait_until("the renewed certificate", lambda: self.must(served) == new)
-        self.follow("certificate.md", "Check it")
+        self.follow("https.md", "Check the certificate")
 
     def test_acme_sh(self):
         self.start_acme()
         script = must(["chroot", E2E / ".clients", "sh", "-c", "cat $(dpkg -L acme.sh | grep bin/)"])
         self.file("/usr/bin/acme.sh").write_text(script)
         self.file("/usr/bin/acme.sh").chmod(0o755)
-        self.follow("certificate.md", "acme.sh", letsencrypt=ACME_URL)
+        self.follow("https.md", "acme.sh", letsencrypt=ACME_URL)
         self.assert_is_trusted()
 
 
@@ -290,7 +290,7 @@ class Operation(Guide):
         crl = "openssl storeutl -text -crls /etc/openvpn/server/crl.pem"
         wait_until("the new CRL", lambda: serial in self.must(crl))
         self.must("jeton status")
-        self.follow("doctor.md", "Monitor it")
+        self.follow("../reference/metrics.md")
         self.follow("upgrade.md")
 
 
@@ -300,7 +300,7 @@ class Theft(Guide):
         operator = self.must("jeton admin-link --format header").strip()
         keys = self.file("/etc/jeton/keys/signing").glob("*.pem")
         ids = {f"{purpose.upper()}_KEY": key for purpose, key in (k.stem.split("-") for k in keys)}
-        self.follow("theft.md", "Replace the keys", **ids)
+        self.follow("backup.md", "Replace the keys", **ids)
         self.assertEqual(self.download(stolen), 404)
         self.assertEqual(self.download(self.mint("--user", "alice")["token"]), 200)
         status = "curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8444/api/v1/status -H "
@@ -357,8 +357,8 @@ class Commands(Case):
             for block in re.findall(r"(?ms)^ *```console\n(.*?)^ *```$", text):
                 lines = re.findall(r"(?m)^ *\w*[$#] (.*?)(?:   .*)?$", block.replace("\\\n", " "))
                 found |= {part for line in lines for part in re.split(r" [|>]|; ", line)}
-            # One has texts that begin with the program's name, and the other is its own help.
-            if page.name not in ("token.md", "commands.md"):
+            # This page has texts that begin with the program's name.
+            if page.name != "token.md":
                 found |= set(re.findall(r"`(jeton [^`|]+)[`|]", text))
         found = {" ".join(one.split()) for one in found}
         found = sorted(one for one in found if re.match("jeton [a-z]", one))

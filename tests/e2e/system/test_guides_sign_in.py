@@ -19,9 +19,9 @@ PAGE = "sign-in.md"
 CONFIG = "/etc/jeton/jeton.toml"
 
 
-def block(heading, language, page=PAGE):
+def block(heading, language):
     """Returns the one code block of a section that is in this language."""
-    [text] = (text for _, kind, text in BLOCK.findall(section(page, heading)) if kind == language)
+    [text] = (text for _, kind, text in BLOCK.findall(section(PAGE, heading)) if kind == language)
     return text
 
 
@@ -85,7 +85,7 @@ class SignInGuide(Installed):
         [adopt] = commands(block("Accounts and user names", "console"))
         self.must(adopt.replace("CODE", CODE.search(refusal)[0]))
         self.assertEqual(mira.sign_in(account("mira")).user(), "mira")
-        unbind = block("When the provider changes", "console", "../reference/sign-in.md")
+        unbind = block("When the provider changes", "console")
         self.must(*commands(unbind))
         self.assertIsNone(mira.user())
 

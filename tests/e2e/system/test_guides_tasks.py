@@ -29,8 +29,6 @@ until curl -sf http://127.0.0.1:8025/readyz; do sleep 0.05; done
 """
 MAIL_API = "http://127.0.0.1:8025/api/v1"
 PKI = "/etc/openvpn/server/easy-rsa/pki"
-CA_PAGE = "../reference/ca.md"
-KEYS_PAGE = "../reference/keys.md"
 SERVICES = "openvpn-server@server jeton jeton-enforce"
 
 
@@ -71,37 +69,36 @@ class People(Tasks):
         phone = self.profile_of("alice")
         [lost] = self.devices("alice")
         laptop = self.profile_of("alice")
-        self.follow("access.md")
-        self.assertIn("mira", self.run_quoted("access.md"))
-        self.run_quoted("../reference/users.md", "Users")
+        self.follow("users.md", "See who has access")
+        self.assertIn("mira", self.run_quoted("users.md", "See who has access"))
         self.assertIn("alice@example.com", self.must("jeton user show alice"))
 
-        self.follow("lost-device.md", **{"alice.4f3c2a10": lost["name"]})
+        self.follow("revoke.md", "A lost device", **{"alice.4f3c2a10": lost["name"]})
         self.assertIn("new phone", self.must("jeton list"))
         [kept] = (device for device in self.devices("alice") if device["state"] == "valid")
         name = {"alice.91d07be4": kept["name"]}
-        self.follow("lost-device.md", "If you cannot tell the devices apart", **name)
+        self.follow("revoke.md", "If you cannot tell the devices apart", **name)
         self.assertIn("work laptop", self.must("jeton device list"))
         self.assert_is_refused(phone)
         self.file("/root/alice.ovpn").write_text(laptop)
-        self.follow("doctor.md")
-        self.follow("doctor.md", "Why does this profile not connect?")
+        self.follow("install.md", "Check that it works")
+        self.follow("troubleshooting.md", "A profile does not connect")
 
-        self.follow("access.md", "Set a last day")
+        self.follow("users.md", "Set a last day")
         self.assertIn("2035", self.must("jeton user show carol"))
-        self.follow("access.md", "Extend the contract")
+        self.follow("users.md", "Extend the contract")
         self.assertNotIn("2035", self.must("jeton user show carol"))
 
         for user in ("bob", "router-1"):
             self.profile_of(user)
         self.file("/root/staff.csv").write_text("user\nalice\ncarol\n")
-        self.follow("staff-list.md")
+        self.follow("import.md", "Sync with the staff list")
         states = [self.states(user) for user in ("bob", "router-1", "mira")]
         self.assertEqual(states, [["revoked"], ["valid"], ["valid"]])
 
-        self.follow("remove.md", **{"--undo": "--undo --yes"})
+        self.follow("upgrade.md", "Uninstall", **{"--undo": "--undo --yes"})
         self.assertEqual(self.machine.run("systemctl is-active jeton").stdout, "inactive\n")
-        self.follow("remove.md", "Remove the package", **{"apt remove": "apt-get remove --yes"})
+        self.follow("upgrade.md", "Remove the package", **{"apt remove": "apt-get remove --yes"})
         self.assertFalse(self.file("/usr/bin/jeton").exists())
         self.assert_connects(laptop)
 
@@ -124,7 +121,8 @@ class Mail(Tasks):
         require(MAILPIT.exists(), "needs mailpit: make test-deps")
         shutil.copy(MAILPIT, self.file("/root"))
         self.must(START_MAIL)
-        settings, console = (block for _, _, block in BLOCK.findall(section("mail.md")))
+        text = section("links.md", "Send links by email")
+        settings, console = (block for _, _, block in BLOCK.findall(text))
         config = self.file("/etc/jeton/jeton.toml")
         lasting = f"{config.read_text()}\n{settings}"
         config.write_text(lasting.replace("certificate_days = 3650", "certificate_days = 20"))
@@ -135,28 +133,28 @@ class Mail(Tasks):
         config.write_text(lasting)
         self.must("systemctl reload jeton")
 
-        self.follow("many.md")
-        self.follow("mail.md", "Many people")
+        self.follow("import.md", "Mint links from a table")
+        self.follow("import.md", "Email the links")
         self.assertEqual(set(self.take_mails()), {"alice", "bob"})
 
-        self.follow("renewal.md")
+        self.follow("users.md", "Renew profiles")
         self.use_link_in(self.take_mails()["alice"])
         self.assertEqual(self.states("alice"), ["replaced", "valid"])
-        self.follow("renewal.md", "Renew every day")
+        self.follow("users.md", "Renew every day")
         self.must("systemctl start jeton-renew")
         self.assertEqual(self.take_mails(), {})
 
         [old] = self.devices("mira")
-        self.follow("renewal.md", "Move the installer's users")
+        self.follow("users.md", "Migrate existing users")
         self.use_link_in(self.take_mails()["mira"])
         name = {"mira.pki-1a2b3c4d": old["name"]}
-        self.follow("renewal.md", "Revoke the old certificate", **name)
+        self.follow("users.md", "Revoke the old certificate", **name)
         self.assertEqual(self.states("mira"), ["revoked", "valid"])
 
         [template] = re.findall(r'(?m)^template = "(.*)"', lasting)
         self.must(f"cd /etc/jeton; sed -i 's/^remote [^ ]*/remote vpn.example.com/' {template}")
         wait_until("outdated profiles", lambda: "outdated" in self.states("alice"))
-        self.follow("renewal.md", "After the server has changed")
+        self.follow("users.md", "After the server has changed")
         self.assertEqual(set(self.take_mails()), {"alice", "mira"})
 
 
@@ -164,9 +162,9 @@ class KeysAndCa(Tasks):
     def test_a_key_is_rotated_and_the_ca_is_replaced(self) -> None:
         [key] = self.file("/etc/jeton/keys/signing").glob("profile-*.pem")
         elsewhere = {"profile-69920ecd.pem": f"/etc/jeton/keys/signing/{key.name}"}
-        self.follow(KEYS_PAGE, "Mint on another machine", **elsewhere)
+        self.follow("ca.md", "Mint on another machine", **elsewhere)
         link = self.mint("--user", "alice")
-        self.run_quoted(KEYS_PAGE, "Rotate a key", OLD=key.stem.removeprefix("profile-"))
+        self.run_quoted("ca.md", "Rotate a key", OLD=key.stem.removeprefix("profile-"))
         self.assertFalse(key.exists())
         self.assertEqual(self.download(link["token"]), 200)
 
@@ -179,9 +177,7 @@ class KeysAndCa(Tasks):
         old = self.profile_of("alice")
         self.follow("../reference/vpn-server.md", "Add a CRL file")
         self.assert_connects(old)
-        self.follow(
-            "authority.md", "Replace the CA", **{"easyrsa revoke": "easyrsa --batch revoke"}
-        )
+        self.follow("ca.md", "Replace the CA", **{"easyrsa revoke": "easyrsa --batch revoke"})
         self.must(r"sed -i '/^ca_\(cert\|key\)/s|ca/|ca2/|' /etc/jeton/jeton.toml")
         self.must("systemctl reload jeton; " + self.on_this_machine("jeton setup"))
         self.assert_is_refused(old)
@@ -189,23 +185,24 @@ class KeysAndCa(Tasks):
 
 
 class OtherCas(Tasks):
-    set_up_by = ("../reference/setup.md", "Step by step")
+    set_up_by = ("../reference/setup.md", "Manual setup")
 
     def test_each_way_to_create_the_ca_gives_profiles_that_connect(self) -> None:
         def blocks(heading: str) -> list[list[str]]:
-            text = section(CA_PAGE, heading).replace("--parent PKI", f"--parent {PKI}")
+            text = section("ca.md", heading).replace("--parent PKI", f"--parent {PKI}")
             return [commands(block) for _, _, block in BLOCK.findall(text)]
 
         (request, *by_jeton), (*by_easy_rsa, install) = blocks(
-            "If the PKI's key is on another machine"
+            "If the root key is on another machine"
         )
+        [under_the_pki] = blocks("Create the CA yourself")
         carry_request = "cp /etc/jeton/ca/ca.csr ."
         carry_answer = f"cp {PKI}/issued/jeton.crt {PKI}/ca.crt ."
         ways = {
-            "under the PKI": [*blocks("Set it up")[1], *blocks("Clients that send no chain")[0]],
+            "under the PKI": [*under_the_pki, *blocks("Clients that send no chain")[0]],
             "signed by jeton": [request, carry_request, *by_jeton],
             "signed by easy-rsa": [request, carry_request, *by_easy_rsa, carry_answer, install],
-            "a root": ["jeton ca new", *blocks("A root of its own")[0]],
+            "a root": ["jeton ca new", *blocks("A separate root")[0]],
         }
         easy_rsa = f"export PATH=$PATH:{installers.EASY_RSA} EASYRSA_BATCH=1 EASYRSA_PKI={PKI}"
         for name, script in ways.items():

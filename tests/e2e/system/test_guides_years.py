@@ -21,8 +21,7 @@ class Years(test_guides.Guide):
 
     def test_old_and_new_profiles_connect_after_the_root_is_renewed(self):
         old = self.profile_of("alice")
-        self.follow("authority.md")
-        self.follow("authority.md", "Renew the root CA")
+        self.follow("ca.md", "Renew the root CA")
         new = self.profile_of("bob")
         root = self.file("/etc/openvpn/server/ca.crt").read_text()
         self.assertEqual([root in old, root in new], [False, True])
@@ -33,6 +32,6 @@ class Years(test_guides.Guide):
         sign = "openssl x509 -in ca-before-renewal.crt -signkey private/ca.key -days 7300"
         self.must(f"cd /etc/openvpn/server/easy-rsa/pki; {sign} -out ca.crt")
         before = self.file("/etc/jeton/ca/ca.crt").read_text()
-        self.follow("authority.md", "Renew the CA")
+        self.follow("ca.md", "Renew the CA")
         self.assertNotEqual(self.file("/etc/jeton/ca/ca.crt").read_text(), before)
         self.connect(new)

@@ -247,7 +247,7 @@ mod tests {
     #[test]
     fn the_manual_has_each_finding_and_no_other() {
         let page = include_str!("../../../../docs/reference/problems.md");
-        let (_, section) = page.split_once("\n## Findings\n").unwrap();
+        let (_, section) = page.split_once("\n## Profiles and the VPN server\n").unwrap();
         let rows = section.split("\n## ").next().unwrap().lines();
         let named = rows.filter_map(|row| Some(row.strip_prefix("| `")?.split_once('`')?.0));
         let names = FindingName::ALL.iter().map(|name| name.as_str());
