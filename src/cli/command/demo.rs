@@ -9,6 +9,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
 use jeton_core::text::shell;
 use jeton_service::mint::Minted;
+use jeton_service::node::config::LogLevel;
 use jeton_service::node::signals::{Hangup, Signals};
 use jeton_service::node::{Node, logging, startup};
 
@@ -24,11 +25,13 @@ Examples:
   jeton demo --port 9443 --keep
                               keep the directory to look around
   jeton demo --qr             with a QR code of the link
+  jeton demo --log-level info with the service's log
 
 The demo creates a temporary directory with a small PKI in the layout of easy-rsa (the users
 alice and bob, and carol, whose certificate is revoked), a client template, a matching
-OpenVPN server.conf, keys, a ledger and a certificate. It listens on this machine only.
-Ctrl-C stops it.";
+OpenVPN server.conf, keys, a ledger and a certificate. It listens only on this machine.
+To try a profile, run this as root while the demo is running:
+  openvpn --cd DIRECTORY/openvpn --config server.conf";
 
 /// Try jeton in a temporary directory, with example users
 #[derive(Args, Debug)]
@@ -63,13 +66,15 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
         minting: MintingKey::Shared,
     };
     let keys = new_node::create(&Layout::in_one(dir.path()), &plan, &SystemClock)?;
-    let config = load_config(dir.path())?;
+    let mut config = load_config(dir.path())?;
+    // Log lines would bury the link. `--log-level` and `RUST_LOG` still override this.
+    config.log.level = LogLevel::Error;
     logging::start(global.log_format, global.log_level, &config.log)?;
     startup::runtime()?.block_on(async {
         let signals = Signals::listen()?;
         let node = Node::open(config).await?;
         let minted = link_for_alice(&node, &keys.profile_key, plan.public_url).await?;
-        // The QR code is first, because it is tall and would push the links off the screen.
+        // The QR code is first, because it is tall and would push the link off the screen.
         if qr {
             output::show(&crate::cli::terminal::qr::draw(&minted.links.scan, &io::stdout())?)?;
         }
@@ -82,40 +87,27 @@ pub(crate) fn run(DemoArgs { port, keep, qr }: DemoArgs, global: &Global) -> Res
     Ok(())
 }
 
+/// Returns the text that the demo prints. Its commands name this binary by its path, because
+/// `make run` does not install it.
 fn welcome(dir: &Path, minted: &Minted) -> String {
-    let links = &minted.links;
-    let dir = shell::path(dir);
+    let binary = std::env::current_exe().unwrap_or_else(|_unknown| "jeton".into());
+    let (jeton, dir, link) = (shell::path(&binary), shell::path(dir), &minted.links.download);
     format!(
         "\
-A link for alice, good for one download within an hour:
+This link downloads alice's OpenVPN profile. It works once, within an hour:
 
-  import it   {import}
-  fetch it    {download}
-  share it    {share}
+  {link}
 
-Send only the share link by mail or chat: a link preview can use up the other two.
+Fetch it in another terminal. A second attempt is refused:
 
-Fetch it:
+  echo 'url = \"{link}\"' | curl -sS --cacert {dir}/tls/cert.pem -K -
 
-  echo 'url = \"{download}\"' | curl -sS --cacert {dir}/tls/cert.pem -K -
+Then mint another link, or sign in to the admin pages:
 
-The second time, the link is used up. Mint more links, and list them:
+  {jeton} mint --config {dir}/jeton.toml --user bob
+  {jeton} admin-link --config {dir}/jeton.toml
 
-  jeton mint --config {dir}/jeton.toml --user bob
-  jeton list --config {dir}/jeton.toml
-
-Get a link that signs you in to the admin pages:
-
-  jeton admin-link --config {dir}/jeton.toml
-
-Run an OpenVPN server that accepts alice's profile (as root):
-
-  openvpn --cd {dir}/openvpn --config server.conf
-
-Ctrl-C ends the demo.
-",
-        import = links.import,
-        download = links.download,
-        share = links.share,
+Press Ctrl-C to stop the demo.
+"
     )
 }

@@ -48,15 +48,21 @@ class Demo(Case):
         files = sorted(self.dir.glob("*.ovpn"))
         return done, files[0].read_text() if files else done.stdout
 
-    def test_prints_three_links_and_a_qr_code(self):
+    def test_prints_a_qr_code_and_one_link_and_no_log(self):
+        self.curl()
         text = self.text()
-        for pattern in [
-            rf"openvpn://import-profile/https://\S+/rest/GetProfileViaToken\?token={TOKEN}",
-            rf"(?<!import-profile/)https://\S+/rest/GetProfileViaToken\?token={TOKEN}",
-            rf"https://\S+/t/{TOKEN}",
-            "[\u2580\u2584\u2588]{5}",
-        ]:
-            self.assertRegex(text, pattern)
+        self.assertRegex(text, "[\u2580\u2584\u2588]{5}")
+        self.assertEqual(len(set(re.findall(rf"https://\S+{TOKEN}", text))), 1, text)
+        self.assertNotRegex(text, "INFO|WARN|ERROR")
+        self.assertTrue(text.endswith("to stop the demo.\n"), text)
+
+    def test_the_printed_commands_work_without_jeton_on_the_path(self):
+        commands = re.findall(r"(?m)^  (.* --config .*)$", self.text())
+        self.assertEqual(len(commands), 2)
+        for command in commands:
+            done = run(["/bin/sh", "-c", command], env={**ENVIRONMENT, "PATH": str(self.tmp)})
+            self.assertEqual(done.returncode, 0, done)
+            self.assertRegex(done.stdout, TOKEN)
 
     def test_the_curl_line_works_once_and_the_profile_connects(self):
         first, profile = self.curl()
