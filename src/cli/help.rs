@@ -34,8 +34,23 @@ const COMMON: &[CommandGroup] = &[
 /// The groups that only the full list has.
 const RARE: &[CommandGroup] = &[
     ("Run by services", &["serve", "enforce", "gate", "crl", "healthcheck"]),
-    ("Rarely needed", &["init", "downloads", "sacli", "completions", "man"]),
+    ("Older or rarely needed", &["init", "downloads", "sacli", "completions", "man"]),
 ];
+
+/// The options that overlap with the usual way to do a job, each after its command. They keep
+/// working, and only `-h` leaves them out.
+const OVERLAPPING_OPTIONS: &[(&str, &str)] = &[
+    ("init", "demo"),
+    ("mint", "unchecked"),
+    ("revoke", "downloads"),
+    ("cluster status", "check"),
+];
+
+/// The subcommands that overlap with `setup` or `status`. Their lists show them last.
+const OVERLAPPING_COMMANDS: &[&str] = &["cluster join", "config check"];
+
+/// A position after all other subcommands, but before the `help` that clap adds at 999.
+const LAST: usize = 998;
 
 const HEADING: Style = Style::new().bold().underline();
 const NAME: Style = Style::new().bold();
@@ -45,11 +60,26 @@ const NAME: Style = Style::new().bold();
 pub(super) fn attach(root: Command, arguments: &[OsString]) -> Command {
     let is_full = arguments.iter().skip(1).any(|word| word == "help");
     let body = if is_full { full_list(&root) } else { summary() };
+    let root = root.mut_subcommands(|command| play_down_overlaps(command, ""));
     root.help_template(format!(
         "{{about}}\n\n{EVERYDAY}\n\n{{usage-heading}} {{usage}}\n\n\
          {HEADING}Commands:{HEADING:#}\n{body}\n\
          `jeton COMMAND --help` explains a command, with examples."
     ))
+}
+
+/// Makes the overlapping options and subcommands of `command` less prominent. `parent` is the name
+/// of the command above it, or empty.
+fn play_down_overlaps(command: Command, parent: &str) -> Command {
+    let name = format!("{parent} {}", command.get_name());
+    let name = name.trim_start();
+    let command =
+        command.mut_subcommands(|below| play_down_overlaps(below, name)).mut_args(|one| {
+            let overlaps =
+                OVERLAPPING_OPTIONS.contains(&(name, one.get_long().unwrap_or_default()));
+            if overlaps { one.hide_short_help(true) } else { one }
+        });
+    if OVERLAPPING_COMMANDS.contains(&name) { command.display_order(LAST) } else { command }
 }
 
 fn summary() -> String {
@@ -86,8 +116,8 @@ mod tests {
     use super::*;
     use crate::cli::Root;
 
-    fn help(flag: &str) -> String {
-        let arguments = ["jeton".into(), flag.into()];
+    fn help(words: &str) -> String {
+        let arguments: Vec<_> = format!("jeton {words}").split(' ').map(OsString::from).collect();
         let root = attach(Root::command().term_width(80), &arguments);
         root.try_get_matches_from(arguments).unwrap_err().to_string()
     }
@@ -114,6 +144,25 @@ mod tests {
     fn no_line_is_wider_than_80_columns() {
         for line in help("-h").lines().chain(help("help").lines()) {
             assert!(line.len() <= 80, "{line}");
+        }
+    }
+
+    #[test]
+    fn only_the_short_help_leaves_out_an_overlapping_option() {
+        for (command, option) in OVERLAPPING_OPTIONS {
+            let line = format!("\n      --{option}");
+            assert!(!help(&format!("{command} -h")).contains(&line), "{command} {option}");
+            assert!(help(&format!("help {command}")).contains(&line), "{command} {option}");
+        }
+    }
+
+    #[test]
+    fn an_overlapping_command_is_listed_last() {
+        for name in OVERLAPPING_COMMANDS {
+            let (parent, command) = name.split_once(' ').unwrap();
+            let text = help(&format!("{parent} -h"));
+            let listed = text.lines().take_while(|line| !line.starts_with("  help ")).last();
+            assert!(listed.unwrap().starts_with(&format!("  {command} ")), "{text}");
         }
     }
 
