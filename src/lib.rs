@@ -1,12 +1,12 @@
-//! jeton hands out OpenVPN profiles by counted, signed links, without a token database.
+//! jeton delivers OpenVPN profiles through signed, limited-use links, without a token database.
 //!
 //! A token is minted offline ([`token`]), verified anywhere with public keys ([`keyring`]), and its
 //! uses are counted by a small replicated log.
 //!
-//! # For other programs
+//! # Using the library
 //!
-//! Three modules are an interface for other programs: [`token`], [`keyring`] and [`profile`]. The
-//! rest is the program, and may change with every version. Without default features, the crate is small:
+//! Three modules form the stable API: [`token`], [`keyring`] and [`profile`]. The
+//! rest is internal, and may change with every version. Disable the default features for a small build.
 //!
 //! ```
 //! use jeton::keyring::Keyring;
@@ -48,14 +48,14 @@
 //! assert!(findings.0.iter().any(|finding| finding.line == Some(2)));
 //! ```
 //!
-//! These modules are those of the crate `jeton-core`, and compile for Windows and macOS, too. On
-//! Windows they read and write no key files, because they cannot tell who has access to them.
+//! These modules are re-exported from `jeton-core`, and also compile for Windows and macOS. On
+//! Windows, they do not read or write key files, because they cannot check who has access to them.
 //!
-//! # The program
+//! # The binary
 //!
-//! This package is the top of jeton's five crates, which `ARCHITECTURE.md` maps. It has what an
-//! administrator runs: `cli` has the arguments and the output, `setup` creates and checks the files of
-//! a machine, and `client` calls the admin API. Start reading at `cli/command/mod.rs`.
+//! This package is the top of jeton's five crates, which `ARCHITECTURE.md` maps. It contains the
+//! command line: `cli` parses arguments and prints output, `setup` creates and checks a machine's
+//! files, and `client` calls the admin API. Start reading at `cli/command/mod.rs`.
 
 #![cfg_attr(
     test,

@@ -128,7 +128,7 @@ fn a_symlink_named_sacli_accepts_the_options_of_access_server() {
         sacli(&terminal, words).assert().success().stdout_eq(added).stderr_eq(
             "The service is not reachable: user and permission are not checked, and ListProfileTokens does \
              not list the link before its first use.\n\
-             By mail or chat, send this share link instead: [..]\n\
+             By email or chat, send this share link instead: [..]\n\
              https://vpn.example.com/t/TOKEN, with what follows `token=` as TOKEN\n",
         );
     }
@@ -267,7 +267,7 @@ node/jeton.toml
 "#]])
         .stderr_eq(snapbox::str![[r#"
 
-The certificate of the links is self-signed: browsers show recipients a security warning, and VPN apps may refuse the link. `jeton setup` gets a trusted one.
+The HTTPS certificate is self-signed: browsers show recipients a security warning, and VPN apps may refuse the link. `jeton setup` gets a trusted one.
 
 Next:
   jeton serve --config node/jeton.toml

@@ -32,7 +32,7 @@ pub(crate) struct MinterArgs {
     #[arg(long, value_name = "KEYID|FILE", value_hint = ValueHint::FilePath)]
     key: Option<KeyChoice>,
 
-    /// Address with which links begin, https://HOST or https://HOST:PORT [default: `public_url` in
+    /// Public URL of the links, https://HOST or https://HOST:PORT [default: `public_url` in
     /// jeton.toml]
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url, env = "JETON_PUBLIC_URL")]
     public_url: Option<PublicUrl>,

@@ -32,7 +32,7 @@ use global::{Global, VERSION};
 
 pub use error::CliError;
 
-/// Give people their OpenVPN profiles by link, and revoke them again
+/// Deliver OpenVPN profiles through expiring links, and revoke access
 #[derive(Parser)]
 #[command(name = "jeton", version = VERSION, max_term_width = 100)]
 // For the manual page. The help has these lines at its top.

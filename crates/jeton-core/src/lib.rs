@@ -1,12 +1,12 @@
-//! The signed tokens of jeton, the keys that verify them, and the OpenVPN profiles that they lead to.
+//! jeton's signed tokens, the keys that verify them, and the OpenVPN profiles that they unlock.
 //!
 //! Start reading at [`token::verify()`], the only function that turns a text into a
 //! [`token::VerifiedToken`]. [`keyring`] reads the keys, and [`profile`] finds, renders and lints
-//! profiles. These three modules are stable; the crate `jeton` has them under the same names, and its
-//! first page has an example.
+//! profiles. These three modules are stable; the `jeton` crate re-exports them, and its
+//! documentation includes an example.
 //!
-//! This crate imports no other crate of jeton. Without features it needs no runtime and no C
-//! compiler.
+//! This crate depends on no other jeton crate. Without optional features, it needs neither an async
+//! runtime nor a C compiler.
 
 #![cfg_attr(
     test,

@@ -21,10 +21,18 @@ pub enum Level {
 }
 
 impl Level {
-    /// Returns the word that the API and the printed remarks use.
+    /// Returns the word that the API uses.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Fault => "fault",
+            Self::Warning => "warning",
+        }
+    }
+
+    /// Returns the word that people read.
+    const fn label(self) -> &'static str {
+        match self {
+            Self::Fault => "error",
             Self::Warning => "warning",
         }
     }
@@ -109,7 +117,7 @@ impl Problem {
 
     /// Returns the text for a terminal: `warning: CAUSE`, and `hint: REMEDY` on a second line.
     pub fn to_remark(&self) -> String {
-        let first_line = one_line(&format!("{}: {}", self.level.as_str(), self.summary()));
+        let first_line = one_line(&format!("{}: {}", self.level.label(), self.summary()));
         match &self.remedy {
             Some(remedy) => format!("{first_line}\nhint: {}", one_line(remedy)),
             None => first_line,

@@ -1,17 +1,17 @@
-//! What OpenVPN and easy-rsa do, as far as jeton has to know it.
+//! Everything that jeton needs to know about OpenVPN and easy-rsa.
 //!
 //! Start reading at [`server::VpnServer`], the configuration of a server as its process sees it.
 //!
-//! | module | knows |
+//! | module | covers |
 //! |---|---|
 //! | [`server`] | a server's configuration, and its process |
 //! | [`client`] | what a profile means to OpenVPN, and the lines that it needs for a server |
-//! | [`findings`] | how profiles and servers disagree, and which clients a server admits |
+//! | [`findings`] | mismatches between profiles and servers, and which clients a server admits |
 //! | [`pki`] | where the PKI of a server's clients is, and what its index lists |
 //! | [`management`] | the management socket: who is connected, and how to disconnect a client |
 //! | [`probe`] | a handshake that shows whether a running server accepts a profile |
 //!
-//! This crate imports only `jeton-core`, so it knows neither the ledger nor the service. It is
+//! This crate depends only on `jeton-core`, not on the ledger or the service. It is
 //! internal to jeton, and may change with every version.
 
 #![cfg_attr(

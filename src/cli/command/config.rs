@@ -45,7 +45,7 @@ struct ExampleArgs {}
 ///
 /// The service does not run as root, but certificates, keys and profiles usually belong to root.
 /// This command copies single files that the service needs, such as the tls-crypt key, to
-/// jeton.copies beside jeton.toml. For jeton's own keys and the files of VPN users, it adds the
+/// jeton.copies next to jeton.toml. For jeton's own keys and the files of VPN users, it adds the
 /// service's user to the access control list (ACL).
 ///
 /// The service is denied the VPN server's other keys and its management socket. It reads the
@@ -81,11 +81,11 @@ Exit codes: 0 no problems, or only warnings; 1 problems, or warnings with --stri
 its own line on stderr. A problem of a single user, such as an expired certificate, is only
 a warning, because the links of other users still work.";
 
-/// Report every problem of the configuration at once
+/// Check only the configuration; `jeton status` includes this
 ///
 /// Checks jeton.toml, the JETON_* variables, and the keys, certificates and profiles that they
 /// name. It compares the profiles with each VPN server in `openvpn.config`; the manual's page
-/// "Problems" explains each finding. It changes nothing, and works while the service is running.
+/// "Problems" explains each mismatch. It changes nothing, and works while the service is running.
 #[derive(Args, Debug)]
 #[command(after_help = CHECK_EXAMPLES)]
 struct CheckArgs {
@@ -133,11 +133,11 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     let file = config.name();
     match args.format {
         CheckFormat::Text if faults.is_empty() => {
-            let but = match warnings.len() {
-                0 => String::new(),
-                count => format!(", but {}", counted(count, "warning")),
+            let result = match warnings.len() {
+                0 => "no problems".to_owned(),
+                count => counted(count, "warning"),
             };
-            output::show(&format!("{file}: no problems{but}\n"))?;
+            output::show(&format!("{file}: {result}\n"))?;
         }
         CheckFormat::Text => {}
         CheckFormat::Json => {
@@ -153,7 +153,7 @@ fn check(args: &CheckArgs, global: &Global) -> Result<(), Failure> {
     }
     if args.wanted == Use::Serve {
         for fault in check::service::other_problems(&config).iter().filter(|one| one.is_fault()) {
-            let note = format!("{file}: note: the service has a fault: {}", fault.to_problem());
+            let note = format!("{file}: note: the service has an error: {}", fault.to_problem());
             output::remark(&one_line(&note));
         }
     }

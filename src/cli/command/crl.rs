@@ -49,13 +49,13 @@ enum CrlCommand {
     Follow(FollowCrlArgs),
 }
 
-/// Keep jeton's CRL current on the VPN server
+/// Only keep the CRL current; prefer `jeton enforce`
 ///
 /// This asks the service every two seconds, and replaces jeton's CRL in the file. The CRLs of other
 /// CAs stay, such as the CRL that `easyrsa gen-crl` writes. A revoked certificate stays in jeton's
 /// CRL until it has expired.
 ///
-/// Prefer `jeton enforce`, which also disconnects revoked devices and confirms each revocation.
+/// `jeton enforce` also disconnects revoked devices and confirms each revocation.
 #[derive(Args)]
 struct FollowCrlArgs {
     /// The file that `crl-verify` names in the configuration of the VPN server; not a symbolic link

@@ -23,7 +23,7 @@ Examples:
   jeton doctor --openvpn /etc/openvpn/server/tcp.conf    also with this server
   jeton doctor alice.ovpn                                why does this profile not connect?
 
-Exit codes: 0 no fault; 1 a fault.";
+Exit codes: 0 there is no error; 1 there is an error.";
 
 /// Test that a link gives a profile that connects
 ///
@@ -40,7 +40,7 @@ pub(crate) struct DoctorArgs {
     #[arg(value_name = "FILE.ovpn", value_hint = ValueHint::FilePath)]
     profile: Option<PathBuf>,
 
-    /// Also test the VPN server with this configuration, which jeton.toml does not name; may be
+    /// Also test the VPN server with this configuration, if jeton.toml does not list it; may be
     /// repeated
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     openvpn: Vec<PathBuf>,
@@ -62,8 +62,8 @@ pub(crate) fn run(args: &DoctorArgs, global: &Global) -> Result<(), Failure> {
     match checks.iter().filter(|check| check.is_fault()).count() {
         0 => Ok(()),
         faults => Err(Failure::say(
-            format!("{}, see above", counted(faults, "fault")),
-            "fix the first fault, and run this again: the others may follow from it",
+            format!("{}, see above", counted(faults, "error")),
+            "fix the first error, and run this again: it may be causing the others",
         )),
     }
 }
@@ -113,7 +113,7 @@ pub(super) fn text(checks: &[DoctorCheck]) -> String {
         let (word, style) = match result {
             CheckResult::Ok => ("ok", AnsiColor::Green.on_default()),
             CheckResult::Warning => ("warning", AnsiColor::Yellow.on_default()),
-            CheckResult::Fault => ("FAULT", AnsiColor::Red.on_default().bold()),
+            CheckResult::Fault => ("error", AnsiColor::Red.on_default().bold()),
             CheckResult::NotTested => ("not tested", Style::new().dimmed()),
         };
         // Programs know this check as `node`, a word that means nothing on one machine.

@@ -31,7 +31,7 @@ Examples:
 
 To renew what expires soon: `jeton device renew`.
 
-To revoke a device: `jeton revoke --downloads NAME`. A device is listed until its
+To revoke a device: `jeton device revoke NAME`. A device is listed until its
 certificate expires. `jeton device list` has the same devices with their labels and states,
 and also the certificates in your PKI. Times are in UTC.";
 
@@ -41,7 +41,7 @@ const RENEWAL_TIME_S: u32 = 30 * 86_400;
 /// A user and a kind of profile, and the number of downloads.
 type UserDownloads = ((UserName, &'static str), u32);
 
-/// List devices by their links; see also `jeton device list`
+/// List devices by their links; prefer `jeton device list`
 ///
 /// This lists only the devices for which jeton has issued a certificate. It needs the running
 /// service and its admin key.

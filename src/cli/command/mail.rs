@@ -19,9 +19,9 @@ Examples:
   jeton mail test you@example.com    send a mail without a link
   jeton mail test                    connect, log in and name the sender, but send nothing
 
-Links are mailed by `jeton mint --mail`. `jeton config example` shows [mail].";
+To email links, use `jeton mint --mail`. `jeton config example` shows [mail].";
 
-/// Test the settings for mail
+/// Test the email settings
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct MailArgs {
@@ -34,9 +34,9 @@ enum MailCommand {
     Test(MailTestArgs),
 }
 
-/// Send a test mail, and report any problem
+/// Send a test email, and report any problem
 ///
-/// Exits with 0 if the server has accepted the mail. Only the recipient can tell whether it
+/// Exits with 0 if the server has accepted the email. Only the recipient can tell whether it
 /// arrives.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -87,9 +87,9 @@ pub(crate) fn run(args: &MailArgs, global: &Global) -> Result<(), Failure> {
     facts.add("to", to.as_ref().map_or("not tested", MailAddress::as_str));
     output::show(&facts.to_text())?;
     output::remark(if to.is_some() {
-        "The mail was accepted. Check that it arrives, and not as spam."
+        "The email was accepted. Check that it arrives, and not as spam."
     } else {
-        "Nothing was sent. Some servers check the sender only when a mail is sent, so also run: \
+        "Nothing was sent. Some servers check the sender only when an email is sent, so also run: \
          jeton mail test ADDRESS"
     });
     Ok(())

@@ -32,7 +32,7 @@ Each setting can also be a variable: JETON_PUBLIC_LISTEN is `listen` in [public]
 JETON_PUBLIC_URL and the other required settings are variables, the service needs no
 jeton.toml.
 
-`jeton config check` reports every problem of a configuration at once.";
+`jeton config check` reports all problems in a configuration at once.";
 
 /// Run the service, which answers links and serves the admin pages
 #[derive(Args, Debug)]

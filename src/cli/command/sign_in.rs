@@ -26,9 +26,9 @@ Examples:
 
 `jeton config example` shows [sign_in].
 
-Exit codes: 0 no fault; 1 a fault, no sign-in in time, or jeton would refuse the account.";
+Exit codes: 0 no error; 1 an error, no sign-in in time, or jeton would refuse the account.";
 
-/// Test the sign-in with a company account
+/// Test single sign-on with your OpenID Connect provider
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SignInArgs {
@@ -43,8 +43,8 @@ enum SignInCommand {
 
 /// Check the settings, and try one sign-in
 ///
-/// This prints the redirect addresses to register at the provider, and checks that the provider
-/// answers. Then it prints an address to open in a browser. After you have signed in there, it shows
+/// This prints the redirect URIs to register at the provider, and checks that the provider
+/// answers. Then it prints a URL to open in a browser. After you have signed in there, it shows
 /// the claims about your account, and what jeton would decide.
 ///
 /// The test binds no account and opens no session. It needs the running service and its admin key.

@@ -19,7 +19,7 @@ Examples:
   jeton status
   jeton status --format json | jq -r '.problems[].cause'
 
-Exit codes: 0 there is no fault, but there may be warnings; 1 there is a fault, or the service
+Exit codes: 0 there is no error, but there may be warnings; 1 there is an error, or the service
 does not answer.";
 
 /// Show the service, the VPN servers, the users, and any problems
@@ -51,7 +51,7 @@ pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
     match overview.problems.iter().filter(|problem| problem.is_fault()).count() {
         0 => Ok(()),
         faults => Err(Failure::say(
-            format!("{}, see above", counted(faults, "fault")),
+            format!("{}, see above", counted(faults, "error")),
             "\"Problems\" in the manual explains what to do",
         )),
     }

@@ -55,7 +55,7 @@ pub(crate) enum ListFormat {
 pub(crate) enum MembersFormat {
     /// An aligned table for people
     Text,
-    /// One JSON object with the members and the alarms
+    /// One JSON object with the members and the problems
     Json,
     /// Comma-separated values with a header line; members only
     Csv,

@@ -73,7 +73,7 @@ impl Parent {
 
 fn missing_key(pki: &Path) -> Failure {
     let cause = if pki.is_file() {
-        format!("found no private key beside the CA certificate {}", pki.display())
+        format!("found no private key next to the CA certificate {}", pki.display())
     } else {
         format!("the key of the CA is not in {}: private/ca.key is missing", pki.display())
     };

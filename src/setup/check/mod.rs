@@ -135,7 +135,7 @@ fn needs(config: &Config, wanted: Use, found: &[ConfigFault]) -> Vec<Need> {
 }
 
 /// What recipients meet while the certificate of the links is self-signed.
-pub(crate) const SELF_SIGNED: &str = "The certificate of the links is self-signed: browsers show recipients a security warning, \
+pub(crate) const SELF_SIGNED: &str = "The HTTPS certificate is self-signed: browsers show recipients a security warning, \
     and VPN apps may refuse the link. `jeton setup` gets a trusted one.";
 
 /// Returns `true` if recipients see a certificate that has signed itself, as far as this user can tell.

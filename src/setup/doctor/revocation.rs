@@ -105,7 +105,7 @@ pub(super) fn judge(
         RevocationProof::Accepted => {
             let what = format!("accepts a device {} s after it was revoked", waited.as_secs());
             say(Fault, &what).hint(
-                "run `jeton enforce` beside the server, and restart the server if its `crl-verify` \
+                "run `jeton enforce` on the VPN server, and restart the server if its `crl-verify` \
                  or gate line is new",
             )
         }

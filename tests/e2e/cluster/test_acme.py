@@ -115,7 +115,7 @@ class Acme(ClusterCase):
                     end = must(ends, input=ssl.DER_cert_to_PEM_cert(leaf)).strip().partition("=")[2]
                     self.assertLess(ssl.cert_time_to_seconds(end), time.time() + 7 * 86_400)
                 self.assertEqual(status(world)["failed"], 0)
-                self.assertNotIn("certificate of the links", world.jeton("healthcheck").stderr)
+                self.assertNotIn("HTTPS certificate", world.jeton("healthcheck").stderr)
                 with socket.socket() as probe:
                     self.assertNotEqual(probe.connect_ex(("127.0.0.1", port)), 0)
                 self.stop(world)
@@ -284,7 +284,7 @@ class Acme(ClusterCase):
         for section, words in (
             ('contact = "a@example.com"', "needs `acme.agree_to_terms`"),
             (f'{agrees}directory = "http://127.0.0.1/dir"', "must be a URL"),
-            (f'{agrees}contact = "a, b"', "one mail address"),
+            (f'{agrees}contact = "a, b"', "one email address"),
             (f'{agrees}eab_key_id = "id"', "need each other"),
             (f'{agrees}ca_file = "missing.pem"', "`acme.ca_file`: cannot read"),
         ):

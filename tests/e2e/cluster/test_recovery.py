@@ -121,9 +121,9 @@ class SingleNode(Case):
         before = tree(self.ledger)
         for _ in range(2):
             done = world.jeton("serve")
-            self.assert_failed(done, self.ledger, "copied or put back")
+            self.assert_failed(done, self.ledger, "a copy or a restored backup")
             self.assertIn("jeton ledger restore", done.stderr)
-        self.assertIn("copied or put back", world.jeton("config", "check").stderr)
+        self.assertIn("a copy or a restored backup", world.jeton("config", "check").stderr)
         self.assertEqual(tree(self.ledger), before)
 
         born, done = restore(world)
@@ -192,7 +192,7 @@ class SingleNode(Case):
         self.stop(self.world)
         roll_back(self.ledger, self.backup)
         done = self.world.jeton("serve")
-        self.assert_failed(done, "copied or put back")
+        self.assert_failed(done, "a copy or a restored backup")
 
     def test_a_moved_ledger_starts_after_the_operator_confirms_it_is_newest(self):
         world = self.world
@@ -210,10 +210,10 @@ class SingleNode(Case):
         copy_directory(self.ledger, self.backup)
         shutil.rmtree(self.ledger)
         self.backup.rename(self.ledger)
-        self.assert_failed(world.jeton("serve"), "copied or put back")
+        self.assert_failed(world.jeton("serve"), "a copy or a restored backup")
         done = world.jeton("ledger", "moved")
         self.assert_failed(done, "only you can know")
-        self.assert_failed(world.jeton("serve"), "copied or put back")
+        self.assert_failed(world.jeton("serve"), "a copy or a restored backup")
         # A ledger with a damaged clone guard does not start either.
         (self.ledger / "log" / "place").write_bytes(b"jeton place 1\nnonsense")
         done = world.jeton("serve")
@@ -335,7 +335,7 @@ class Replacing(ClusterCase):
         self.stop(worlds[2])
         moved = self.enter(copy_to_another_machine(worlds[2]))
         shutil.rmtree(worlds[2].dir / "ledger")
-        self.assert_failed(moved.jeton("serve"), "copied or put back")
+        self.assert_failed(moved.jeton("serve"), "a copy or a restored backup")
         moved.must("ledger", "moved", "--is-newest")
         moved.serve()
         address = f"127.0.0.1:{moved.cluster_port}"
@@ -550,7 +550,7 @@ class Impostors(ClusterCase):
         self.stop(old)
         shutil.rmtree(old.dir / "ledger")
         copy_directory(backup, old.dir / "ledger")
-        self.assert_failed(old.jeton("serve"), "copied or put back")
+        self.assert_failed(old.jeton("serve"), "a copy or a restored backup")
         # A wrong confirmation does not help: the other nodes detect the stale disk.
         old.must("ledger", "moved", "--is-newest")
         old.start()
@@ -619,7 +619,7 @@ class Impostors(ClusterCase):
         copy = self.enter(copy_to_another_machine(real))
         real.serve()
         self.assert_profile(real.download(worlds[0].mint().token))
-        self.assert_failed(copy.jeton("serve"), "copied or put back")
+        self.assert_failed(copy.jeton("serve"), "a copy or a restored backup")
         copy.must("ledger", "moved", "--is-newest")
         copy.start()
         self.assert_shut_out(copy, "a copy of one that runs elsewhere", "fresh directory")

@@ -46,7 +46,7 @@ def a_server_refuses_every_new_device(site: Site) -> None:
     check.write_text("#!/bin/sh\nexit 1\n")
     wait_until("the fault", lambda: levels(site).get(REFUSED) == "fault", 60)
     assert REFUSED in said(site.jeton("healthcheck"), 0)
-    assert f"note: the service has a fault: {REFUSED}" in said(site.jeton("config", "check"), 0)
+    assert f"note: the service has an error: {REFUSED}" in said(site.jeton("config", "check"), 0)
     assert "refuses a valid test device" in said(site.jeton("cluster", "status", "--check"), 1)
     assert site.get(f"http://{METRICS}/metrics", to=site.dir / "metrics") == 200
     assert f'jeton_faults{{name="{REFUSED}"}} 1' in (site.dir / "metrics").read_text()

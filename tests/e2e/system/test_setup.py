@@ -65,7 +65,7 @@ class Installed(Case):
         """Runs `setup`, and returns the share link of alice."""
         said = self.must(f"{self.setup} {options} 2>&1")
         self.assertRegex(said, r"jeton doctor: \d+ checks ok")
-        self.assertIsNone(re.search("FAULT|warning|not tested: .*(handshake|download)", said), said)
+        self.assertIsNone(re.search("(?m)^error|warning|not tested: .*(handshake|download)", said), said)
         end = "Ready. Send a link:\n  jeton mint --user alice --qr\nOpen the admin pages:\n  jeton admin-link\n"
         self.assertTrue(said.endswith(end), said)
         shown = self.must("jeton mint --user alice --qr 2>&1")

@@ -130,7 +130,7 @@ def first_months(company: Company) -> list[str]:
 
     company.must("user", "set", "mira", "--email", "mira@example.com")
     output = said(site.jeton("device", "renew", "--from-pki", "--mail"), 0)
-    assert f"no mail address: {noor}" in output, output
+    assert f"no email address: {noor}" in output, output
     staff += company.read_mail("phased out", "mira")
     company.expect("replaced", old_mira)
 

@@ -196,7 +196,8 @@ pub fn check_all(source: &dyn ProfileSource, now: UnixSeconds) -> Vec<ProfileErr
     match source.users() {
         Ok(mut users) => {
             if source.serves_any_user() {
-                users.extend(UserName::new("example"));
+                // Messages show this name, as in "the profile of a new user".
+                users.extend(UserName::new("a new user"));
             }
             users.iter().filter_map(first_problem).chain(source.warnings(now)).collect()
         }

@@ -13,9 +13,9 @@ use super::plain_text::{is_invisible, steers};
 #[derive(Clone, Debug, Eq, Hash, PartialEq, Serialize)]
 pub struct MailAddress(String);
 
-/// The text is not one mail address. It is not repeated, because it may be anything.
+/// The text is not one email address. It is not repeated, because it may be anything.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-#[error("expected one mail address, such as alice@example.com")]
+#[error("expected one email address, such as alice@example.com")]
 pub struct NotAnAddress;
 
 impl MailAddress {

@@ -95,7 +95,7 @@ pub enum NetworkError {
         width: u8,
     },
     /// Bits after the prefix are set.
-    #[error("the network has bits set after its prefix")]
+    #[error("not a network address: for example, write 192.0.2.0/24 instead of 192.0.2.7/24")]
     HostBits,
     /// It is an IPv4-mapped IPv6 network.
     #[error("write an IPv4 network as IPv4, not as ::ffff:a.b.c.d")]

@@ -89,7 +89,7 @@ pub struct NodeFindings {
 #[derive(Deserialize, Serialize, ToSchema)]
 #[schema(as = Finding)]
 pub struct FindingInfo {
-    /// Such as `crl-expired`. `docs/reference/problems.md` lists all names.
+    /// Such as `crl-expired`. The manual lists all names.
     pub name: String,
     /// `fault` or `warning`.
     #[schema(pattern = "^(fault|warning)$")]

@@ -244,7 +244,7 @@ pub struct ServerOverview {
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[schema(as = Problem)]
 pub struct ProblemInfo {
-    /// The name under which `docs/reference/problems.md` explains the problem.
+    /// The name under which the manual explains the problem.
     #[serde(deserialize_with = "plain")]
     pub name: Option<String>,
     /// `fault` or `warning`.

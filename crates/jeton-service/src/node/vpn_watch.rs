@@ -233,7 +233,7 @@ fn show(service: &Service, findings: Vec<VpnFinding>) {
         if finding.is_fault() {
             tracing::error!(
                 target: LOG_TARGET,
-                name, stops_downloads, finding = text, "fault at the VPN server"
+                name, stops_downloads, finding = text, "error at the VPN server"
             );
         } else {
             tracing::warn!(

@@ -39,7 +39,7 @@ fn expiring(people: &People) -> Option<VpnFinding> {
     let mut remedy =
         "`jeton device list --due` lists them, and `jeton device renew` makes new links".to_owned();
     if due.iter().any(|device| device.source() == DeviceSource::Pki) {
-        remedy += "; add --from-pki for the installer's certificates";
+        remedy += "; add --from-pki for certificates from your PKI";
     }
     Some(VpnFinding::warning(FindingName::DevicesExpire, cause, remedy))
 }

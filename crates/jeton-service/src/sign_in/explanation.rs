@@ -52,7 +52,7 @@ fn domain_mismatch(wanted: &str, account: &ProviderAccount<'_>) -> String {
         (None, _) if account.settings.is_google() => {
             "it has no claim `hd`, so it is not an account of a company".to_owned()
         }
-        (None, None) => "it has no mail address in the claim `email`".to_owned(),
+        (None, None) => "it has no email address in the claim `email`".to_owned(),
         (None, Some((_, own))) if own.eq_ignore_ascii_case(wanted) => format!(
             "`domain:` needs a verified address, and neither `email_verified` nor Entra ID's \
              optional claim `xms_edov` is true; {TRUST_EMAIL}"

@@ -83,7 +83,7 @@ pub enum NameObstacle {
     Missing,
     #[error("the account's name is too long, or has characters that could imitate another name")]
     Unusable,
-    #[error("the account's name is a mail address that the provider has not verified")]
+    #[error("the account's name is an email address that the provider has not verified")]
     Unverified,
     #[error("the name {0}, or one that looks like it, is already in use")]
     Taken(UserName),

@@ -94,7 +94,7 @@ impl SignInSettings {
         let is_domain = |rule: &AccountRule| matches!(rule, AccountRule::Domain(_));
         if self.trust_email && self.users.iter().any(is_domain) {
             warnings.push(
-                "`sign_in.trust_email` is true: a person who can change their mail address at the \
+                "`sign_in.trust_email` is true: a person who can change their email address at the \
                  provider can meet a `domain:` rule"
                     .to_owned(),
             );

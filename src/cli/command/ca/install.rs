@@ -25,7 +25,7 @@ Examples:
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct InstallArgs {
-    /// File with the new certificate, and then files with its parent CAs if the first lacks them
+    /// File with the new certificate, and then files with its parent CAs if the first omits them
     #[arg(required = true, value_name = "FILE", value_hint = ValueHint::FilePath)]
     answer: Vec<PathBuf>,
 

@@ -19,7 +19,7 @@ const DAYS_MAX: i64 = 36_525;
 /// The option that names the directory.
 #[derive(Args)]
 pub(super) struct DirArgs {
-    /// Directory of the CA [default: ca beside jeton.toml, else the current directory]
+    /// Directory of the CA [default: ca next to jeton.toml, else the current directory]
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     dir: Option<PathBuf>,
 }

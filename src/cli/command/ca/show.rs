@@ -26,7 +26,7 @@ Examples:
 
 OpenSSL prints the same fingerprint: openssl x509 -in ca.crt -noout -fingerprint -sha256";
 
-/// Show the CA: its name, until when it is valid, and when to renew it
+/// Show the CA: its name, when it expires, and when to renew it
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ShowArgs {

@@ -27,7 +27,7 @@ links like any other node; `jeton cluster promote` makes it a voter.
 
 `jeton setup --join -` does all of that in one command.";
 
-/// Make this machine a new node of a cluster
+/// Only join a cluster; `jeton setup --join` does this and the rest
 ///
 /// This creates a complete node or, if it fails, nothing. It never changes an existing file. It
 /// talks only to the cluster that the line names.

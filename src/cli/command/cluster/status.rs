@@ -20,7 +20,7 @@ Examples:
   jeton cluster status --format json | jq -r '.members[] | select(.is_reachable == false).node_id'
   jeton cluster status --check > /dev/null || page-someone
 
-LAG is the number of log entries that a node still lacks; promote a learner when it is
+LAG is the number of log entries that a node is missing; promote a learner when it is
 small. CLOCK is how far the clock of a node is ahead of the leader's; a node whose clock is
 off by more than 60 seconds may not lead. UP is `yes` if the leader has heard from the node
 in the last five seconds. If no leader is known, the list shows what this node knows, and ?
@@ -32,7 +32,7 @@ revoked devices.
 Each problem is a line on stderr that begins with `alarm:`, and an entry of `alarms` in
 --format json.
 
-Exit codes: 0 the nodes are listed; 1 they are not or, with --check, there is an alarm.";
+Exit codes: 0 the nodes are listed; 1 they are not or, with --check, there is a problem.";
 
 /// List the nodes that share the ledger, and their state
 #[derive(Args, Debug)]
@@ -42,7 +42,7 @@ pub(crate) struct StatusArgs {
     #[arg(long, value_enum, default_value_t = MembersFormat::Text)]
     format: MembersFormat,
 
-    /// Exit with 1 if there is an alarm
+    /// Exit with 1 if there is a problem
     #[arg(long)]
     check: bool,
 

@@ -53,7 +53,7 @@ pub(super) fn mail(
     let Some(error) = all.iter().find_map(Reminder::error) else { return Ok(()) };
     Err(Failure::say(
         format!("{} not mailed: {}", counted(all.len() - sent, "reminder"), error.what),
-        format!("{}. The same command then mails only the rest", error.hint),
+        format!("{}. The same command then emails only the rest", error.hint),
     ))
 }
 

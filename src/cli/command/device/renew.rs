@@ -62,11 +62,11 @@ pub(super) struct RenewArgs {
     #[command(flatten)]
     selection: RenewalSelection,
 
-    /// Mail each share link to the user's stored address, and show no link
+    /// Email each share link to the user's stored address, and show no link
     #[arg(long)]
     mail: bool,
 
-    /// Language of the mails, such as de [default: the first of `share.languages`]
+    /// Language of the emails, such as de [default: the first of `share.languages`]
     #[arg(long, value_name = "LANG", requires = "mail")]
     language: Option<Language>,
 
@@ -417,7 +417,7 @@ fn report_skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>) {
                 "block the users who have left; for the others, add `--user NAME --include-idle`",
             ),
             RenewalObstacle::NoAddress => (
-                "their users have no mail address",
+                "their users have no email address",
                 "run `jeton user set NAME --email ADDRESS`, or renew without --mail",
             ),
             RenewalObstacle::AutologinDenied => (

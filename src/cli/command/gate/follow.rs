@@ -26,13 +26,13 @@ Anyone who has that token can see which links there are, and can change nothing.
 /// How often to ask for the rules.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Keep the gate's rules current on a VPN server on another machine
+/// Only keep the gate's rules current; prefer `jeton enforce`
 ///
 /// This asks the service every second which devices are revoked, and writes them to a file for
 /// `jeton gate`. If the service does not answer, the file becomes out of date, and `jeton gate
 /// --stale` decides whether clients may connect.
 ///
-/// Prefer `jeton enforce`, which also disconnects revoked devices and confirms each revocation.
+/// `jeton enforce` also disconnects revoked devices and confirms each revocation.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct FollowArgs {

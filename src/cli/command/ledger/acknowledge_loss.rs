@@ -18,11 +18,11 @@ Examples:
 jeton does not list the devices that were added after the backup. You can revoke them only
 by their names, which are in the audit log.";
 
-/// Confirm that you have dealt with the devices that a restored backup lacks
+/// Confirm that you have dealt with the devices that are missing after a restore
 ///
 /// After a restore, `jeton revoke --downloads` and `jeton user block` fail if they may have missed
-/// a device that was added after the backup. jeton also raises an alarm if its disk was rolled back
-/// to a snapshot. This command stops both the failures and the alarm.
+/// a device that was added after the backup. jeton also reports an error if its disk was rolled back
+/// to a snapshot. This command stops both the failures and the error.
 ///
 /// It also lets new accounts take a name by signing in again. First bind the users whom the ledger
 /// has lost, with `jeton user set NAME --adopt CODE`: their names are free for any account afterward.

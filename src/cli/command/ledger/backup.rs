@@ -18,7 +18,7 @@ Examples:
   jeton ledger restore /backup/jeton-2026-12-21.ledger
                                              after the ledger was lost
 
-Back up the keys, jeton.toml and the profiles, too: the file has only the ledger. It
+Back up the keys, jeton.toml and the profiles, too: the file is only the ledger. It
 contains user names, but no link, key or profile.";
 
 /// Save the ledger in a file while the service runs

@@ -15,7 +15,7 @@ use crate::cli::global::Global;
 
 /// Back up, restore and repair jeton's data
 ///
-/// The ledger is jeton's database. It holds the uses of links, the devices, the settings of users,
+/// The ledger is jeton's data. It holds the uses of links, the devices, the settings of users,
 /// and the revocations.
 #[derive(Args, Debug)]
 pub(crate) struct LedgerArgs {

@@ -28,11 +28,11 @@ Examples:
 Use this for the backup of a single machine. If most voters of a cluster are lost for good,
 use it for a remaining one: stop all nodes, and take the directory with the newest time. The
 restored node is a single node. The others join it again with new directories: `jeton
-cluster invite`, `jeton cluster join`.";
+cluster invite`, `jeton setup --join`.";
 
 /// Restore the ledger from a backup or an older copy
 ///
-/// The copy lacks the uses after it was made, so the restored ledger refuses every link that was
+/// The copy is missing all later uses, so the restored ledger refuses every link that was
 /// minted before its start time, which is one minute from now. Mint new links after that, and new
 /// admin tokens. Revocations, blocks, permissions and notes are restored as they were in the copy;
 /// the members of a cluster are not. Devices that were revoked later stay revoked if the CRL or the

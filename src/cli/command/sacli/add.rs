@@ -71,7 +71,7 @@ fn share_advice(minted: &Minted, is_read: bool) -> String {
         share.replace(minted.token.as_str(), "TOKEN") + ", with what follows `token=` as TOKEN"
     };
     format!(
-        "By mail or chat, send this share link instead: a link preview that opens the import URL \
+        "By email or chat, send this share link instead: a link preview that opens the import URL \
          can receive the private key.\n\
          {link}"
     )

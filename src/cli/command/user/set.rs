@@ -31,7 +31,7 @@ extend the access later, these devices need new links.
 A person sees a code if their sign-in needs your confirmation. Make sure who sent you the
 code: that account can then add and revoke the user's devices.";
 
-/// Set a user's last day, mail address or company account
+/// Set a user's last day, email address or company account
 #[derive(Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("setting").required(true).multiple(true))]
 pub(super) struct UserSetArgs {
@@ -42,7 +42,7 @@ pub(super) struct UserSetArgs {
     #[arg(long, value_name = "WHEN", group = "setting", value_parser = parse_until)]
     until: Option<Removable<AccessEnd>>,
 
-    /// The address for renewal mails, or `none`
+    /// The address for renewal emails, or `none`
     #[arg(long, value_name = "ADDRESS", group = "setting", value_parser = parse_email)]
     email: Option<Removable<MailAddress>>,
 
@@ -143,8 +143,8 @@ fn describe(asked: &NewUserSettings, changed: &ChangedUserSettings) -> String {
     }
     if asked.email.is_some() {
         lines.push(match &changed.email {
-            Some(email) => format!("{user} has the mail address {}", email.as_str()),
-            None => format!("{user} has no mail address"),
+            Some(email) => format!("{user} has the email address {}", email.as_str()),
+            None => format!("{user} has no email address"),
         });
     }
     if asked.closed_elsewhere.is_some() {

@@ -135,7 +135,7 @@ pub(crate) fn write_clone_guard(dir: &Path) -> Result<(), OpenError> {
                 target: LOG_TARGET,
                 dir = %dir.display(),
                 "this file system has no stable inode numbers: the start does not detect that a \
-                 ledger was copied or put back"
+                 ledger is a copy or a restored backup"
             );
             return Ok(());
         }

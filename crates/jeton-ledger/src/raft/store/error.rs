@@ -65,10 +65,12 @@ pub enum OpenError {
     #[error("other users can access {0}")]
     Permissions(PathBuf),
     /// The clone guard shows that the directory is not the one that counted last.
-    #[error("the ledger {0} was copied or put back: it may lack uses counted since then")]
+    #[error(
+        "the ledger {0} is a copy or a restored backup: it may be missing uses counted since then"
+    )]
     Copied(PathBuf),
     /// The clone guard is damaged.
-    #[error("{0} is damaged: it is not known whether the ledger was copied or put back")]
+    #[error("{0} is damaged: it is not known whether the ledger is a copy or a restored backup")]
     CloneGuard(PathBuf),
     /// The creation of the ledger was never finished.
     #[error("the ledger {0} was never completely created")]

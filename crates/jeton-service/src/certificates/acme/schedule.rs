@@ -159,12 +159,12 @@ impl AcmeStatus {
         let failed = if self.has_certificate { "was not renewed" } else { "was not issued" };
         match &self.last_error {
             Some(error) => Some(format!(
-                "the certificate of the links {failed}: {error}. The next attempt is at {}, or \
+                "the HTTPS certificate {failed}: {error}. The next attempt is at {}, or \
                  after a reload",
                 self.next_attempt
             )),
             None if self.has_certificate => None,
-            None => Some("the certificate of the links has not been issued yet".to_owned()),
+            None => Some("the HTTPS certificate has not been issued yet".to_owned()),
         }
     }
 }

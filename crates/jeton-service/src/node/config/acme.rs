@@ -102,7 +102,7 @@ impl FromSetting for AccountAddress {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let text = raw.text()?;
         let address = text.strip_prefix("mailto:").unwrap_or(text).parse::<lettre::Address>();
-        let address = address.map_err(|_| format!("must be one mail address, not \"{text}\""))?;
+        let address = address.map_err(|_| format!("must be one email address, not \"{text}\""))?;
         Ok(Self(address.to_string()))
     }
 }

@@ -43,7 +43,7 @@ impl CertificateState {
         if let Some(cause) = &self.order_failure {
             problems.push(Problem::warning(cause).named(OVERDUE).with_remedy(SEE_GUIDE));
         } else if self.is_self_signed {
-            let cause = "the certificate of the links is self-signed, so browsers show recipients a \
+            let cause = "the HTTPS certificate is self-signed, so browsers show recipients a \
                          security warning, and VPN apps may refuse the link";
             let problem = Problem::warning(cause).named("links-certificate-self-signed");
             problems.push(problem.with_remedy("`jeton setup` gets a trusted certificate"));

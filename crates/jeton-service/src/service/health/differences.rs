@@ -140,7 +140,7 @@ mod tests {
         let found = lines(vec![new, old(), old()], 3);
         assert_eq!(
             found[0],
-            "fault: nodes-differ: node 0000000000000002 at node2:7443 refuses the links of the key \
+            "error: nodes-differ: node 0000000000000002 at node2:7443 refuses the links of the key \
              22222222 in keys/trusted, which node1:7443 trusts\n\
              hint: run `jeton setup` on node2:7443"
         );

@@ -24,7 +24,7 @@ async fn the_test_names_the_cause_of_each_refusal() {
         ("group:vpn", json!({ "groups": ["/vpn"] }), "its claim `groups` lacks \"vpn\""),
         ("group:vpn", json!({ "groups": null }), "it has no claim `groups`"),
         ("subject:2", json!({}), "no `subject:` rule has its claim `sub`"),
-        ("domain:a.test", json!({}), "no mail address"),
+        ("domain:a.test", json!({}), "no email address"),
         ("domain:a.test", json!({ "email": "x@a.test" }), "`xms_edov`"),
         ("domain:a.test", json!({ "email": "x@b.test" }), "its domain is \"b.test\""),
         ("domain:a.test", json!({ "hd": "b.test" }), "its domain is \"b.test\""),

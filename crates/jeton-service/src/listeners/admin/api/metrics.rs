@@ -10,7 +10,7 @@ use crate::listeners::admin::listener::AdminListener;
 
 /// Show the metrics of this node
 ///
-/// The format is OpenMetrics text. `docs/reference/metrics.md` explains each metric.
+/// The format is OpenMetrics text. The manual explains each metric.
 #[utoipa::path(
     get,
     path = "/metrics",
