@@ -356,11 +356,11 @@ class Commands(Case):
             text = re.sub(r"\$\(.*?\)", "VALUE", page.read_text())
             for block in re.findall(r"(?ms)^ *```console\n(.*?)^ *```$", text):
                 lines = re.findall(r"(?m)^ *\w*[$#] (.*?)(?:   .*)?$", block.replace("\\\n", " "))
-                found |= {part for line in lines for part in re.split(r" [|>]|; ", line)}
+                found |= {part for line in lines for part in re.split(r" 2?[|<>]|; ", line)}
             # This page has texts that begin with the program's name.
             if page.name != "token.md":
                 found |= set(re.findall(r"`(jeton [^`|]+)[`|]", text))
-        found = {" ".join(one.split()) for one in found}
+        found = {" ".join(one.split()).replace("jeton help ", "jeton ") for one in found}
         found = sorted(one for one in found if re.match("jeton [a-z]", one))
         self.assertGreater(len(found), 50)
         for command in found:
