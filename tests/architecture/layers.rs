@@ -38,6 +38,7 @@ const OPENVPN: &Layers = &[
 ];
 
 const SERVICE: &Layers = &[
+    &[("wake", &[])],
     &[("digest_cache", &[]), ("names", &[]), ("net", &[]), ("peers", &[]), ("texts", &[])],
     &[("activity", &[]), ("api", &["activity"])],
     &[("certificates", &[]), ("mint", &[]), ("tables", &["mint"])],

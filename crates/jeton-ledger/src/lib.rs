@@ -44,6 +44,8 @@ mod state;
 mod state_version;
 mod time_range;
 mod token_record;
+#[cfg(feature = "raft")]
+mod topic;
 mod user_settings;
 #[cfg(feature = "test-support")]
 #[allow(missing_docs, clippy::unwrap_used, clippy::indexing_slicing, reason = "only tests use it")]
@@ -101,6 +103,8 @@ pub use state::verdicts::VERDICT_MEMORY;
 pub use state_version::{StateVersion, UnknownStateVersion};
 pub use time_range::{CLOCK_OFFSET_MAX, ClockFault, TimeRange};
 pub use token_record::{TokenRecord, TokenUse};
+#[cfg(feature = "raft")]
+pub use topic::Topic;
 pub use user_settings::{AccountHash, LastDay, LastDayState, UserSettings};
 
 /// A result of the ledger, in the future.
@@ -200,6 +204,11 @@ pub trait Ledger: fmt::Debug + Send + Sync {
 
     /// Copies what this node has applied. A copy is cheap: it shares all counts with the original.
     fn copy(&self) -> StateAt;
+
+    /// Returns a channel that changes each time this node has applied a change of `topic`. Call this
+    /// before you read the state, so that a change in between is not missed.
+    #[cfg(feature = "raft")]
+    fn watch(&self, topic: Topic) -> tokio::sync::watch::Receiver<()>;
 }
 
 /// The state after one entry of the log. It is the same on every node.

@@ -16,6 +16,8 @@ use super::{
     Revocation, Spend, SpendRefusal, Staleness, Standing, State, StateAt, StateVersion, TimeRange,
     TokenPage, TokenQuery, TokenRecord, TokenUse, Unavailable, Unready,
 };
+#[cfg(feature = "raft")]
+use crate::topic::{Topic, Topics};
 
 /// The state machine behind the [`Ledger`] trait, without durability.
 #[derive(Debug)]
@@ -29,6 +31,8 @@ pub struct VolatileLedger {
     /// How often a download was looked up.
     pub lookups: Mutex<u32>,
     changes: AtomicU64,
+    #[cfg(feature = "raft")]
+    topics: Topics,
 }
 
 impl VolatileLedger {
@@ -43,6 +47,8 @@ impl VolatileLedger {
             cut_off: Mutex::default(),
             lookups: Mutex::default(),
             changes: AtomicU64::default(),
+            #[cfg(feature = "raft")]
+            topics: Topics::default(),
         }
     }
 
@@ -65,7 +71,10 @@ impl VolatileLedger {
             return Err(fault);
         }
         let entry = Entry { timestamp: self.clock.now(), commands: vec![command] };
-        Ok(self.state().apply(&entry)[0])
+        let outcome = self.state().apply(&entry)[0];
+        #[cfg(feature = "raft")]
+        self.topics.announce(Topic::of(&entry.commands));
+        Ok(outcome)
     }
 
     fn grant(
@@ -202,5 +211,10 @@ impl Ledger for VolatileLedger {
 
     fn copy(&self) -> StateAt {
         StateAt { applied: 0, state: self.state().clone() }
+    }
+
+    #[cfg(feature = "raft")]
+    fn watch(&self, topic: Topic) -> tokio::sync::watch::Receiver<()> {
+        self.topics.watch(topic)
     }
 }

@@ -25,6 +25,7 @@
 //! | [`net`] | serves HTTP and TLS |
 //! | [`names`] | decides which users a name may mean |
 //! | [`texts`] | words things for people |
+//! | [`wake`] | lets background tasks sleep until a file or a channel changes |
 //!
 //! This crate is internal to jeton, and may change with every version.
 
@@ -57,3 +58,4 @@ pub mod service;
 pub mod sign_in;
 pub mod tables;
 pub mod texts;
+pub mod wake;

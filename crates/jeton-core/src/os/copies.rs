@@ -40,6 +40,12 @@ pub fn path_in(dir: &Path, original: &Path) -> io::Result<PathBuf> {
     Ok(dir.join(inside))
 }
 
+/// Returns where this process would find a copy of `original`, if it reads copies.
+#[cfg(feature = "program")]
+pub(super) fn place(original: &Path) -> Option<PathBuf> {
+    path_in(DIRECTORY.get()?, original).ok()
+}
+
 /// Returns the path at which this process reads the file `path`.
 ///
 /// A copy is passed over if the original has visibly changed or is gone. Reading then fails until

@@ -3,7 +3,14 @@
 //! A [`FileVersion`] is the state of a file, a [`FileStamp`] adds its path, and a [`FileWatch`] has
 //! the stamps of all files behind a result. Take each of them *before* reading the file, so that a
 //! change in between is noticed.
+//!
+//! [`observe`] lists the files whose versions a piece of code has asked for. A task that waits for
+//! events on exactly these files cannot miss a change that polling would have found.
 
+#[cfg(feature = "program")]
+use std::cell::RefCell;
+#[cfg(feature = "program")]
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 #[cfg(feature = "program")]
@@ -32,14 +39,59 @@ impl FileVersion {
     /// Returns the version of the file that this process gets when it reads `path`, or `None` if
     /// the file is missing or out of reach.
     pub fn read(path: &Path) -> Option<Self> {
-        Self::read_original(&copies::locate(path))
+        let version = Self::stat(&copies::locate(path));
+        #[cfg(feature = "program")]
+        note(path, version);
+        version
     }
 
+    #[cfg(feature = "program")]
     fn read_original(path: &Path) -> Option<Self> {
+        let version = Self::stat(path);
+        note(path, version);
+        version
+    }
+
+    fn stat(path: &Path) -> Option<Self> {
         let file = fs::metadata(path).ok()?;
         let (inode, second, nanosecond) = platform::last_change(&file);
         Some(Self(inode, file.len(), second, nanosecond))
     }
+}
+
+/// The files that some code has looked at, each with the version that it saw last.
+#[cfg(feature = "program")]
+pub type ObservedFiles = BTreeMap<PathBuf, Option<FileVersion>>;
+
+#[cfg(feature = "program")]
+thread_local! {
+    /// `Some` while this thread is inside [`observe`].
+    static OBSERVED: RefCell<Option<ObservedFiles>> = const { RefCell::new(None) };
+}
+
+/// Runs `work`, and returns each file whose version it has read on this thread, whether through
+/// [`FileVersion`], a stamp, a watch or a memo. Root's [`copies`] of these files are included.
+#[cfg(feature = "program")]
+pub fn observe<T>(work: impl FnOnce() -> T) -> (T, ObservedFiles) {
+    let outer = OBSERVED.replace(Some(ObservedFiles::new()));
+    let result = work();
+    let files = OBSERVED.take().unwrap_or_default();
+    OBSERVED.set(outer.map(|outer| outer.into_iter().chain(files.clone()).collect()));
+    (result, files)
+}
+
+#[cfg(feature = "program")]
+fn note(path: &Path, version: Option<FileVersion>) {
+    OBSERVED.with_borrow_mut(|observed| {
+        let Some(files) = observed else { return };
+        files.insert(path.to_owned(), version);
+        // An outdated copy counts, too: root is about to replace it.
+        if let Some(copy) = copies::place(path)
+            && let Some(version) = FileVersion::stat(&copy)
+        {
+            files.insert(copy, Some(version));
+        }
+    });
 }
 
 /// A path, and the version that its file had.
@@ -184,6 +236,18 @@ mod tests {
 
         fs::write(file.path(), "changed").unwrap();
         assert_eq!(get(2, Some(4)), Some(4));
+    }
+
+    #[test]
+    fn observes_the_files_that_are_stamped_or_checked_during_the_work() {
+        let earlier = FileWatch::new(["/checked"]);
+        let (inner, outer) = observe(|| {
+            assert!(!earlier.has_changed());
+            observe(|| FileStamp::new(Path::new("/stamped"))).1
+        });
+        assert!(inner.keys().eq(["/stamped"].map(Path::new)));
+        assert!(outer.keys().eq(["/checked", "/stamped"].map(Path::new)));
+        assert!(observe(|| ()).1.is_empty());
     }
 
     #[test]

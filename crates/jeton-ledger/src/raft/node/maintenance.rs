@@ -1,4 +1,5 @@
-//! The maintenance task of a node. It runs four times a second.
+//! The maintenance task of a node. It runs four times a second. An idle lone node runs it every five
+//! seconds instead, and turns off the engine's ticks: it has no one to send heartbeats to.
 //!
 //! - A leader with other members writes an empty entry if none was written for a second, so that
 //!   the others know how fresh they are.
@@ -27,13 +28,13 @@ use tokio::task::JoinHandle;
 
 use super::announcement::Announcement;
 use super::reachability::Reachability;
-use crate::State;
 use crate::raft::members::Changes;
 use crate::raft::peers::{MemberChange, Peers, Request, View};
 use crate::raft::runtime::{Instant, Panics, off_thread, sleep, spawn, timeout};
 use crate::raft::spend::Forwarder;
 use crate::raft::store::{Compactor, Raft};
 use crate::size::Size;
+use crate::{State, Topic};
 
 const LOG_TARGET: &str = "jeton::ledger::raft::node::maintenance";
 
@@ -101,6 +102,7 @@ impl Maintenance {
             is_stopped: false,
             may_lead: false,
             is_clock_wrong: false,
+            is_clock_believed: false,
             is_unreached_logged: false,
             asked_at: None,
             warmed_at: None,
@@ -110,8 +112,12 @@ impl Maintenance {
         };
         let running = async move {
             loop {
+                let idle_at = maintenance.node.view.idle_at();
                 maintenance.run().await;
                 sleep(PERIOD).await;
+                if let Some(index) = idle_at {
+                    maintenance.rest(index).await;
+                }
             }
         };
         Self(spawn(panics.watch(async {
@@ -146,6 +152,7 @@ struct MaintenanceLoop {
     /// Whether elections are enabled.
     may_lead: bool,
     is_clock_wrong: bool,
+    is_clock_believed: bool,
     is_unreached_logged: bool,
     asked_at: Option<Instant>,
     warmed_at: Option<Instant>,
@@ -204,6 +211,28 @@ impl MaintenanceLoop {
             });
         }
         self.keep_warm();
+    }
+
+    /// Runs rarely, and without the engine's ticks, for as long as the log ends at `index` and nothing
+    /// is wrong.
+    async fn rest(&mut self, index: u64) {
+        if self.node.view.idle_at() != Some(index) || !self.may_rest() {
+            return;
+        }
+        self.node.raft.runtime_config().tick(false);
+        while self.may_rest() && self.node.view.stays_idle(index).await {
+            self.run().await;
+        }
+        self.node.raft.runtime_config().tick(true);
+    }
+
+    /// Returns `false` while this node waits for something that causes no entry, such as free space.
+    fn may_rest(&self) -> bool {
+        let Compactor { log, snapshots, .. } = &*self.node.compactor;
+        self.may_lead
+            && !self.is_clock_wrong
+            && log.shortage().is_none()
+            && snapshots.fault().is_none()
     }
 
     /// Sends requests to the other voters. A leader exchanges messages with them anyway.
@@ -275,6 +304,11 @@ impl MaintenanceLoop {
         let reached = peers.applied.show(State::reached);
         peers.clock.observe(others_ahead, (!self.node.view.is_lone()).then_some(reached));
         let fault = peers.clock.fault(reached);
+        let is_believed = peers.clock.is_believed();
+        if (is_believed, fault.is_some()) != (self.is_clock_believed, self.is_clock_wrong) {
+            self.is_clock_believed = is_believed;
+            peers.applied.topics().announce(Topic::Access);
+        }
         if fault.is_some() != self.is_clock_wrong {
             self.is_clock_wrong = fault.is_some();
             match fault {

@@ -40,7 +40,7 @@ use crate::{
     DownloadRecord, DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError,
     LedgerFuture, LedgerStatus, Note, Outcome, OutcomeUnknown, RegistryChange, RequestId,
     Revocation, Spend, SpendRefusal, Standing, State, StateAt, StateVersion, TimeRange, TokenPage,
-    TokenQuery, TokenRecord, Unavailable, Unready,
+    TokenQuery, TokenRecord, Topic, Unavailable, Unready,
 };
 
 pub(crate) use announcement::Announcement;
@@ -59,7 +59,7 @@ const CHANGES_AT_ONCE: usize = 512;
 /// How long to wait until this node has applied an access change that is committed, and how often.
 const APPLIED_AGAIN: (Duration, u32) = (Duration::from_millis(5), 1_000);
 
-/// How often to check whether the ledger has stopped.
+/// How often to check whether the ledger has stopped, unless it is idle.
 const STOPPED_CHECK: Duration = Duration::from_millis(500);
 
 /// How long to wait until this node has applied that the ledger's time was set back, and how often.
@@ -127,7 +127,10 @@ impl RaftLedger {
             if let Err(why @ (Unready::Log(_) | Unready::Stopped(_))) = self.readiness() {
                 return why;
             }
-            sleep(STOPPED_CHECK).await;
+            match self.view.idle_at() {
+                Some(index) if self.view.stays_idle(index).await => {}
+                Some(_) | None => sleep(STOPPED_CHECK).await,
+            }
         }
     }
 
@@ -377,6 +380,7 @@ impl Ledger for RaftLedger {
         Box::pin(async move {
             if !matches!(self.clock_fault(), Some(ClockFault::OtherClocks(_))) {
                 self.peers.clock.believe();
+                self.applied.topics().announce(Topic::Access);
                 self.set_time_back().await?;
             }
             self.clock_fault().map_or(Ok(()), |fault| Err(unready(Unready::Clock(fault))))
@@ -430,6 +434,10 @@ impl Ledger for RaftLedger {
 
     fn copy(&self) -> StateAt {
         self.applied.copy()
+    }
+
+    fn watch(&self, topic: Topic) -> watch::Receiver<()> {
+        self.applied.topics().watch(topic)
     }
 }
 

@@ -9,12 +9,15 @@ use openraft::{Instant, ServerState};
 
 use super::transport::PeerAddress;
 use crate::NodeId;
-use crate::raft::runtime::Panics;
+use crate::raft::runtime::{Panics, timeout};
 use crate::raft::store::Raft;
 use crate::raft::types::{LeaderId, Member, MetricsWatch, RaftMetrics, StoredMembership};
 
 /// How recently a member must have answered to be promoted or to become the leader.
 const ANSWERED: Duration = Duration::from_secs(2);
+
+/// How often an idle lone node checks what causes no entry: its clock, and the space on its disk.
+const IDLE_CHECK: Duration = Duration::from_secs(5);
 
 /// Reads openraft's metrics.
 #[derive(Clone)]
@@ -70,6 +73,25 @@ impl View {
     /// Returns `true` if there is no other member.
     pub(crate) fn is_lone(&self) -> bool {
         self.metrics(|metrics| metrics.membership_config.nodes().count() <= 1)
+    }
+
+    /// Returns the index of the last entry if this node leads, is the only member, and has applied
+    /// that entry. The engine then has nothing to do until the next entry.
+    pub(crate) fn idle_at(&self) -> Option<u64> {
+        let is_alone = self.runs() && self.is_leader() && self.is_lone() && self.is_member();
+        self.metrics(|metrics| {
+            let applied = metrics.last_applied?.index();
+            (is_alone && metrics.last_log_index == Some(applied)).then_some(applied)
+        })
+    }
+
+    /// Waits while this node is [idle at](Self::idle_at) `index`, for at most [`IDLE_CHECK`]. Returns
+    /// `true` if it still is.
+    pub(crate) async fn stays_idle(&self, index: u64) -> bool {
+        let mut metrics = self.raft.metrics();
+        let woken =
+            async { while self.idle_at() == Some(index) && metrics.changed().await.is_ok() {} };
+        timeout(IDLE_CHECK, woken).await.is_err()
     }
 
     /// Returns `true` if this node is the only voter, so that no other node has to confirm its

@@ -108,7 +108,7 @@ impl ClockWatch {
         self.clock.now()
     }
 
-    /// Notes how the clock has run since the last call. Called several times a second.
+    /// Notes how the clock has run since the last call. Called at least every five seconds.
     ///
     /// `others_ahead` is how far the clocks of most other nodes are ahead, if they contradict this
     /// one. `shared` is the time of the ledger, if other nodes keep it up to date.

@@ -19,6 +19,7 @@ use super::snapshot_files::{Snapshot, SnapshotFiles, SnapshotSource};
 use super::steps::{Step, report};
 use crate::raft::runtime::{Instant, off_thread, sleep, spawn};
 use crate::raft::types::{LogId, Member, RaftEntry, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::topic::{Topic, Topics};
 use crate::{
     LedgerError, NodeId, Outcome, State, StateAt, StateVersion, Unavailable, UnknownStateVersion,
     snapshot,
@@ -39,6 +40,7 @@ pub(crate) struct Applied {
     inner: Arc<RwLock<Inner>>,
     freshness: Arc<Freshness>,
     hashes: Arc<ReplicaHashes>,
+    topics: Topics,
     /// Whether a hash is being made.
     is_hashing: Arc<AtomicBool>,
     /// The highest state version that this node supports.
@@ -81,6 +83,7 @@ impl Applied {
             inner: Arc::new(RwLock::new(inner)),
             freshness,
             hashes: Arc::default(),
+            topics: Topics::default(),
             is_hashing: Arc::default(),
             newest_version,
         })
@@ -159,6 +162,10 @@ impl Applied {
         &self.freshness
     }
 
+    pub(crate) const fn topics(&self) -> &Topics {
+        &self.topics
+    }
+
     pub(crate) fn hashes(&self) -> &ReplicaHashes {
         &self.hashes
     }
@@ -184,17 +191,24 @@ impl Applied {
         change(&mut self.writable().unwrap().state);
     }
 
-    /// Applies an entry, or replaces the whole state. Fails if this node does not know the rules by
-    /// which the next entry is to be applied.
-    fn change<T>(&self, change: impl FnOnce(&mut Inner) -> T) -> Result<T, io::Error> {
+    /// Applies an entry, or replaces the whole state, and announces that under `topic`. Fails if this
+    /// node does not know the rules by which the next entry is to be applied.
+    fn change<T>(
+        &self,
+        topic: Topic,
+        change: impl FnOnce(&mut Inner) -> T,
+    ) -> Result<T, io::Error> {
         let mut inner = self.writable()?;
+        let position = inner.state.access().position();
         let changed = change(&mut inner);
+        let has_revoked = inner.state.access().position() != position;
         let (index, version) = (inner.index(), inner.state.version());
         drop(inner);
         version.check(self.newest_version).map_err(|unknown| {
             io::Error::other(format!("{unknown}: install the version of the other nodes"))
         })?;
         self.freshness.set_applied(index);
+        self.topics.announce(if has_revoked { Topic::Access } else { topic });
         Ok(changed)
     }
 
@@ -275,7 +289,11 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         while let Some((entry, responder)) = entries.try_next().await? {
             let id = entry.log_id;
-            let (outcomes, to_hash) = self.applied.change(|inner| inner.apply(entry))?;
+            let topic = match &entry.payload {
+                EntryPayload::Normal(entry) => Topic::of(&entry.commands),
+                EntryPayload::Blank | EntryPayload::Membership(_) => Topic::Access,
+            };
+            let (outcomes, to_hash) = self.applied.change(topic, |inner| inner.apply(entry))?;
             report(|| Step::Apply(id, outcomes.clone()));
             if let Some(responder) = responder {
                 responder.send(outcomes);
@@ -313,7 +331,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 Err(_) => sleep(INSTALL_AGAIN).await,
             }
         }
-        self.applied.change(|inner| *inner = Inner::new(state, meta))
+        self.applied.change(Topic::Access, |inner| *inner = Inner::new(state, meta))
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {

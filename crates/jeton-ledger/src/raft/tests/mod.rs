@@ -8,6 +8,7 @@ mod faults;
 mod forgetting;
 mod formats;
 mod history;
+mod idle;
 mod link;
 mod liveness;
 mod members;

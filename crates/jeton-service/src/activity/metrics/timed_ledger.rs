@@ -9,8 +9,9 @@ use jeton_ledger::{
     AccessChange, DeviceSpend, DownloadId, DownloadPage, DownloadQuery, DownloadRecord,
     DownloadRule, DownloadRules, Grant, Issuance, Ledger, LedgerError, LedgerFuture, LedgerStatus,
     Note, RegistryChange, Revocation, Spend, SpendRefusal, Standing, StateAt, TimeRange, TokenPage,
-    TokenQuery, TokenRecord,
+    TokenQuery, TokenRecord, Topic,
 };
+use tokio::sync::watch;
 
 use super::Metrics;
 
@@ -123,6 +124,10 @@ impl Ledger for TimedLedger {
 
     fn copy(&self) -> StateAt {
         self.ledger.copy()
+    }
+
+    fn watch(&self, topic: Topic) -> watch::Receiver<()> {
+        self.ledger.watch(topic)
     }
 }
 

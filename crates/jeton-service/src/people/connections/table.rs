@@ -8,10 +8,12 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::SERVERS_MAX;
 use jeton_openvpn::server::TunnelNames;
 use parking_lot::Mutex;
-use tokio::time::sleep;
+use tokio::sync::watch;
+use tokio::time::timeout;
 
 use crate::api::connections::{Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel};
 use crate::people::ClientNames;
+use crate::wake;
 
 /// The name under which the file in the setting of this name is reported.
 pub(crate) const GATE_STATUS: &str = "gate.status";
@@ -22,8 +24,8 @@ pub(super) const CURRENT_FOR: Duration = Duration::from_secs(150);
 /// How long [`ConnectionTable::refresh`] waits for the reporters.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
-/// How often it checks whether they have answered.
-const CHECK_EVERY: Duration = Duration::from_millis(20);
+/// After how long without a report no request waits for a reporter any more.
+const REPORTER_GONE_AFTER: Duration = wake::RECHECK.saturating_add(Duration::from_secs(2));
 
 /// The most names that are remembered. The ledger has the times of the names that are dropped.
 const NAMES_MAX: usize = 200_000;
@@ -41,6 +43,10 @@ struct Inner {
     last_listed: HashMap<String, UnixSeconds>,
     /// How many lists have arrived.
     lists: u64,
+    /// Changes when a report brings a list, the state of a socket, or an answer.
+    arrived: watch::Sender<()>,
+    /// Changes when a reporter has something to do.
+    requested: watch::Sender<()>,
     /// The last result of [`ConnectionTable::names`], and for how many lists and current lists it is.
     names: (Arc<ClientNames>, (u64, usize)),
 }
@@ -111,7 +117,7 @@ impl ConnectionTable {
     /// Stores a report, and returns what the node wants of that server.
     pub fn store(&self, mut report: ConnectionReport, now: UnixSeconds) -> ConnectionOrders {
         let tunnels = reported_tunnels(&mut report);
-        let Inner { servers, last_listed, lists, .. } = &mut *self.0.lock();
+        let Inner { servers, last_listed, lists, arrived, .. } = &mut *self.0.lock();
         servers.retain(|_, server| server.heard_at.elapsed() < CURRENT_FOR);
         let has_room = servers.len() < SERVERS_MAX || servers.contains_key(&report.server);
         if !has_room || report.server.len() > NAME_LEN_MAX {
@@ -121,6 +127,10 @@ impl ConnectionTable {
         let heard_at = Instant::now();
         let server = servers.entry(report.server).or_insert_with(ReportingServer::new);
         server.heard_at = heard_at;
+        // The lock keeps the woken tasks waiting until the report is stored.
+        if report.is_answer || report.socket.is_some() || tunnels.is_some() {
+            arrived.send_replace(());
+        }
         server.naming = report.naming;
         server.is_wanted &= !report.is_answer || !server.orders.is_empty();
         if let Some(socket) = report.socket {
@@ -144,11 +154,23 @@ impl ConnectionTable {
 
     /// Has the reporter of `server` close a tunnel.
     pub(crate) fn close(&self, server: &str, closing: Closing) {
-        if let Some(server) = self.0.lock().servers.get_mut(server)
+        let Inner { servers, requested, .. } = &mut *self.0.lock();
+        if let Some(server) = servers.get_mut(server)
             && !server.orders.contains(&closing)
         {
             server.orders.push(closing);
+            requested.send_replace(());
         }
+    }
+
+    /// Returns a channel that changes when a list arrives, or a reporter says why it has none.
+    pub(crate) fn watch(&self) -> watch::Receiver<()> {
+        self.0.lock().arrived.subscribe()
+    }
+
+    /// Returns a channel that changes when a reporter has to list or close tunnels.
+    pub(crate) fn watch_requests(&self) -> watch::Receiver<()> {
+        self.0.lock().requested.subscribe()
     }
 
     /// Returns a number that changes with each list that arrives.
@@ -186,14 +208,22 @@ impl ConnectionTable {
 
     /// Asks the reporters for fresh lists, and waits at most `time` for them.
     pub(crate) async fn refresh_within(&self, time: Duration) {
-        for server in self.0.lock().servers.values_mut() {
-            server.is_wanted = server.heard_at.elapsed() < 2 * ANSWER_WITHIN;
+        let mut arrived = self.watch();
+        {
+            let Inner { servers, requested, .. } = &mut *self.0.lock();
+            for server in servers.values_mut() {
+                server.is_wanted = server.heard_at.elapsed() < REPORTER_GONE_AFTER;
+            }
+            requested.send_replace(());
         }
         let is_waiting = || self.0.lock().servers.values().any(|server| server.is_wanted);
-        let deadline = Instant::now() + time;
-        while is_waiting() && Instant::now() < deadline {
-            sleep(CHECK_EVERY).await;
-        }
+        let answered = async {
+            while is_waiting() {
+                wake::next(&mut arrived).await;
+            }
+        };
+        // A reporter that has not answered in time has no fresh list.
+        let _ = timeout(time, answered).await;
     }
 
     /// Returns the same `Arc` until a list arrives or stops being current.
