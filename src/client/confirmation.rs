@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use jeton_core::token::AdminRole;
-use jeton_service::api::servers::{ServerConfirmation, WAIT_MAX_S};
+use jeton_openvpn::probe::routes;
+use jeton_service::api::servers::{ServerConfirmation, ServerInfo, ServerState, WAIT_MAX_S};
 use jeton_service::api::verdict::{VerdictList, VerdictQuery};
 use jeton_service::api::ways_in::USERS_MAX;
 
@@ -64,4 +65,18 @@ pub(crate) fn wait(
             return Ok(confirmation);
         }
     }
+}
+
+/// Waits up to `time` until the node has a current report on each of its own servers with these
+/// `names`.
+pub(crate) fn wait_for_reports(node: &AdminClient, names: &[String], time: Duration) {
+    let is_awaited = |server: &ServerInfo| {
+        names.contains(&server.label)
+            && matches!(server.state, ServerState::Pending | ServerState::Silent)
+    };
+    // The node does not wait for a silent server, so this asks again.
+    routes::wait(time, || {
+        let answer = node.get::<ServerConfirmation>("servers?wait=1");
+        answer.map_or(true, |answer| !answer.servers.iter().any(is_awaited))
+    });
 }

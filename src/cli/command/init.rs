@@ -14,7 +14,7 @@ use crate::setup::layout::Layout;
 use crate::setup::new_node::{
     Front, MintingKey, Plan, Vpn, admin_beside, create, listen, next_steps,
 };
-use crate::setup::openvpn_server::{self, ServerSearch};
+use crate::setup::openvpn_server::{self, DevicesWish, ServerSearch};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -109,7 +109,7 @@ pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
     } else {
         let search = ServerSearch {
             certificate_days: None,
-            devices: None,
+            devices: DevicesWish::Cautious,
             paths: &args.openvpn,
             pki: args.pki.as_deref(),
             ca_key: args.ca_key.as_deref(),
@@ -120,7 +120,7 @@ pub(crate) fn run(args: InitArgs, _: &Global) -> Result<(), Failure> {
             issues: args.issue,
         };
         let mut found = openvpn_server::find(&search, &layout)?;
-        found.create_authority(args.public_url.host(), &args.passphrase)?;
+        found.create_authority(args.public_url.host(), &layout, &args.passphrase)?;
         front = found.peers_dir.clone().map_or(front, Front::SharedPort);
         listen = found.shared_port.unwrap_or(listen);
         Vpn::Found(Box::new(found))

@@ -18,7 +18,7 @@ use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
 use crate::setup::doctor::CheckResult;
 use crate::setup::guided::{
-    AcmeOptions, CertificateChoice, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
+    AcmeOptions, CertificateChoice, RestartOffer, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
     parse_organization, plan_step,
 };
 use crate::setup::layout::Layout;
@@ -32,22 +32,22 @@ Examples:
   jeton setup --yes --restart-openvpn --public-url https://vpn.example.com
                                asks nothing
   jeton setup --public-url https://links.example.com
-                               later: corrects the address of the links
+                               later: corrects the public URL
+  jeton setup --several-devices
+                               later: lets each user connect several devices at once
   jeton setup --join -         makes this machine another node: see `jeton cluster --help`
   jeton setup --undo           removes jeton's lines from server.conf, and stops the services
 
 Exit codes: 0 setup is done, except for any steps that it printed for you; 1 a step has
-failed, you declined the plan, or `jeton doctor` has found a fault.";
+failed, you declined the plan, or `jeton doctor` has found an error.";
 
-const SEVERAL_DEVICES: &str =
-    "May a user connect several devices at once? Files in `client-config-dir` then do not apply.";
-
-/// Set jeton up beside the OpenVPN server of this machine
+/// Set jeton up for the OpenVPN server on this machine
 ///
 /// This finds the VPN server, shows a plan, and asks before it changes anything. Then it creates
 /// jeton's keys and configuration, and gets an HTTPS certificate for the links. It adds the lines
 /// that the VPN server needs to refuse and disconnect revoked devices, starts the services, and
-/// runs `jeton doctor`. A second run changes only what is still wrong.
+/// runs `jeton doctor`. Enter gives the recommended answer to each question. A second run changes
+/// only what is still wrong.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SetupArgs {
@@ -55,11 +55,11 @@ pub(crate) struct SetupArgs {
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     openvpn: Vec<PathBuf>,
 
-    /// Address with which links begin [default: the host in the `remote` of the client template]
+    /// Public URL with which links begin [default: the host in the `remote` of the client template]
     #[arg(long, value_name = "URL", env = "JETON_PUBLIC_URL", value_hint = ValueHint::Url)]
     public_url: Option<PublicUrl>,
 
-    /// Name of your organization, which mails and the pages for users show [default: the host of
+    /// Name of your organization, which emails and the pages for users show [default: the host of
     /// the links]
     #[arg(long, value_name = "NAME", value_parser = parse_organization)]
     organization: Option<String>,
@@ -68,7 +68,7 @@ pub(crate) struct SetupArgs {
     #[arg(long, short)]
     yes: bool,
 
-    /// Restart the VPN server if its configuration changes. Its users reconnect
+    /// Restart the VPN server if its configuration changes. This disconnects its users for a while
     #[arg(long)]
     restart_openvpn: bool,
 
@@ -94,7 +94,8 @@ pub(crate) struct SetupArgs {
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     dir: Option<PathBuf>,
 
-    /// PKI of the server's clients, if it is not near the configuration
+    /// PKI of the server's clients, if it is not near the configuration; or the directory in which
+    /// `jeton ca install` has put jeton's CA
     #[arg(long, value_name = "DIR", value_hint = ValueHint::AnyPath)]
     pki: Option<PathBuf>,
 
@@ -111,7 +112,8 @@ pub(crate) struct SetupArgs {
     no_revoke_in_pki: bool,
 
     /// Let a user connect several devices at once. Each device gets a name of its own, to which the
-    /// user's file in `client-config-dir` does not apply
+    /// user's file in `client-config-dir` does not apply. This is the default on a terminal, unless
+    /// you have written rules for single users. It also switches an existing installation
     #[arg(long)]
     several_devices: bool,
 
@@ -119,11 +121,12 @@ pub(crate) struct SetupArgs {
     #[arg(long, conflicts_with = "several_devices")]
     one_device: bool,
 
-    /// Move the VPN server's pool of addresses if it has the fixed address of a user
+    /// Move the VPN server's address pool if it contains a user's fixed address. This is the default
+    /// on a terminal
     #[arg(long)]
     move_pool: bool,
 
-    /// Client configuration that all profiles are made from [default: that of the installer]
+    /// Client configuration that all profiles are made from [default: that of the install script]
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     template: Option<PathBuf>,
 
@@ -132,7 +135,7 @@ pub(crate) struct SetupArgs {
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     vpn_port: Option<u16>,
 
-    /// Directory URL of the ACME server for the certificate of the links [default: Let's Encrypt]
+    /// Directory URL of the ACME server for the HTTPS certificate [default: Let's Encrypt]
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     acme_directory: Option<String>,
 
@@ -140,7 +143,7 @@ pub(crate) struct SetupArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "acme_directory")]
     acme_ca_file: Option<PathBuf>,
 
-    /// Mail address for the account at the ACME server
+    /// Email address for the account at the ACME server
     #[arg(long, value_name = "ADDRESS", value_hint = ValueHint::EmailAddress)]
     acme_contact: Option<String>,
 
@@ -189,6 +192,7 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         revokes_in_pki: !args.no_revoke_in_pki,
         devices: (args.several_devices.then_some(DevicesAtOnce::Several))
             .or_else(|| args.one_device.then_some(DevicesAtOnce::One)),
+        is_interactive: !args.yes && question::is_possible(),
         moves_pool: args.move_pool,
         vpn_port: args.vpn_port,
         acme: (!args.no_acme).then_some(AcmeOptions {
@@ -214,11 +218,6 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         Some(config) => TargetNode::Existing(Box::new(config)),
         None => TargetNode::New(args.ask_about_new_node(&mut request)?),
     };
-    let offer = if args.may_ask() { args.plan(&request, &node)?.pool_question() } else { None };
-    if let Some(offer) = offer {
-        request.moves_pool = question::offer(&lines_of(&offer))?;
-    }
-
     let plan = args.plan(&request, &node)?;
     plan.notes().iter().for_each(|note| say(note));
     let items = plan_step::items(&plan.steps(), args.shows_details());
@@ -230,8 +229,13 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         plan.lines_for_templates().iter().for_each(|paragraph| say(paragraph));
     }
 
-    let advice = plan.restart_advice().filter(|_| !args.restart_openvpn);
-    let agreed = args.agree(&items, &plan.restarts(), advice.as_deref())?;
+    let agreed = args.agree(&items, plan.restart_offer().as_ref())?;
+    if args.dry_run
+        && !args.restart_openvpn
+        && let Some(advice) = plan.restart_advice()
+    {
+        say(&advice);
+    }
     let Some(may_restart) = agreed else { return Ok(()) };
     conclude(&plan.carry_out(may_restart, output::remark)?)
 }
@@ -252,8 +256,8 @@ fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
 
     let faults = with(CheckResult::Fault).count();
     if faults > 0 {
-        let what = format!("`jeton doctor` has found {}, see above", counted(faults, "fault"));
-        return Err(Failure::say(what, "fix the first fault, and run this again"));
+        let what = format!("`jeton doctor` has found {}, see above", counted(faults, "error"));
+        return Err(Failure::say(what, "fix the first error, and run this again"));
     }
 
     let unproven = outcome.unproven().join(", or that ");
@@ -267,7 +271,7 @@ fn conclude(outcome: &SetupOutcome) -> Result<(), Failure> {
         "Ready. Send a link".to_owned()
     } else {
         format!(
-            "jeton could not confirm that {unproven}: see above.\nTry a link yourself before you send one"
+            "jeton could not confirm that {unproven}.\nTry a link and a block yourself before you rely on them"
         )
     };
     let pages =
@@ -321,11 +325,6 @@ impl SetupArgs {
         if self.may_ask() && request.organization.is_none() {
             request.organization = questions::ask_for_organization(&url)?;
         }
-        if self.may_ask() && request.leaves_devices_open() {
-            let several = question::offer(SEVERAL_DEVICES)?;
-            request.devices =
-                Some(if several { DevicesAtOnce::Several } else { DevicesAtOnce::One });
-        }
         Ok(url)
     }
 
@@ -355,29 +354,29 @@ impl SetupArgs {
     fn agree(
         &self,
         steps: &[String],
-        restarts: &[impl AsRef<str>],
-        restart_advice: Option<&str>,
+        restart: Option<&RestartOffer>,
     ) -> Result<Option<bool>, Failure> {
-        let units = restarts.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(" and ");
-        let restart =
-            (self.restart_openvpn && !restarts.is_empty()).then(|| format!("restart {units}"));
-        let steps: Vec<_> = steps.iter().cloned().chain(restart).collect();
+        let mut steps = steps.to_vec();
+        if self.restart_openvpn {
+            steps.extend(restart.map(RestartOffer::step));
+        }
         let is_whole = self.shows_details() || self.undo;
         show_plan(
             if is_whole { "The plan" } else { "The plan (--dry-run has the details)" },
             &steps,
         )?;
-
         if self.dry_run {
-            restart_advice.into_iter().for_each(say);
             return Ok(None);
         }
         self.get_consent(&steps)?;
 
-        let should_ask = !self.restart_openvpn && !restarts.is_empty() && self.may_ask();
-        restart_advice.filter(|_| should_ask).into_iter().for_each(say);
-        let question = format!("Restart {units} for that? Its users reconnect.");
-        Ok(Some(self.restart_openvpn || should_ask && question::confirm(&question)?))
+        let Some(restart) = restart.filter(|_| !self.restart_openvpn && self.may_ask()) else {
+            return Ok(Some(self.restart_openvpn));
+        };
+        if let Some(advice) = &restart.advice {
+            say(advice);
+        }
+        question::yes_or_no(&restart.question(), restart.is_needed).map(Some)
     }
 
     /// Fails unless the administrator agrees to `steps`.
@@ -391,7 +390,7 @@ impl SetupArgs {
                 "add --yes to carry out this plan",
             ));
         }
-        if question::confirm("Go ahead?")? {
+        if question::yes_or_no("Go ahead?", !self.undo)? {
             return Ok(());
         }
         Err(Failure::say("nothing was changed", "`jeton setup --help` has the options"))
@@ -413,7 +412,9 @@ impl SetupArgs {
 
         if self.only_warn {
             plan.save_ca_certificates()?;
-        } else if let Some(may_restart) = self.agree(&plan.steps(), &plan.restarts(), None)? {
+        } else if let Some(may_restart) =
+            self.agree(&plan.steps(), plan.restart_offer().as_ref())?
+        {
             plan.carry_out(may_restart)?.iter().for_each(|line| say(line));
             say("jeton's keys, ledger and configuration stay, and `jeton setup` starts it again.");
         } else {

@@ -26,12 +26,8 @@ pub(crate) fn confirm(question: &str) -> Result<bool, Failure> {
     yes_or_no(question, false)
 }
 
-/// Returns `true` if the answer is yes. No answer is yes.
-pub(crate) fn offer(question: &str) -> Result<bool, Failure> {
-    yes_or_no(question, true)
-}
-
-fn yes_or_no(question: &str, default: bool) -> Result<bool, Failure> {
+/// Returns `true` if the answer is yes. No answer is the `default`.
+pub(crate) fn yes_or_no(question: &str, default: bool) -> Result<bool, Failure> {
     let choices = if default { "[Y/n]" } else { "[y/N]" };
     loop {
         if let Some(is_yes) = parse_yes_or_no(&ask(&format!("{question} {choices}"))?, default) {

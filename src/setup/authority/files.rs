@@ -6,11 +6,14 @@ use std::{fs, io};
 use jeton_core::failure::Failure;
 use jeton_core::os::file_access::check_writers;
 use jeton_core::os::{durable, input};
+use jeton_core::text::shell;
 use jeton_core::token::UnixSeconds;
 use jeton_service::certificates::ca::{CaError, CertificateAuthority, CertificateChain};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::{Config, ConfigError, ProfilesConfig};
 use rustix::process::geteuid;
+
+use super::installed::is_installed_ca;
 
 /// The names of the files.
 pub(crate) const CERTIFICATE: &str = "ca.crt";
@@ -181,6 +184,12 @@ impl AuthorityFiles {
     /// CRL.
     pub(crate) fn next_steps(&self) -> Result<String, Failure> {
         let file = self.config.as_ref().and_then(|config| config.file.as_deref());
+        if file.is_none() && is_installed_ca(&self.dir) {
+            let dir = std::path::absolute(&self.dir).unwrap_or_else(|_| self.dir.clone());
+            let dir = shell::path(&dir);
+            return Ok(format!("\nSet jeton up with this CA:\n  jeton setup --pki {dir}"));
+        }
+
         let base = file.and_then(Path::parent);
         let setting = |named: &Path| {
             let within = base.and_then(|base| named.strip_prefix(base).ok());

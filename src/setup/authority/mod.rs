@@ -1,6 +1,7 @@
 //! Creates and renews the CA that gives each device a certificate.
 
 pub(crate) mod files;
+pub(crate) mod installed;
 pub(crate) mod parent;
 pub(crate) mod renewal;
 

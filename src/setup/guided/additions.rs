@@ -16,16 +16,19 @@ use jeton_openvpn::server::{ConfigLine, ControlChannelKind, GATE_SCRIPT, KeyHand
 
 use super::ca_directory;
 use super::config_block::LinePosition;
-use super::confinement::{self, Confinement};
+use super::confinement::{self, Confinement, StartingUser};
 use super::gate_script;
 use super::left_out::{LeftOut, RUN, SHARED_MEMORY, unchangeable};
+use super::line_paths::{self, CRL, PEERS};
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
 use super::server_program::ProgramTitle;
 
-const CRL: &str = "jeton-crl.pem";
-const PEERS: &str = "jeton-peers";
 const SOCKETS: &str = "jeton-sockets";
+
+const CA_PATH: &str = "`capath` for jeton's CA";
+const WITHOUT_CA_PATH: &str = "So apps such as Passepartout cannot connect: see \"Clients that send \
+                               no chain\" in the manual.";
 
 /// The most bytes in the path of a Unix socket.
 const SOCKET_LEN_MAX: usize = 107;
@@ -80,7 +83,7 @@ impl Addition {
 }
 
 /// Returns the directory in which the running server finds a relative path.
-fn home(server: &VpnServer) -> &Path {
+pub(super) fn home(server: &VpnServer) -> &Path {
     server.chroot.as_ref().map_or(&server.directory, |jail| &jail.value)
 }
 
@@ -128,7 +131,6 @@ pub(super) fn missing(
     needs: &NodeNeeds,
     notes: &mut Vec<String>,
 ) -> Vec<Addition> {
-    let name = server.name();
     if let Some(note) = unchangeable(server) {
         notes.push(note);
         return Vec::new();
@@ -137,7 +139,7 @@ pub(super) fn missing(
     let mut all = Vec::new();
     let mut take = |chosen: Result<Vec<Addition>, LeftOut>, what: &str, loss: &str| match chosen {
         Ok(lines) => all.extend(lines),
-        Err(why) => notes.push(format!("{name} gets no {what}, because {why}. {loss}")),
+        Err(why) => notes.push(note_on(server, what, &why, loss)),
     };
     let chooser = LineChooser { server, confinement };
     let has_device_keys = server.control_key(ControlChannelKind::CryptV2).is_some();
@@ -148,9 +150,7 @@ pub(super) fn missing(
     if needs.ca.as_ref().is_some_and(|ca| ca.is_missing_at(server))
         && ca_directory::own_directory(server).is_none()
     {
-        let loss = "So apps such as Passepartout cannot connect: see \"Clients that send no chain\" \
-                    in the manual.";
-        take(chooser.ca_directory(), "`capath` for jeton's CA", loss);
+        take(chooser.ca_directory(), CA_PATH, WITHOUT_CA_PATH);
     }
     // An outdated line of jeton's is removed.
     let has_no_command = server.gate.own_command.is_none()
@@ -182,6 +182,23 @@ pub(super) fn missing(
     all
 }
 
+fn note_on(server: &VpnServer, what: &str, why: &LeftOut, loss: &str) -> String {
+    format!("{} gets no {what}, because {why}. {loss}", server.name())
+}
+
+/// Takes the optional `capath` out of `additions`, because the server's user cannot enter `dir`.
+pub(super) fn leave_out_ca_path(
+    additions: &mut Vec<Addition>,
+    server: &VpnServer,
+    dir: &Path,
+    notes: &mut Vec<String>,
+) {
+    let is_ca_path = |line: &mut Addition| matches!(line.file, Some(NamedFile::CaDirectory(_)));
+    if additions.extract_if(.., is_ca_path).count() > 0 {
+        notes.push(note_on(server, CA_PATH, &LeftOut::Closed(dir.to_owned()), WITHOUT_CA_PATH));
+    }
+}
+
 struct LineChooser<'a> {
     server: &'a VpnServer,
     confinement: &'a Confinement,
@@ -202,7 +219,7 @@ impl LineChooser<'_> {
             return Err(LeftOut::NotACrl(file));
         }
 
-        let text = format!("crl-verify {}", self.name_for(CRL)?.display());
+        let text = format!("crl-verify {}", self.argument_for(CRL)?);
         let mut line = Addition::new(text, "refuses revoked devices");
         if !file.starts_with("/etc/openvpn") {
             line.apparmor_rule = self.apparmor_rule(&file, " r,")?;
@@ -216,7 +233,7 @@ impl LineChooser<'_> {
         ca_directory::check_harmless(self.server)?;
 
         let dir = home(self.server).join(ca_directory::NAME);
-        let text = format!("capath {}", self.name_for(ca_directory::NAME)?.display());
+        let text = format!("capath {}", self.argument_for(ca_directory::NAME)?);
         let mut line = Addition::new(text, "jeton's CA, for clients that send no chain");
         if !dir.starts_with("/etc/openvpn") {
             line.apparmor_rule = self.apparmor_rule(&dir, "/* r,")?;
@@ -318,7 +335,12 @@ impl LineChooser<'_> {
 
     fn socket(&self) -> Result<Vec<Addition>, LeftOut> {
         self.check_not_on_command_line("management")?;
-        let dir = self.socket_dir()?;
+        let owner = match self.confinement.starting_user {
+            StartingUser::Root => None,
+            StartingUser::Other(user) => Some(user),
+            StartingUser::Unknown => return Err(LeftOut::UnknownUser),
+        };
+        let dir = self.socket_dir(owner.unwrap_or(0))?;
         let instance = self.server.file.file_stem().unwrap_or_default();
         let named =
             if self.server.mounted_at.is_some() { self.name_for(SOCKETS)? } else { dir.clone() };
@@ -330,17 +352,14 @@ impl LineChooser<'_> {
         let text = format!("management {} unix", socket.display());
         let mut line = Addition::new(text, "disconnects clients");
         line.apparmor_rule = self.apparmor_rule(&socket, " rw,")?;
-        line.file = Some(NamedFile::SocketDir(dir));
+        line.file = Some(NamedFile::SocketDir { dir, owner });
         Ok(vec![line])
     }
 
-    /// Returns a directory that only root can enter. OpenVPN exits if it cannot create its socket.
-    fn socket_dir(&self) -> Result<PathBuf, LeftOut> {
+    /// Returns a directory that only the `user` who starts the server can enter. OpenVPN exits if it
+    /// cannot create its socket.
+    fn socket_dir(&self, user: u32) -> Result<PathBuf, LeftOut> {
         let Self { server, confinement } = self;
-        if confinement.sandbox.has_user {
-            return Err(LeftOut::NotRoot);
-        }
-
         if server.mounted_at.is_some() {
             if !confinement.can_write(durable::parent(&self.name_for(SOCKETS)?)) {
                 return Err(LeftOut::ReadOnly(server.directory.clone()));
@@ -349,7 +368,7 @@ impl LineChooser<'_> {
         }
 
         let run = Path::new(RUN);
-        let can_use_run = is_only_for_root(run) && confinement.can_write(run);
+        let can_use_run = is_only_for(user, run) && confinement.can_write(run);
         let can_use_own = !confinement.has_selinux && confinement.can_write(&server.directory);
         let unit_uses_run =
             confinement.unit.as_ref().is_some_and(|unit| unit.starts_with("openvpn-server@"));
@@ -381,8 +400,8 @@ impl LineChooser<'_> {
             return Err(LeftOut::ReadOnly(dir));
         }
 
-        let peers = self.name_for(PEERS)?;
-        let text = format!("port-share {} {} {}", target.ip(), target.port(), peers.display());
+        let peers = self.argument_for(PEERS)?;
+        let text = format!("port-share {} {} {peers}", target.ip(), target.port());
         let mut line = Addition::new(text, "passes the links on to jeton");
         line.overrides = self.server.port_share.as_ref().map(|old| old.place.clone());
         line.apparmor_rule = self.apparmor_rule(&dir, "/* rw,")?;
@@ -393,7 +412,11 @@ impl LineChooser<'_> {
     /// Returns the path by which a line names the new `file` in the server's directory.
     fn name_for(&self, file: &str) -> Result<PathBuf, LeftOut> {
         let name = self.server.name_for(file);
-        plain(name.ok_or_else(|| LeftOut::NoVolume(self.server.directory.clone()))?)
+        name.ok_or_else(|| LeftOut::NoVolume(self.server.directory.clone()))
+    }
+
+    fn argument_for(&self, file: &str) -> Result<String, LeftOut> {
+        line_paths::argument(&self.name_for(file)?)
     }
 
     /// Returns the rule that begins with `path`, if AppArmor confines the server.
@@ -430,12 +453,7 @@ impl LineChooser<'_> {
 
 /// Returns `path` if it is one word for OpenVPN and AppArmor without quotes.
 fn plain(path: PathBuf) -> Result<PathBuf, LeftOut> {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-@+".contains(c);
-    if path.to_str().is_some_and(|text| text.chars().all(is_plain)) {
-        Ok(path)
-    } else {
-        Err(LeftOut::UnusualPath(path))
-    }
+    if line_paths::is_plain(&path) { Ok(path) } else { Err(LeftOut::UnusualPath(path)) }
 }
 
 /// Returns `true` if `dir` has a CRL under the name that OpenSSL looks for.
@@ -444,9 +462,9 @@ fn has_hashed_crl(dir: &Path) -> bool {
     entries.any(|entry| entry.path().extension().is_some_and(|extension| extension == "r0"))
 }
 
-fn is_only_for_root(dir: &Path) -> bool {
+fn is_only_for(user: u32, dir: &Path) -> bool {
     fs::metadata(dir).is_ok_and(|dir| {
-        dir.uid() == 0 && dir.mode() & 0o007 == 0 && (dir.gid() == 0 || dir.mode() & 0o070 == 0)
+        dir.uid() == user && dir.mode() & 0o007 == 0 && (dir.gid() == 0 || dir.mode() & 0o070 == 0)
     })
 }
 

@@ -74,7 +74,7 @@ impl LocalRules {
         let present = before.block()?.unwrap_or_default();
         let missing = rules.iter().filter(|rule| !present.contains(rule));
         let missing: Vec<_> = missing.map(|rule| (LinePosition::Top, rule.clone())).collect();
-        let after = before.edit(&missing, &[])?;
+        let after = before.edit(&missing, &[], &[])?;
 
         let profile = format!("{PROFILES}/{}", self.name);
         if output(PARSER, &["--replace", "--skip-read-cache", &profile]).is_some() {

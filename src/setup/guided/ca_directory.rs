@@ -12,13 +12,14 @@ use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_core::x509::{Certificate, Crl, name_hash};
 use jeton_openvpn::pki::{ca_certificate_file, certificates_at, read_certificates};
-use jeton_openvpn::server::{PemSource, VpnServer};
+use jeton_openvpn::server::{OWN_CA_DIRECTORY, PemSource, VpnServer};
 use jeton_service::node::config::Config;
 
 use super::server_file::WRITABLE;
 use super::server_program::ProgramTitle;
+use crate::setup::openvpn_server::FoundServer;
 
-pub(super) const NAME: &str = "jeton-cas";
+pub(super) const NAME: &str = OWN_CA_DIRECTORY;
 
 /// The most CAs of one name that the directory can have.
 const NAMESAKES_MAX: u32 = 100;
@@ -31,15 +32,23 @@ pub(super) struct DeviceCa {
 }
 
 impl DeviceCa {
-    /// Returns the CA that `setup` will create below the CA of `pki`.
-    pub(super) fn planned(pki: &Path) -> Option<Self> {
-        let parent = read_certificates(&ca_certificate_file(pki)).into_iter().next()?;
+    /// Returns the CA that `setup` will create or copy for `found`.
+    pub(super) fn planned(found: &FoundServer) -> Option<Self> {
+        let file = ca_certificate_file(&found.pki);
+        if found.is_installed_ca {
+            return Self::in_file(&file);
+        }
+        let parent = read_certificates(&file).into_iter().next().filter(|_| found.issues)?;
         Some(Self { own: None, parent })
     }
 
     /// Returns the CA of `config`; `None` if there is none, or if it is a root.
     pub(super) fn configured(config: &Config) -> Option<Self> {
-        let mut chain = read_certificates(config.ca_cert()?).into_iter();
+        Self::in_file(config.ca_cert()?)
+    }
+
+    fn in_file(file: &Path) -> Option<Self> {
+        let mut chain = read_certificates(file).into_iter();
         let own = chain.next().filter(|own| !own.is_self_issued())?;
         let parent = chain.find(|ca| own.is_issued_by(ca))?;
         Some(Self { own: Some(own), parent })

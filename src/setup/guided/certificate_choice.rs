@@ -71,6 +71,9 @@ fn check_can_sign(found: FoundServer) -> Result<FoundServer, SearchError> {
 
 /// Returns an error if the PKI's CA, or a CA above it, allows no further CA.
 fn path_length_failure(found: &FoundServer) -> Option<Failure> {
+    if found.is_installed_ca {
+        return None;
+    }
     let file = ca_certificate_file(&found.pki);
     let mut known = read_certificates(&file);
     known.extend(Certificate::parse_pem(found.trusted.as_bytes()).flatten());

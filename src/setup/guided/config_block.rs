@@ -71,6 +71,28 @@ pub(super) fn lines(text: &[u8]) -> Result<Option<Vec<String>>, OpenBlock> {
     Ok(Some(blocks.into_iter().flat_map(|block| lines_in(text, block)).collect()))
 }
 
+/// Returns the lines of all blocks, and the `crl-verify` lines that have outlasted a block.
+pub(super) fn own_lines(text: &[u8]) -> Result<Vec<String>, OpenBlock> {
+    let mut own = lines(text)?.unwrap_or_default();
+    for start in memmem::find_iter(text, KEPT) {
+        let next = text.split_at(start).1.split(|byte| *byte == b'\n').nth(1).unwrap_or_default();
+        own.push(String::from_utf8_lossy(next).trim_end_matches('\r').to_owned());
+    }
+    Ok(own)
+}
+
+/// Replaces each line that is `old` by `new`.
+pub(super) fn with_line_replaced(text: &[u8], old: &str, new: &str) -> SecretText {
+    let mut changed = Zeroizing::new(Vec::with_capacity(text.len() * 2 + new.len()));
+    for line in text.split_inclusive(|byte| *byte == b'\n') {
+        match line.strip_prefix(old.as_bytes()) {
+            Some(end @ (b"" | b"\n" | b"\r\n")) => changed.extend([new.as_bytes(), end].concat()),
+            Some(_) | None => changed.extend(line),
+        }
+    }
+    changed
+}
+
 /// Returns jeton's lines for whose options the administrator has since written lines, too.
 pub(super) fn superseded(text: &[u8]) -> Result<Vec<String>, OpenBlock> {
     let outside = replace_each(text, |_| Vec::new())?;
@@ -277,6 +299,15 @@ mod tests {
 
         let left = String::from_utf8(without(same.as_bytes()).unwrap().to_vec()).unwrap();
         assert!(left.ends_with(&format!("VPN\n{}\n{KEPT_POOL}\n{}\n", pool[0], pool[1])), "{left}");
+    }
+
+    #[test]
+    fn replaces_a_whole_line_in_a_block_or_after_it_is_gone() {
+        let text = format!("{KEPT}\r\nold\r\nolder\r\n{BEGIN}\r\n{SOCKET}\r\n{END}\r\nold");
+        assert_eq!(own_lines(text.as_bytes()).unwrap(), [SOCKET, "old"]);
+        let expected =
+            text.replace("old\r", "new\r").replace("\nold", "\nnew").replace("newer", "older");
+        assert_eq!(*with_line_replaced(text.as_bytes(), "old", "new"), expected.as_bytes());
     }
 
     #[test]

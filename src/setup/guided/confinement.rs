@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jeton_core::os::account::Account;
 use jeton_core::os::input;
 use jeton_openvpn::server::VpnServer;
 use jeton_openvpn::server::process::ServerProcess;
@@ -17,6 +18,23 @@ const SELINUX_MODE: &str = "/sys/fs/selinux/enforce";
 /// `RLIMIT_NPROC` must leave room for so many tasks: the server's two, and the gate.
 const TASKS_NEEDED: usize = 3;
 
+/// Who starts a server, and so creates its management socket.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(super) enum StartingUser {
+    #[default]
+    Root,
+    Other(u32),
+    /// A user of a container or of a directory service, or one that systemd makes up.
+    Unknown,
+}
+
+impl StartingUser {
+    fn named(user: &str) -> Self {
+        let id = user.parse().ok().or_else(|| Some(Account::after_change(user, None)?.user));
+        id.map_or(Self::Unknown, Self::Other)
+    }
+}
+
 /// The restrictions of one server. The default is a server without any.
 #[derive(Default)]
 pub(super) struct Confinement {
@@ -27,6 +45,7 @@ pub(super) struct Confinement {
     /// The unit of OpenVPN's packages that starts the server.
     pub(super) unit: Option<String>,
     pub(super) sandbox: UnitSandbox,
+    pub(super) starting_user: StartingUser,
     /// The names of the options on the command line of the running server.
     pub(super) command_line: Vec<String>,
     /// The directory in `/proc` that shows the mounts of the running server.
@@ -45,9 +64,12 @@ impl Confinement {
         if server.chroot.is_none() && root.exists() {
             found.process_root = Some(root);
         }
-        if is_in_container {
-            let starts_as_root = server.user.is_some() || process.user() == Some(0);
-            found.sandbox.has_user = !starts_as_root || process.has_own_namespace("user");
+        // Only root can change to the `user` of the configuration.
+        let starts_as_root = server.user.is_some() || process.user() == Some(0);
+        if is_in_container && (!starts_as_root || process.has_own_namespace("user")) {
+            found.starting_user = StartingUser::Unknown;
+        } else if !starts_as_root && found.starting_user == StartingUser::Root {
+            found.starting_user = process.user().map_or(StartingUser::Unknown, StartingUser::Other);
         }
         found
     }
@@ -65,6 +87,9 @@ impl Confinement {
         }
         if let Some(unit) = &found.unit {
             found.sandbox = systemd::sandbox(unit);
+        }
+        if let Some(user) = &found.sandbox.user {
+            found.starting_user = StartingUser::named(user);
         }
         found
     }
@@ -122,4 +147,18 @@ fn tasks(user: u32) -> usize {
 
 fn read(file: &Path) -> String {
     input::text(file, input::KEY_MAX).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn knows_the_user_of_a_unit_by_name_or_by_id() {
+        let found = ["daemon", "970", "no-such-user"].map(StartingUser::named);
+        let daemon = Account::after_change("daemon", None).unwrap().user;
+        let expected =
+            [StartingUser::Other(daemon), StartingUser::Other(970), StartingUser::Unknown];
+        assert_eq!(found, expected);
+    }
 }

@@ -30,17 +30,11 @@ pub(super) fn check(request: &SetupRequest<'_>, config: &Config) -> Result<(), F
     }
 
     if let Some(ProfilesConfig::Issue { plain_names, duplicate_cn, .. }) = &config.profiles
-        && let Some(wanted) = request.devices
-        && (wanted == DevicesAtOnce::One) != (*plain_names && !*duplicate_cn)
+        && request.devices == Some(DevicesAtOnce::One)
+        && (!*plain_names || *duplicate_cn)
     {
-        let (option, remedy) = match wanted {
-            DevicesAtOnce::One => {
-                ("--one-device", "`common_name = \"user\"` without `duplicate_cn`")
-            }
-            DevicesAtOnce::Several => ("--several-devices", "`common_name = \"per-download\"`"),
-        };
-        let what = format!("common names that {option} contradicts");
-        return conflict(&what, format!("write {remedy} in [profiles]"));
+        let remedy = "write `common_name = \"user\"` without `duplicate_cn` in [profiles]";
+        return conflict("common names that --one-device contradicts", remedy.to_owned());
     }
 
     let Some(acme) = &config.acme else { return Ok(()) };
@@ -92,9 +86,5 @@ pub(super) fn unused(request: &SetupRequest<'_>, config: &Config) -> Vec<String>
     let port = request.vpn_port.map(|_| {
         "--vpn-port applies only to the first run: change `remote` in the template.".to_owned()
     });
-    let devices = request.devices.filter(|_| config.ca_cert().is_none()).map(|_| {
-        "Devices share their user's certificate, so only `duplicate-cn` lets several connect at once."
-            .to_owned()
-    });
-    servers.chain(port).chain(devices).chain(options).collect()
+    servers.chain(port).chain(options).collect()
 }

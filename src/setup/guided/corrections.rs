@@ -1,5 +1,5 @@
-//! The two settings that a later `jeton setup` changes: the address of the links, and the name of
-//! the organization.
+//! The settings that a later `jeton setup` changes: the public URL, the name of the organization, and
+//! the common name of new devices.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -9,6 +9,8 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::input;
 use jeton_core::profile::server::syntax::readable_options;
 use jeton_core::token::url::PublicUrl;
+use jeton_openvpn::findings::is_of_pivpn;
+use jeton_openvpn::server::VpnServer;
 use jeton_service::certificates::acme::LETS_ENCRYPT;
 use jeton_service::net::tls::{CertificateFault, fault_of_file};
 use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_setting};
@@ -16,6 +18,7 @@ use jeton_service::node::config::{Config, Environment, ProfilesConfig, with_sett
 use super::plan_step::{PlanStep, StepTopic};
 use super::public_host::is_public;
 use super::{managed, proxy};
+use crate::setup::openvpn_server::needs_device_names;
 use crate::setup::{certificate, new_node};
 
 pub(super) const ORGANIZATION: &str = "share.name";
@@ -50,7 +53,7 @@ impl Corrections {
             all.values.push(("public_url", url.to_string()));
             all.steps.push(PlanStep::new(
                 StepTopic::Keys,
-                format!("change the address of the links from {old} to {url}"),
+                format!("change the public URL from {old} to {url}"),
             ));
             all.values
                 .extend(listen(config, old, url)?.map(|at| ("public.listen", at.to_string())));
@@ -65,6 +68,22 @@ impl Corrections {
             all.steps.push(PlanStep::new(StepTopic::Keys, organization_step(name)));
         }
         Ok(all)
+    }
+
+    /// Gives each new device its own common name, unless users can already connect several devices.
+    pub(super) fn allow_several_devices(&mut self, config: &Config) -> Result<(), Failure> {
+        if !needs_device_names(config)? {
+            return Ok(());
+        }
+        self.values.push(("profiles.common_name", "per-download".to_owned()));
+        let text = "give each new device its own name, such as alice.4f3c2a10, so that a user can \
+                    connect\n  several at once. Existing profiles keep their names and addresses";
+        self.steps.push(PlanStep::new(StepTopic::Devices, text));
+        self.steps.extend(pivpn_step(&config.openvpn.config));
+        if config.cluster.listener.is_some() {
+            self.notes.push("Afterwards, run `jeton setup` on each other node.".to_owned());
+        }
+        Ok(())
     }
 
     pub(super) const fn is_empty(&self) -> bool {
@@ -137,7 +156,16 @@ pub(crate) fn parse_organization(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn organization_step(name: &str) -> String {
-    format!("show the name \"{name}\" in mails and on the pages for users")
+    format!("show the name \"{name}\" in emails and on the pages for users")
+}
+
+/// Returns the step that says how devices with their own names differ from PiVPN's profiles, if one of
+/// the `servers` is from PiVPN.
+pub(super) fn pivpn_step(servers: &[PathBuf]) -> Option<PlanStep> {
+    let text = "give new devices addresses from the pool. `pivpn revoke` does not revoke these \
+                devices:\n  use `jeton user block`";
+    let mut servers = servers.iter().flat_map(|file| VpnServer::read(file));
+    servers.any(|server| is_of_pivpn(&server)).then(|| PlanStep::new(StepTopic::Devices, text))
 }
 
 /// Returns where to listen for links at `new` instead of `old`; `None` if that stays as it is.

@@ -36,8 +36,8 @@ pub(super) enum LeftOut {
     NoVolume(PathBuf),
     #[error("the server has `chroot`")]
     Chroot,
-    #[error("the server does not start as root")]
-    NotRoot,
+    #[error("the server does not start as root, and jeton does not know its user")]
+    UnknownUser,
     #[error("the server's user is too close to `LimitNPROC` of its unit to start a program")]
     TaskLimit,
     #[error("the server's user has no access to {}", .0.display())]

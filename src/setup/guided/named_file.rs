@@ -28,7 +28,11 @@ pub(super) enum NamedFile {
     Crl(PathBuf),
     CaDirectory(PathBuf),
     Gate(PathBuf),
-    SocketDir(PathBuf),
+    /// `owner` is the user who starts the server, unless that is root.
+    SocketDir {
+        dir: PathBuf,
+        owner: Option<u32>,
+    },
     Peers(PathBuf),
 }
 
@@ -37,7 +41,7 @@ impl NamedFile {
         let (Self::Crl(path)
         | Self::CaDirectory(path)
         | Self::Gate(path)
-        | Self::SocketDir(path)
+        | Self::SocketDir { dir: path, .. }
         | Self::Peers(path)) = self;
         path
     }
@@ -54,7 +58,7 @@ impl NamedFile {
             Self::Gate(file) => {
                 write_gate(file, &gate_script::text(server, config).map_err(failed)?)
             }
-            Self::SocketDir(dir) => durable::create_dirs(dir, 0o700).map_err(failed),
+            Self::SocketDir { dir, owner } => create_socket_dir(dir, *owner).map_err(failed),
             Self::Peers(dir) => {
                 create_peers_dir(dir, server, config.service_user()?).map_err(failed)
             }
@@ -82,12 +86,24 @@ fn write_gate(file: &Path, script: &str) -> Result<(), Failure> {
         .map_err(Failure::cannot("write", file, WRITABLE))
 }
 
-/// The server writes files that only their group can read, so the directory gets the service's group.
-fn create_peers_dir(dir: &Path, server: &VpnServer, service_user: u32) -> io::Result<()> {
+/// Creates a directory that only its owner can enter, and opens it. The server's user may own the
+/// directory above, so root follows no symbolic link.
+fn create_private_dir(dir: &Path) -> io::Result<File> {
     durable::create_dirs(dir, 0o700)?;
     let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let dir = File::from(open(dir, flags, Mode::empty())?);
+    Ok(File::from(open(dir, flags, Mode::empty())?))
+}
 
+fn create_socket_dir(dir: &Path, owner: Option<u32>) -> io::Result<()> {
+    match owner {
+        Some(_) => fchown(create_private_dir(dir)?, owner, None),
+        None => durable::create_dirs(dir, 0o700),
+    }
+}
+
+/// The server writes files that only their group can read, so the directory gets the service's group.
+fn create_peers_dir(dir: &Path, server: &VpnServer, service_user: u32) -> io::Result<()> {
+    let dir = create_private_dir(dir)?;
     if geteuid().is_root() {
         let owner = ServerInspection::account(server).map(|account| account.user);
         let group = Account::with_groups(service_user).groups.first().copied();

@@ -15,7 +15,7 @@ use jeton_service::node::config::{Config, Environment, source, with_setting};
 use super::additions;
 use super::ca_directory::DeviceCa;
 use super::certificate_choice::{self, CertificateChoice};
-use super::corrections::{Corrections, ORGANIZATION, organization_step};
+use super::corrections::{Corrections, ORGANIZATION, organization_step, pivpn_step};
 use super::node_needs::NodeNeeds;
 use super::plan_step::{PlanStep, StepTopic};
 use super::public_host::is_public;
@@ -24,7 +24,7 @@ use crate::setup::check::is_self_signed;
 use crate::setup::layout::Layout;
 use crate::setup::new_node::{self, Front, MintingKey, Plan, Vpn, admin_beside};
 use crate::setup::openvpn_server::{
-    self, DevicesAtOnce, FoundServer, SearchError, ServerSearch, quoted,
+    self, DevicesAtOnce, DevicesWish, FoundServer, SearchError, ServerSearch, quoted,
 };
 
 /// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
@@ -52,6 +52,8 @@ pub(crate) struct SetupRequest<'a> {
     pub(crate) revokes_in_pki: bool,
     /// `None` leaves the choice to jeton.
     pub(crate) devices: Option<DevicesAtOnce>,
+    /// Whether someone at a terminal confirms the plan, which then has the recommended choices.
+    pub(crate) is_interactive: bool,
     /// Whether a pool is moved if it has fixed addresses.
     pub(crate) moves_pool: bool,
     /// The port that VPN clients connect to, if it is not the server's own.
@@ -135,12 +137,6 @@ impl SetupRequest<'_> {
         matches!(self.search("localhost", 0), Err(SearchError::PortUnknown(_)))
     }
 
-    /// Returns `true` if the servers leave it open how many devices a user connects at once.
-    pub(crate) fn leaves_devices_open(&self) -> bool {
-        let is_open = |found: FoundServer| found.leaves_devices_open;
-        self.devices.is_none() && self.search("localhost", 0).is_ok_and(is_open)
-    }
-
     fn find(&self, host: &str, port: u16) -> Result<FoundServer, Failure> {
         self.search(host, port).map_err(|error| match error {
             SearchError::NoServer(failure) if self.openvpn.is_empty() => {
@@ -156,6 +152,8 @@ impl SetupRequest<'_> {
     fn search(&self, host: &str, port: u16) -> Result<FoundServer, SearchError> {
         let usual = [PathBuf::from(SERVERS)];
         let paths = if self.openvpn.is_empty() { &usual } else { self.openvpn };
+        let default =
+            if self.is_interactive { DevicesWish::Recommended } else { DevicesWish::Cautious };
         let search = |issues| {
             let search = ServerSearch {
                 paths,
@@ -167,7 +165,7 @@ impl SetupRequest<'_> {
                 vpn_port: self.vpn_port,
                 issues,
                 certificate_days: Some(CERTIFICATE_DAYS),
-                devices: self.devices,
+                devices: self.devices.map_or(default, DevicesWish::Exactly),
             };
             openvpn_server::find(&search, &self.layout)
         };
@@ -248,6 +246,14 @@ impl SetupRequest<'_> {
         );
         let brief = format!("create jeton's settings and keys in {}", self.layout.dir.display());
         let certificates = match &found.ca_key {
+            Some(_) if found.has_ca_in_place(&self.layout) => {
+                format!("use the CA in {} for devices", found.pki.display())
+            }
+            Some(key) if found.is_installed_ca => format!(
+                "copy the CA in {} for devices (you can then delete {})",
+                found.pki.display(),
+                key.display()
+            ),
             Some(key) if found.issues => {
                 format!("sign a new CA for devices with {}", key.display())
             }
@@ -333,7 +339,7 @@ impl NodePlan {
             steps.push(acme.step);
         }
 
-        let ca = if found.issues { DeviceCa::planned(&found.pki) } else { None };
+        let ca = DeviceCa::planned(&found);
         let user = found.user.clone();
         let servers = found.servers.clone();
         let minting = request.minting_key(&found);
@@ -347,6 +353,9 @@ impl NodePlan {
             minting,
         };
         let config = request.preview(&plan.draft_settings(&request.layout)?);
+        if config.profiles.as_ref().is_some_and(|profiles| !profiles.has_plain_names()) {
+            steps.extend(pivpn_step(&servers));
+        }
         let work = NodeWork::Create(Box::new(plan));
         let mut node =
             Self { work, servers, user, steps, notes, ..Self::without_work(request, config, url) };
@@ -374,11 +383,14 @@ impl NodePlan {
         }
 
         let file = request.file();
-        let corrections = Corrections::new(request.organization.as_deref(), &url, config)?;
+        let mut corrections = Corrections::new(request.organization.as_deref(), &url, config)?;
+        if request.devices == Some(DevicesAtOnce::Several) {
+            corrections.allow_several_devices(config)?;
+        }
         let corrected = corrections.applied_to(&settings(&file)?, &file)?;
         let config = request.preview(&corrected);
         if config.public_url.as_ref() != Some(&url) {
-            let what = "JETON_PUBLIC_URL has another address than --public-url";
+            let what = "JETON_PUBLIC_URL differs from --public-url";
             return Err(Failure::say(what, "change or unset that variable"));
         }
         let sections = request.missing_sections(&corrected, &config, &url)?;
@@ -409,7 +421,7 @@ impl NodePlan {
         Self {
             work: NodeWork::None,
             servers: config.openvpn.config.clone(),
-            needs: NodeNeeds::new(&config, url.port(), request.moves_pool),
+            needs: NodeNeeds::new(&config, url.port(), request.moves_pool, request.is_interactive),
             is_proxied: config.public.plain_http,
             check_port: has_http_challenge.then_some(80),
             user: "alice".to_owned(),
@@ -428,7 +440,8 @@ impl NodeWork {
         match self {
             Self::Create(mut plan) => {
                 if let Vpn::Found(found) = &mut plan.vpn {
-                    found.create_authority(plan.public_url.host(), request.passphrase)?;
+                    let host = plan.public_url.host();
+                    found.create_authority(host, &request.layout, request.passphrase)?;
                 }
                 new_node::create(&request.layout, &plan, &SystemClock)?;
             }

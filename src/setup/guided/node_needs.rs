@@ -29,7 +29,8 @@ pub(super) struct NodeNeeds {
 
 impl NodeNeeds {
     /// Returns the needs of the existing node of `config`, whose links have this `port`.
-    pub(super) fn new(config: &Config, port: u16, moves_pool: bool) -> Self {
+    /// Unless the administrator `moves_pool`, only a plan that `is_interactive` moves it.
+    pub(super) fn new(config: &Config, port: u16, moves_pool: bool, is_interactive: bool) -> Self {
         let control_key = match &config.profiles {
             Some(
                 ProfilesConfig::EasyRsa { control_key, .. }
@@ -41,8 +42,10 @@ impl NodeNeeds {
             PoolChoice::Move
         } else if FindingName::FixedAddressInPool.is_among(&config.openvpn.ignore) {
             PoolChoice::Ignore
+        } else if is_interactive {
+            PoolChoice::Move
         } else {
-            PoolChoice::Offer
+            PoolChoice::Warn
         };
         Self {
             issues: matches!(config.profiles, Some(ProfilesConfig::Issue { .. })),

@@ -12,12 +12,14 @@ use jeton_service::certificates::acme::AcmeSettings;
 use jeton_service::node::config::Config;
 
 use super::node::{NodePlan, NodeWork, SetupRequest};
+use super::outcome::{LINKS, Promise, SetupOutcome};
 use super::plan_step::{PlanStep, StepTopic};
-use super::restart_wait::RestartWait;
+use super::restart::{RestartOffer, RestartReasons};
 use super::server_plan::ServerPlan;
 use super::systemd::{self, SERVICES};
 use super::{conflicts, firewall, proxy, secrets_step, wording};
 use crate::client::health::{self, ProxyHeader};
+use crate::client::{AdminClient, confirmation};
 use crate::setup::doctor::{self, CheckResult, DoctorCheck};
 use crate::setup::grant;
 
@@ -25,11 +27,8 @@ use crate::setup::grant;
 const ORDERING: Duration = Duration::from_secs(45);
 const POLL: Duration = Duration::from_millis(200);
 
-/// The checks of `jeton doctor` that a link needs, and what each one shows.
-const NEEDED: [(&str, &str); 2] =
-    [(LINKS, "recipients reach the links without a warning"), (HANDSHAKE, "a profile connects")];
-const LINKS: &str = "links";
-const HANDSHAKE: &str = "handshake";
+/// How long `jeton-enforce` may take to report on the servers.
+const REPORTING: Duration = Duration::from_secs(15);
 
 /// The steps from the machine as it is to a link that works.
 pub(crate) struct SetupPlan<'a> {
@@ -38,56 +37,6 @@ pub(crate) struct SetupPlan<'a> {
     servers: Vec<ServerPlan>,
     /// Whether systemd runs the node.
     has_services: bool,
-}
-
-/// What a run has come to.
-pub(crate) struct SetupOutcome {
-    /// The checks of `jeton doctor`; none if it is too early for them.
-    pub(crate) checks: Vec<DoctorCheck>,
-    /// What the administrator has to do, in paragraphs.
-    pub(crate) left: Vec<String>,
-    /// What the administrator can do later, in paragraphs.
-    pub(crate) later: Vec<String>,
-    /// The command that mints a link.
-    pub(crate) mint: String,
-    /// The command that opens the admin pages, unless they are off.
-    pub(crate) admin_link: Option<String>,
-    /// Whether a handshake needs a download, which a run that changes nothing does not make.
-    is_passive: bool,
-}
-
-impl SetupOutcome {
-    /// Returns `true` for a handshake that would have needed a new certificate.
-    fn is_spared(&self, check: &DoctorCheck) -> bool {
-        self.is_passive && check.name == HANDSHAKE && check.result == CheckResult::NotTested
-    }
-
-    /// Returns `true` if a handshake was left to `jeton doctor`.
-    pub(crate) fn has_spared_handshake(&self) -> bool {
-        self.checks.iter().any(|check| self.is_spared(check))
-    }
-
-    /// Returns what a link needs and no check has shown.
-    pub(crate) fn unproven(&self) -> Vec<&'static str> {
-        let is_proven = |name: &str| {
-            let mut own = self.checks.iter().filter(|check| check.name == name).peekable();
-            own.peek().is_some()
-                && own.all(|check| check.result == CheckResult::Ok || self.is_spared(check))
-        };
-        NEEDED.iter().filter(|(name, _)| !is_proven(name)).map(|(_, what)| *what).collect()
-    }
-
-    /// Returns the checks to read: faults, warnings, and why one that a link needs was not made.
-    pub(crate) fn remarkable(&self) -> Vec<DoctorCheck> {
-        let is_remarkable = |check: &&DoctorCheck| match check.result {
-            CheckResult::Ok => false,
-            CheckResult::NotTested => {
-                !self.is_spared(check) && NEEDED.iter().any(|(name, _)| *name == check.name)
-            }
-            CheckResult::Warning | CheckResult::Fault => true,
-        };
-        self.checks.iter().filter(is_remarkable).cloned().collect()
-    }
 }
 
 impl<'a> SetupPlan<'a> {
@@ -208,25 +157,20 @@ impl<'a> SetupPlan<'a> {
         self.servers.iter().filter_map(ServerPlan::lines_for_template).collect()
     }
 
-    /// Returns the units of the VPN servers that have to restart.
-    pub(crate) fn restarts(&self) -> Vec<&str> {
-        self.servers
-            .iter()
-            .filter(|plan| plan.needs_restart)
-            .filter_map(|plan| plan.unit.as_deref())
-            .collect()
+    /// Returns the restart of the VPN servers that run without jeton's lines, if systemd runs them.
+    pub(crate) fn restart_offer(&self) -> Option<RestartOffer> {
+        let waiting = self.servers.iter().filter(|plan| !plan.restart.is_empty());
+        let unit = |plan: &ServerPlan| Some((plan.unit.clone()?, systemd::outage(&plan.server)));
+        RestartOffer::new(&waiting.filter_map(unit).collect::<Vec<_>>(), &self.restart_reasons())
     }
 
-    /// Returns whether the restarts of VPN servers can wait, and what waiting costs.
+    /// Says whether the restarts of VPN servers can wait, and what waiting costs.
     pub(crate) fn restart_advice(&self) -> Option<String> {
-        let waiting = self.servers.iter().filter(|plan| plan.needs_restart);
-        waiting.fold(RestartWait::default(), |all, plan| all.and(&plan.restart_wait)).advice()
+        self.restart_reasons().advice()
     }
 
-    /// Returns the question whether to move the pools that have fixed addresses.
-    pub(crate) fn pool_question(&self) -> Option<String> {
-        let questions = self.servers.iter().filter_map(|plan| plan.pool_question.as_deref());
-        Some(questions.collect::<Vec<_>>().join("\n")).filter(|all| !all.is_empty())
+    fn restart_reasons(&self) -> RestartReasons {
+        self.servers.iter().flat_map(|plan| plan.restart.costs()).collect()
     }
 
     /// Carries out the plan, and checks the result. Restarts VPN servers only if it `may_restart`.
@@ -236,8 +180,7 @@ impl<'a> SetupPlan<'a> {
         report: impl Fn(&str),
     ) -> Result<SetupOutcome, Failure> {
         self.servers.iter().try_for_each(ServerPlan::check_unchanged)?;
-        let is_finished =
-            self.steps().is_empty() && self.servers.iter().all(|plan| !plan.needs_restart);
+        let is_finished = self.steps().is_empty() && self.restart_reasons().is_empty();
 
         let work = std::mem::replace(&mut self.node.work, NodeWork::None);
         let is_changed = !matches!(work, NodeWork::None);
@@ -246,11 +189,12 @@ impl<'a> SetupPlan<'a> {
         let awaits_template = !left.is_empty();
         let mut later = Vec::new();
         for plan in &self.servers {
-            let list = if plan.restart_wait.is_harmless() { &mut later } else { &mut left };
+            let list = if plan.restart.is_needed() { &mut left } else { &mut later };
             list.extend(plan.carry_out(&config, may_restart)?);
         }
         if self.has_services {
             start_services(&config, is_changed)?;
+            self.wait_for_reports(&config);
         }
 
         let url = health::local(&config.public);
@@ -289,10 +233,37 @@ impl<'a> SetupPlan<'a> {
         let checks = checks.unwrap_or_default();
         later.extend(self.address_remedy(&checks));
 
-        let is_passive = is_finished && self.node.needs.issues;
-        let mint = format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user));
-        let admin_link = config.admin.listen.map(|_| format!("jeton admin-link{option}"));
-        Ok(SetupOutcome { checks, left, later, mint, admin_link, is_passive })
+        Ok(SetupOutcome {
+            checks,
+            left,
+            later,
+            mint: format!("jeton mint{option} {} --qr", shell::option("--user", &self.node.user)),
+            admin_link: config.admin.listen.map(|_| format!("jeton admin-link{option}")),
+            impossible: self.impossible_promises(&config),
+            issues: self.node.needs.issues,
+            is_passive: is_finished,
+        })
+    }
+
+    /// Waits until `jeton-enforce` has reported on each server. Before that, the checks would take the
+    /// revocations that it is about to write for missing. They also report it if it stays silent.
+    fn wait_for_reports(&self, config: &Config) {
+        let names: Vec<_> = self.servers.iter().map(|plan| plan.server.name()).collect();
+        if let Ok(node) = AdminClient::open(config, None, self.request.passphrase) {
+            confirmation::wait_for_reports(&node, &names, REPORTING);
+        }
+    }
+
+    fn impossible_promises(&self, config: &Config) -> Vec<Promise> {
+        let has_revoker = self.node.needs.issues || config.openvpn.revoke_in_pki;
+        let mut promises = Vec::new();
+        if !self.servers.iter().all(|plan| plan.will_refuse_revoked(has_revoker)) {
+            promises.push(Promise::BlockLocksOut);
+        }
+        if !self.servers.iter().all(|plan| plan.will_have_socket(config)) {
+            promises.push(Promise::BlockDisconnects);
+        }
+        promises
     }
 
     /// Returns how to correct the address of the links, if `checks` have not reached them there.
@@ -368,40 +339,5 @@ fn wait_for_certificate(acme: &AcmeSettings, report: &impl Fn(&str)) {
     }
     while is_pending() && began.elapsed() < ORDERING {
         sleep(POLL);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use CheckResult::{NotTested, Ok, Warning};
-
-    use super::*;
-
-    fn outcome(results: &[(&'static str, CheckResult)]) -> SetupOutcome {
-        let checks =
-            results.iter().map(|(name, result)| DoctorCheck::new(*result, name, "")).collect();
-        let (left, later) = (Vec::new(), Vec::new());
-        SetupOutcome {
-            checks,
-            left,
-            later,
-            mint: String::new(),
-            admin_link: None,
-            is_passive: false,
-        }
-    }
-
-    #[test]
-    fn only_passed_checks_prove_a_link() {
-        let [links, connects] = NEEDED.map(|(_, what)| what);
-        let passed = [("links", Ok), ("handshake", Ok), ("login", NotTested)];
-        assert_eq!(outcome(&passed).unproven(), [""; 0]);
-        assert!(outcome(&passed).remarkable().is_empty());
-        assert_eq!(outcome(&[]).unproven(), [links, connects]);
-        assert_eq!(outcome(&[("links", Warning), ("handshake", Ok)]).unproven(), [links]);
-        let one_of_two = outcome(&[("links", Ok), ("handshake", Ok), ("handshake", NotTested)]);
-        assert_eq!((one_of_two.unproven(), one_of_two.remarkable().len()), (vec![connects], 1));
-        let second = SetupOutcome { is_passive: true, ..one_of_two };
-        assert!(second.has_spared_handshake() && second.unproven().is_empty());
     }
 }

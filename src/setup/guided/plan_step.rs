@@ -9,6 +9,8 @@ pub(crate) enum StepTopic {
     Secrets,
     /// The service, and the certificate of its links.
     Links,
+    /// How the VPN server tells devices apart.
+    Devices,
     /// An edit of a file of the VPN server. Each edit is an item of its own.
     Server,
     /// The files to which jeton writes revocations.

@@ -1,17 +1,15 @@
-//! Offers to move a server's pool of addresses away from the fixed addresses of its users.
+//! Moves a server's pool of addresses away from the fixed addresses of its users.
 
-use jeton_openvpn::findings::{ServerInspection, fixed_addresses_in_pool};
+use jeton_openvpn::findings::{ServerInspection, fixed_addresses_in_pool, is_of_pivpn};
 use jeton_openvpn::server::{AddressPool, MovedPool};
 
 use super::left_out::LeftOut;
-use crate::setup::openvpn_server::is_of_pivpn;
 
 /// What to do about a pool that has fixed addresses.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum PoolChoice {
     Move,
-    /// Ask the administrator, or else warn.
-    Offer,
+    Warn,
     /// The administrator has silenced the finding.
     Ignore,
 }
@@ -46,11 +44,13 @@ impl<'a> PoolMove<'a> {
         Some(Self { pool, cause, target: pool.moved(&fixed).map_err(LeftOut::from) })
     }
 
-    /// Returns the question for the administrator; `None` if the pool cannot be moved.
-    pub(super) fn question(&self, server: &str) -> Option<String> {
+    /// Returns the step of a plan that moves the pool; `None` if it cannot be moved.
+    pub(super) fn step(&self) -> Option<String> {
         let MovedPool { range, clients, .. } = self.target.as_ref().ok()?;
-        let cause = &self.cause;
-        Some(format!("{server}: {cause}.\nMake the pool {range}, for {clients} devices at a time?"))
+        Some(format!(
+            "move the address pool to {range} ({clients} devices at a time), away from the \
+             users'\n  fixed addresses"
+        ))
     }
 
     /// Returns the warning for a plan that leaves the pool as it is.

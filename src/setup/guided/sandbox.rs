@@ -7,8 +7,8 @@ const HOMES: [&str; 3] = ["/home", "/root", "/run/user"];
 /// The restrictions of a unit. The default has none.
 #[derive(Default)]
 pub(super) struct UnitSandbox {
-    /// Whether the program starts as another user than root.
-    pub(super) has_user: bool,
+    /// The name or the id of the user who starts the program, unless that is root.
+    pub(super) user: Option<String>,
     /// `LimitNPROC`.
     pub(super) task_limit: Option<usize>,
     /// Where the program does not see the files of the machine.
@@ -31,7 +31,7 @@ impl UnitSandbox {
 
             match (name, value) {
                 (_, "" | "no") | ("User", "root" | "0") => {}
-                ("User", _) => unit.has_user = true,
+                ("User", _) => unit.user = Some(value.to_owned()),
                 ("LimitNPROCSoft", _) => unit.task_limit = value.parse().ok(),
                 ("ProtectSystem", "strict") => {
                     unit.read_only.push("/".into());

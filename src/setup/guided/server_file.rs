@@ -1,4 +1,4 @@
-//! A configuration file of the administrator's. Only jeton's blocks in it are ever changed.
+//! A configuration file of the administrator's. Only jeton's lines in it are ever changed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,6 +8,7 @@ use jeton_core::os::{durable, input};
 use jeton_service::enforce::OpenWriter;
 
 use super::config_block::{self, LinePosition, OpenBlock, SecretText};
+use super::line_paths::PathRepair;
 use super::managed;
 
 pub(super) const WRITABLE: &str = "run this as root, and check that the disk is not full";
@@ -31,6 +32,11 @@ impl ServerFile {
     /// Returns the lines of jeton's blocks; `None` if there is no block.
     pub(super) fn block(&self) -> Result<Option<Vec<String>>, Failure> {
         config_block::lines(&self.text).map_err(|error| self.damaged(&error))
+    }
+
+    /// Returns the lines that jeton has written, in a block or not.
+    pub(super) fn own_lines(&self) -> Result<Vec<String>, Failure> {
+        config_block::own_lines(&self.text).map_err(|error| self.damaged(&error))
     }
 
     /// Returns `true` if the file has a block, or a line that outlasts a block.
@@ -72,13 +78,18 @@ impl ServerFile {
         durable::update(&copy, 0o600, &self.text).map_err(Failure::cannot("write", &copy, WRITABLE))
     }
 
-    /// Adds and removes lines of jeton's blocks, and returns the file as it is then.
+    /// Adds, removes and repairs lines of jeton's, and returns the file as it is then.
     pub(super) fn edit(
         &self,
         added: &[(LinePosition, String)],
         removed: &[String],
+        repairs: &[PathRepair],
     ) -> Result<Self, Failure> {
-        let text = config_block::edited(&self.text, added, removed);
+        let mut text = self.text.clone();
+        for PathRepair { old, new } in repairs {
+            text = config_block::with_line_replaced(&text, old, new);
+        }
+        let text = config_block::edited(&text, added, removed);
         self.replace(text.map_err(|error| self.damaged(&error))?)
     }
 
@@ -136,12 +147,12 @@ mod tests {
         fs::write(&path, "port 1\n").unwrap();
         let lines = [(LinePosition::Top, "script-security 2".to_owned())];
         let plain = ServerFile::read(&path).unwrap();
-        let added = plain.edit(&lines, &[]).unwrap();
+        let added = plain.edit(&lines, &[], &[]).unwrap();
         let edited = format!("verb 4\n{}", fs::read_to_string(&path).unwrap());
         fs::write(&path, &edited).unwrap();
 
         for failure in [
-            added.edit(&lines, &[]).err(),
+            added.edit(&lines, &[], &[]).err(),
             added.take_block_out().err(),
             added.put_back(&plain).err(),
         ] {

@@ -4,18 +4,22 @@ use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
 use jeton_openvpn::findings::ServerInspection;
-use jeton_openvpn::server::{GATE_SCRIPT, KeyHandover, VpnServer};
+use jeton_openvpn::server::{GATE_SCRIPT, KeyHandover, Restart, VpnServer};
+use jeton_service::enforce::ClosedCrl;
 use jeton_service::enforce::gate::ROOT_RULES;
 use jeton_service::node::config::Config;
 
 use super::additions::{self, Addition};
 use super::apparmor::LocalRules;
 use super::confinement::Confinement;
+use super::crl_access::ClosedDirectories;
 use super::left_out::{LeftOut, unchangeable};
+use super::line_paths::PathRepair;
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
 use super::pool_move::{PoolChoice, PoolMove};
-use super::restart_wait::RestartWait;
+use super::recovery::{FileEdit, recover};
+use super::restart::{RestartReasons, WaitingCost};
 use super::server_file::ServerFile;
 use super::systemd::{self, ServerStart};
 use super::task_limit::TaskLimitDropIn;
@@ -32,11 +36,12 @@ pub(super) struct ServerPlan {
     outdated_cas: Option<PathBuf>,
     apparmor: Option<LocalRules>,
     task_limit: Option<TaskLimitDropIn>,
-    /// Whether the server runs without lines that it has or will have.
-    pub(super) needs_restart: bool,
-    pub(super) restart_wait: RestartWait,
-    /// The question whether to move the pool, if that is needed, possible, and not decided.
-    pub(super) pool_question: Option<String>,
+    repairs: Vec<PathRepair>,
+    closed_directories: Option<ClosedDirectories>,
+    closed_crl: Option<ClosedCrl>,
+    pool_step: Option<String>,
+    /// Empty unless the server runs without something that it has or will have.
+    pub(super) restart: RestartReasons,
     /// The unit that runs the server now.
     pub(super) unit: Option<String>,
 }
@@ -75,9 +80,11 @@ impl ServerPlan {
             apparmor: confinement.apparmor_rules,
             task_limit: TaskLimitDropIn::missing(&facts.server, &confinement),
             unit: confinement.unit.filter(|unit| systemd::is_active(unit)),
-            needs_restart: false,
-            restart_wait: RestartWait::default(),
-            pool_question: None,
+            repairs: Vec::new(),
+            closed_directories: None,
+            closed_crl: None,
+            pool_step: None,
+            restart: RestartReasons::default(),
             server: facts.server.clone(),
             file,
         };
@@ -85,24 +92,49 @@ impl ServerPlan {
         if needs.pool != PoolChoice::Ignore
             && let Some(needed) = PoolMove::needed(&facts)
         {
-            plan.offer(needed, needs.pool, &block, notes);
+            plan.plan_pool(needed, needs.pool, &block, notes);
         }
         if !plan.will_have_gate() {
             plan.task_limit = None;
         }
 
-        let is_running = plan.unit.is_some() || facts.started_at.is_some();
-        plan.needs_restart = plan.must_restart(is_running, facts.is_older);
+        plan.plan_paths(notes)?;
 
-        let added = plan.additions.iter().map(|addition| addition.line.as_str());
-        let unread = block.iter().filter(|_| facts.is_older).map(String::as_str);
-        plan.restart_wait =
-            RestartWait::without(added.chain(unread), plan.server.own_key_check().is_some());
+        if plan.unit.is_some() || facts.started_at.is_some() {
+            plan.restart = plan.restart_reasons(&block, &facts.restart());
+        }
         Ok(plan)
     }
 
+    /// Plans what the server needs to reach jeton's files from any directory, and to read its CRL.
+    fn plan_paths(&mut self, notes: &mut Vec<String>) -> Result<(), Failure> {
+        let server = &self.server;
+        let new_crl = self.named_files().find(|file| matches!(file, NamedFile::Crl(_)));
+        let closed = ClosedDirectories::before_crl(server, new_crl.map(NamedFile::path));
+        if let Some(closed) = &closed {
+            closed.check(server)?;
+        }
+        self.closed_crl = ClosedCrl::find(server);
+        if let Some(crl) = &self.closed_crl {
+            crl.check()?;
+        }
+
+        let on_the_way = ClosedDirectories::before_files_in(server, additions::home(server));
+        let is_opened = |dir: &&PathBuf| closed.as_ref().is_some_and(|all| all.contains(dir));
+        if let Some(dir) = on_the_way.iter().find(|dir| !is_opened(dir)) {
+            // A relative path works here, and an absolute path would not.
+            additions::leave_out_ca_path(&mut self.additions, server, dir, notes);
+        } else {
+            let mut lines = self.file.own_lines()?;
+            lines.retain(|line| !self.superseded.contains(line));
+            self.repairs = lines.iter().filter_map(|line| PathRepair::of(line, server)).collect();
+        }
+        self.closed_directories = closed;
+        Ok(())
+    }
+
     /// Adds the lines that move the pool, or else a warning. jeton's earlier lines are in `block`.
-    fn offer(
+    fn plan_pool(
         &mut self,
         mut needed: PoolMove<'_>,
         choice: PoolChoice,
@@ -121,29 +153,47 @@ impl ServerPlan {
         }
 
         let name = self.server.name();
+        let step = needed.step();
         if choice == PoolChoice::Move
             && let Ok(target) = needed.target
         {
+            self.pool_step = step;
             let addition = |line| Addition::overriding(place, line, "moves the pool");
             self.additions.extend(target.lines.into_iter().map(addition));
             self.superseded
                 .extend(block.iter().filter(|old| config_block::option(old) == option).cloned());
         } else {
-            self.pool_question = needed.question(&name);
             notes.push(needed.warning(&name));
         }
     }
 
-    /// `is_older` says whether the server's process is older than its files.
-    fn must_restart(&self, is_running: bool, is_older: bool) -> bool {
-        let is_behind = (self.has_block && is_older)
-            || self.outdated_cas.is_some()
-            || (self.server.asks_gate() && self.task_limit.is_some());
-        is_running && (is_behind || self.edits_file())
+    /// Returns why the running server has to restart. `block` has jeton's earlier lines, and `pending`
+    /// says what the process has not loaded.
+    fn restart_reasons(&self, block: &[String], pending: &Restart) -> RestartReasons {
+        let is_edited = self.edits_file();
+        let added = self.additions.iter().filter(|_| is_edited).map(|addition| &addition.line);
+        let is_unread = |line: &&String| pending.may_lack(config_block::option(line));
+        let has_own_key_check = self.server.own_key_check().is_some();
+        let lines = added.chain(block.iter().filter(is_unread));
+        let mut costs: Vec<_> =
+            lines.filter_map(|line| WaitingCost::of(line, has_own_key_check)).collect();
+
+        if self.outdated_cas.is_some() {
+            costs.push(WaitingCost::OldCaExpires);
+        }
+        if self.server.asks_gate() && self.task_limit.is_some() {
+            costs.push(WaitingCost::GateFails);
+        }
+        if (self.has_block && !pending.is_not_needed())
+            || (is_edited && !self.superseded.is_empty())
+        {
+            costs.push(WaitingCost::BlocksUnchecked);
+        }
+        costs.into_iter().collect()
     }
 
     const fn needs_other_lines(&self) -> bool {
-        !self.additions.is_empty() || !self.superseded.is_empty()
+        !self.additions.is_empty() || !self.superseded.is_empty() || !self.repairs.is_empty()
     }
 
     fn edits_file(&self) -> bool {
@@ -156,6 +206,21 @@ impl ServerPlan {
 
     fn will_have_gate(&self) -> bool {
         self.server.asks_gate() || self.named_files().any(|file| matches!(file, NamedFile::Gate(_)))
+    }
+
+    /// Returns `true` if the server will refuse the devices that jeton revokes. `has_revoker` says
+    /// whether jeton signs a CRL, of its own CA or of the PKI.
+    pub(super) fn will_refuse_revoked(&self, has_revoker: bool) -> bool {
+        let is_crl = |file: &NamedFile| matches!(file, NamedFile::Crl(_));
+        let has_crl = self.server.crl_file().is_some() || self.named_files().any(is_crl);
+        self.will_have_gate() || (has_revoker && has_crl)
+    }
+
+    /// Returns `true` if the server will have a management socket, perhaps one that `config` names.
+    pub(super) fn will_have_socket(&self, config: &Config) -> bool {
+        let is_socket = |file: &NamedFile| matches!(file, NamedFile::SocketDir { .. });
+        let server = config.openvpn.management.apply_to(self.server.clone());
+        server.management.is_some() || self.named_files().any(is_socket)
     }
 
     fn apparmor_rules(&self) -> Option<(LocalRules, Vec<String>)> {
@@ -171,6 +236,17 @@ impl ServerPlan {
         if self.edits_file() && !self.additions.is_empty() {
             let lines = wording::indented(self.additions.iter().map(Addition::commented));
             steps.push(format!("add to {name}, in effect after a restart:{lines}"));
+        }
+        if self.edits_file() {
+            steps.extend(self.pool_step.clone());
+        }
+        if self.edits_file() && !self.repairs.is_empty() {
+            let lines = self.shown_repairs();
+            steps.push(format!("make jeton's paths in {name} absolute:{lines}"));
+        }
+        steps.extend(self.closed_directories.as_ref().map(ClosedDirectories::step));
+        if let Some(crl) = &self.closed_crl {
+            steps.push(format!("make the CRL {} readable", crl.path().display()));
         }
         if self.named_files().any(|file| matches!(file, NamedFile::Gate(_)))
             && let Some(own) = self.server.own_key_check()
@@ -197,6 +273,10 @@ impl ServerPlan {
         }
         steps.extend(self.task_limit.as_ref().map(TaskLimitDropIn::step));
         steps
+    }
+
+    fn shown_repairs(&self) -> String {
+        wording::indented(self.repairs.iter().map(|repair| &repair.new))
     }
 
     fn shown_superseded(&self) -> String {
@@ -255,6 +335,12 @@ impl ServerPlan {
         if !self.superseded.is_empty() {
             text.push(format!("Remove from its template:{}", self.shown_superseded()));
         }
+        if !self.repairs.is_empty() {
+            text.push(format!(
+                "Make these paths in its template absolute:{}",
+                self.shown_repairs()
+            ));
+        }
         text.push(
             "After `jeton setup`, deploy the template, restart the VPN server, and run `jeton doctor`."
                 .to_owned(),
@@ -289,6 +375,12 @@ impl ServerPlan {
         if let Some(file) = &self.task_limit {
             file.install()?;
         }
+        if let Some(dirs) = &self.closed_directories {
+            dirs.open()?;
+        }
+        if let Some(crl) = &self.closed_crl {
+            crl.make_readable()?;
+        }
         for file in self.named_files() {
             file.create(&self.server, config)?;
         }
@@ -297,19 +389,16 @@ impl ServerPlan {
         }
         let edited = self.edits_file().then(|| self.edit_file()).transpose()?;
 
-        if !self.needs_restart {
-            return Ok(None);
-        }
-        let advice = self.restart_wait.advice().map(|text| format!("\n{text}")).unwrap_or_default();
+        let Some(advice) = self.restart.advice() else { return Ok(None) };
         let Some(unit) = &self.unit else {
             let name = self.server.file.display();
             return Ok(Some(format!(
-                "Restart the VPN server for the new lines in {name}.{advice}"
+                "Restart the VPN server for the new lines in {name}.\n{advice}"
             )));
         };
         if !may_restart {
             return Ok(Some(format!(
-                "Restart the VPN server for its new lines: systemctl restart {unit}{advice}"
+                "Restart the VPN server for its new lines: systemctl restart {unit}\n{advice}"
             )));
         }
 
@@ -318,60 +407,18 @@ impl ServerPlan {
         if restart() != ServerStart::Down {
             return Ok(None);
         }
-        Err(Failure::say(self.recover(unit, edited.as_ref(), restart)?, systemd::see_log(unit)))
+        let report = recover(&self.server, unit, edited.as_ref(), restart)?;
+        Err(Failure::say(report, systemd::see_log(unit)))
     }
 
-    fn edit_file(&self) -> Result<ServerFile, Failure> {
+    fn edit_file(&self) -> Result<FileEdit<'_>, Failure> {
         if !self.has_block {
             self.file.keep_copy()?;
         }
         let placed = |addition: &Addition| (addition.position(&self.server), addition.line.clone());
         let added: Vec<_> = self.additions.iter().map(placed).collect();
-        self.file.edit(&added, &self.superseded)
-    }
-
-    /// Brings up a server that has not started, and returns a report. `edited` is the server's file,
-    /// if this run has changed it.
-    fn recover(
-        &self,
-        unit: &str,
-        edited: Option<&ServerFile>,
-        restart: impl Fn() -> ServerStart,
-    ) -> Result<String, Failure> {
-        let name = self.server.file.display();
-        if let Some(edited) = edited
-            && edited.check_unchanged().is_ok()
-        {
-            edited.put_back(&self.file)?;
-            let state = restart().again();
-            return Ok(format!(
-                "{unit} did not start with the new lines. {name} is put back, and the server {state}"
-            ));
-        }
-
-        // The administrator may have edited the file since jeton added its block.
-        let current = ServerFile::read(&self.server.file)?;
-        let without = current.take_block_out()?;
-        let start = restart();
-        if start == ServerStart::Down {
-            without.put_back(&current)?;
-            return Ok(format!(
-                "{unit} IS DOWN: it starts neither with jeton's block nor without. The block stays in {name}"
-            ));
-        }
-
-        let has_lost_gate = self.server.asks_gate()
-            && !VpnServer::read(&self.server.file).is_ok_and(|server| server.asks_gate());
-        let loss = if has_lost_gate {
-            ". Without the gate, REVOKED DEVICES CAN CONNECT AGAIN, unless a CRL lists them"
-        } else {
-            ""
-        };
-        Ok(format!(
-            "{unit} did not start with jeton's block. jeton took the block out of {name}, except for \
-             `crl-verify`, and the server {}{loss}",
-            start.again()
-        ))
+        let after = self.file.edit(&added, &self.superseded, &self.repairs)?;
+        Ok(FileEdit { before: &self.file, after })
     }
 }
 

@@ -5,9 +5,11 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
-use jeton_openvpn::server::VpnServer;
+use jeton_core::profile::server::option_list::OptionList;
+use jeton_openvpn::server::{VpnProtocol, VpnServer};
 
 use super::program::output;
+use super::restart::Outage;
 use super::sandbox::UnitSandbox;
 
 /// The services to enable. `jeton` starts and stops `jeton-grant`.
@@ -108,6 +110,13 @@ pub(super) fn restart_server(unit: &str) -> ServerStart {
         sleep(POLL);
     }
     ServerStart::Down
+}
+
+/// Returns how long a restart of `server` disconnects its clients.
+pub(super) fn outage(server: &VpnServer) -> Outage {
+    let options = OptionList::read(&server.file, |_| {}).map(|list| list.options);
+    let has_udp = server.listeners.iter().any(|socket| socket.protocol == VpnProtocol::Udp);
+    Outage::of(&options.unwrap_or_default(), has_udp)
 }
 
 /// Returns the hint for a VPN server that does not start.

@@ -44,13 +44,13 @@ use self::template::ClientTemplate;
 use self::template_choice::{TEMPLATE, TemplateChoice, TemplateNeeds};
 use self::tls_key::KeySupply;
 use super::layout::Layout;
-use crate::setup::authority;
-use crate::setup::authority::files::CERTIFICATE;
+use crate::setup::authority::files::{CERTIFICATE, DIR};
 use crate::setup::authority::parent::Parent;
+use crate::setup::authority::{self, installed};
 
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
-pub(crate) use names::{DevicesAtOnce, is_of_pivpn, one_device_remark};
+pub(crate) use names::{DevicesAtOnce, DevicesWish, needs_device_names, one_device_remark};
 pub(super) use settings::quoted;
 
 /// What the administrator says about the servers.
@@ -70,8 +70,7 @@ pub(crate) struct ServerSearch<'a> {
     pub(crate) issues: bool,
     /// The lifetime of such a certificate; `None` leaves the default.
     pub(crate) certificate_days: Option<u32>,
-    /// `None` leaves the choice to jeton.
-    pub(crate) devices: Option<DevicesAtOnce>,
+    pub(crate) devices: DevicesWish,
 }
 
 /// OpenVPN servers whose profiles can be served.
@@ -100,8 +99,8 @@ pub(crate) struct FoundServer {
     pub(crate) remote_host: Option<String>,
     /// Whether each device gets a certificate.
     pub(crate) issues: bool,
-    /// Whether the servers leave it to the administrator how many devices a user connects at once.
-    pub(crate) leaves_devices_open: bool,
+    /// Whether `pki` is jeton's own CA, which `jeton ca install` has completed.
+    pub(crate) is_installed_ca: bool,
     /// The name of a user for examples.
     pub(crate) user: String,
     /// A new CA for `source = "issue"`.
@@ -117,23 +116,36 @@ impl std::fmt::Debug for FoundServer {
 }
 
 impl FoundServer {
-    /// Creates jeton's CA below the CA of the server's PKI, if each device gets a certificate.
+    /// Creates jeton's CA below the CA of the server's PKI, if each device gets a certificate. Takes
+    /// an installed CA as it is, and copies it unless it is in `layout` already.
     pub(crate) fn create_authority(
         &mut self,
         host: &str,
+        layout: &Layout,
         passphrase: &PassphraseArgs,
     ) -> Result<(), Failure> {
-        if self.issues {
-            let now = SystemClock.now();
-            let key = self.ca_key.as_deref();
-            let parent = Parent::open(&self.pki, key, &passphrase.read()?, now)?;
-            let parent = parent.below(&self.trusted);
-
-            let name = AuthorityName::ForHost(Some(host));
-            let end = authority::end(now, authority::DAYS);
-            self.authority = Some(authority::under(&parent, name, now, end)?);
+        if !self.issues {
+            return Ok(());
         }
+        let now = SystemClock.now();
+        let key = self.ca_key.as_deref();
+        if self.is_installed_ca {
+            let ca = installed::open(&self.pki, key, &passphrase.read()?, now)?;
+            self.authority = (!self.has_ca_in_place(layout)).then_some(ca);
+            return Ok(());
+        }
+
+        let parent = Parent::open(&self.pki, key, &passphrase.read()?, now)?.below(&self.trusted);
+        let name = AuthorityName::ForHost(Some(host));
+        let end = authority::end(now, authority::DAYS);
+        self.authority = Some(authority::under(&parent, name, now, end)?);
         Ok(())
+    }
+
+    /// Returns `true` if the installed CA is where jeton.toml expects it.
+    pub(crate) fn has_ca_in_place(&self, layout: &Layout) -> bool {
+        let own = layout.path(DIR).canonicalize().ok();
+        self.is_installed_ca && own.is_some() && own == self.pki.canonicalize().ok()
     }
 
     /// Returns what was found, for the administrator to check. `config` is the option that names
@@ -158,13 +170,13 @@ impl FoundServer {
 
     /// Returns what is still missing before single devices can be revoked.
     fn ca_remark(&self, config: &str) -> Option<String> {
-        if self.authority.is_none() && self.pki.join(CERTIFICATE).is_file() {
+        if !self.issues && self.pki.join(CERTIFICATE).is_file() {
             return Some(format!(
                 "Each device could have a certificate of its own: jeton ca new{config} --parent {}",
                 shell::path(&self.pki)
             ));
         }
-        if self.authority.is_some() && self.crl.is_none() {
+        if self.issues && self.crl.is_none() {
             return Some(
                 "The server has no `crl-verify FILE`, so a revoked device can still connect:\n\
                  see \"Add a CRL file\" in the manual."
@@ -179,7 +191,10 @@ impl FoundServer {
 pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundServer, SearchError> {
     let mut remarks = Vec::new();
     let mut instances = Instances::find(search.paths, search.vpn_port, &mut remarks)?;
-    let pki = pki::choose(&instances.first, search.pki, search.ca_key, search.issues)?;
+    let own_ca =
+        Some(layout.path(DIR)).filter(|dir| search.issues && installed::is_installed_ca(dir));
+    let named_pki = search.pki.or(own_ca.as_deref());
+    let pki = pki::choose(&instances.first, named_pki, search.ca_key, search.issues)?;
     remarks.extend(pki::remark_on_copies(&instances.first));
     let found = template_choice::locate(&mut instances, search.template, &pki)?;
     let template = found.as_ref().map(|(_, template)| template);
@@ -234,6 +249,7 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         files,
         trusted: certificates::to_pem(&certificates_at(server.ca.as_ref())),
         ca_key: search.ca_key.map(Path::to_owned).or_else(|| ca_key_file(&pki)),
+        is_installed_ca: search.issues && installed::is_installed_ca(&pki),
         pki,
         crl,
         shared_port,
@@ -242,7 +258,6 @@ pub(crate) fn find(search: &ServerSearch<'_>, layout: &Layout) -> Result<FoundSe
         servers: servers.iter().map(|server| server.file.clone()).collect(),
         remote_host,
         issues: search.issues,
-        leaves_devices_open: search.issues && names::is_open_choice(&servers),
         user: example_user(server, &mut remarks),
         authority: None,
         remarks,

@@ -65,8 +65,8 @@ pub(super) fn choose(
         return Err(Failure::say(
             format!("found neither an easy-rsa PKI nor the key of the server's CA near {place}"),
             format!(
-                "{hint}; for a key with another name, add --ca-key FILE; for a key on another \
-                 machine, see \"CA and keys\" in the manual"
+                "{hint}; for a key with another name, add --ca-key FILE; if the key is on another \
+                 machine, start with `jeton ca new --request`"
             ),
         ));
     }

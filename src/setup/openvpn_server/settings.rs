@@ -9,7 +9,7 @@ use jeton_openvpn::pki;
 use jeton_openvpn::server::{ControlChannelKind, VpnServer};
 use jeton_service::node::config::GATE_RULES;
 
-use super::names::DevicesAtOnce;
+use super::names::DevicesWish;
 use super::tls_key::{KeySupply, is_in_a_home};
 use super::{container, names};
 use crate::setup::authority::files::{CERTIFICATE, DIR, KEY};
@@ -51,7 +51,7 @@ pub(super) struct ServerSettings<'a> {
     /// Whether each device gets a certificate.
     pub(super) issues: bool,
     pub(super) certificate_days: Option<u32>,
-    pub(super) devices: Option<DevicesAtOnce>,
+    pub(super) devices: DevicesWish,
     /// Whether jeton runs as the packaged service.
     pub(super) is_service: bool,
     /// Whether jeton finds the server's files, and so can compare profiles with the server.
@@ -90,7 +90,7 @@ impl ServerSettings<'_> {
             ));
         }
 
-        names::check_possible(self.servers, self.devices, false)?;
+        names::check_without_issuing(self.servers, self.devices)?;
         if self.is_service && is_in_a_home(self.pki) {
             let pki = self.pki.display();
             return Err(Failure::say(

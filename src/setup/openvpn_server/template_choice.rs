@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use jeton_core::failure::Failure;
 use jeton_core::profile::{Passwords, ProfileError, dropped_lines, read_unchecked_template};
 use jeton_openvpn::client::handshake;
+use jeton_openvpn::findings::PIVPN_TEMPLATE;
 use jeton_openvpn::pki;
 use jeton_openvpn::server::VpnServer;
 use zeroize::Zeroizing;
@@ -20,9 +21,6 @@ use super::tls_key::{KeySupply, is_in_a_home};
 
 /// The name of a new template in the directory of jeton.toml.
 pub(super) const TEMPLATE: &str = "client-template.txt";
-
-/// The name of the template that PiVPN keeps in its PKI.
-pub(super) const PIVPN_TEMPLATE: &str = "Default.txt";
 
 const NAME_ANOTHER: &str =
     "correct the template, or name another client configuration with --template FILE";

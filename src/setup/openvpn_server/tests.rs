@@ -33,12 +33,12 @@ impl Machine {
     }
 
     fn search(&self, path: &str, issues: bool, service: bool) -> Result<FoundServer, SearchError> {
-        self.search_for(None, path, issues, service)
+        self.search_for(DevicesWish::Cautious, path, issues, service)
     }
 
     fn search_for(
         &self,
-        devices: Option<DevicesAtOnce>,
+        devices: DevicesWish,
         path: &str,
         issues: bool,
         service: bool,
@@ -318,7 +318,8 @@ fn chooses_the_users_name_if_the_server_may_key_on_it() {
     for (lines, setting, has_one_device) in [
         ("", "\"per-download\"\ntemplate", false),
         ("ifconfig-pool-persist empty.txt", "\"per-download\"\ntemplate", false),
-        ("ifconfig-pool-persist ipp.txt", "\"user\"\ntemplate", true),
+        ("ifconfig-pool-persist ipp.txt", "\"per-download\"\ntemplate", false),
+        ("ifconfig-pool-persist ipp.txt 0", "\"user\"\ntemplate", true),
         ("client-connect x", "\"user\"\ntemplate", true),
         ("duplicate-cn", "\"user\"\nduplicate_cn = true\ntemplate", false),
     ] {
@@ -497,7 +498,7 @@ fn overrides_the_port_of_a_template_only_with_a_named_one() {
     for (vpn_port, expected) in [(None, "1195"), (Some(950), "950")] {
         let search = ServerSearch {
             certificate_days: None,
-            devices: None,
+            devices: DevicesWish::Cautious,
             vpn_port,
             paths,
             pki: None,
@@ -576,33 +577,31 @@ fn gives_profiles_the_ca_of_the_server_only_if_the_pki_lacks_it() {
 }
 
 #[test]
-fn leaves_the_number_of_devices_open_only_beside_an_empty_directory() {
+fn writes_the_common_name_for_the_number_of_devices_that_is_wanted() {
     use DevicesAtOnce::{One, Several};
-    const CCD: &str = "client-config-dir ccd\nifconfig-pool-persist ipp.txt";
-    for (lines, file, wanted, is_open, expected) in [
-        (CCD, "ccd/DEFAULT", None, true, "\"user\"\ntemplate"),
-        (CCD, "ipp.txt", Some(Several), true, "\"per-download\""),
-        (CCD, "ipp.txt", Some(One), true, "\"user\"\ntemplate"),
-        (CCD, "Default.txt", None, false, "\"user\"\ntemplate"),
-        (CCD, "ccd/olga", None, false, "\"user\"\ntemplate"),
-        (CCD, "ccd/olga", Some(Several), false, "would bypass `client-config-dir`"),
-        ("client-config-dir ccd\nccd-exclusive", "x", Some(Several), false, "`ccd-exclusive`"),
-        ("client-config-dir ccd\nduplicate-cn", "x", Some(Several), false, "duplicate_cn = true"),
-        ("duplicate-cn", "x", Some(One), false, "contradicts `duplicate-cn`"),
-        ("", "x", Some(One), false, "\"user\"\ntemplate"),
+    use DevicesWish::{Cautious, Exactly, Recommended};
+    const CCD: &str = "client-config-dir ccd";
+    for (lines, file, wish, expected) in [
+        (CCD, "ccd/DEFAULT", Cautious, "\"user\"\ntemplate"),
+        (CCD, "ccd/DEFAULT", Cautious, "warning: A user can connect only one device"),
+        (CCD, "ccd/DEFAULT", Recommended, "\"per-download\""),
+        (CCD, "x", Exactly(Several), "\"per-download\""),
+        (CCD, "x", Exactly(One), "\"user\"\ntemplate"),
+        (CCD, "ccd/olga", Recommended, "\"user\"\ntemplate"),
+        (CCD, "ccd/olga", Exactly(Several), "would bypass `client-config-dir`"),
+        ("client-config-dir ccd\nccd-exclusive", "x", Exactly(Several), "`ccd-exclusive`"),
+        ("client-config-dir ccd\nduplicate-cn", "x", Exactly(Several), "duplicate_cn = true"),
+        ("duplicate-cn", "x", Exactly(One), "contradicts `duplicate-cn`"),
     ] {
         let machine = Machine::with(lines);
-        machine.write(&format!("server/{file}"), &format!("{CLIENT}# olga,10.8.0.2\n"));
-        let by_default = machine.found(true);
-        assert_eq!(by_default.leaves_devices_open, is_open, "{lines} {file}");
-        assert_eq!(by_default.summary("").contains("--several-devices"), is_open);
-
-        let found = machine.search_for(wanted, "server", true, false);
-        let said =
-            found.map_or_else(|error| Failure::from(error).to_string(), |found| found.section);
+        machine.write(&format!("server/{file}"), "push \"ping 5\"\n");
+        let said = match machine.search_for(wish, "server", true, false) {
+            Ok(found) => found.section + &found.remarks.concat(),
+            Err(error) => Failure::from(error).to_string(),
+        };
         assert_has(&said, expected);
     }
-    let shared = Machine::with("").search_for(Some(Several), "server", false, false);
+    let shared = Machine::with("").search_for(Exactly(Several), "server", false, false);
     assert_has(&Failure::from(shared.unwrap_err()).to_string(), "a certificate for each device");
 }
 

@@ -122,7 +122,7 @@ class Setup(Case):
 
         self.assertEqual(place.setup("--undo", "--yes").returncode, 0)
         added = place.conf.read_text().removesuffix(original)
-        self.assertEqual(re.sub("(?m)^#.*\n", "", added), "crl-verify jeton-crl.pem\n")
+        self.assertEqual(re.sub("(?m)^#.*\n", "", added), f"crl-verify {place.server}/jeton-crl.pem\n")
 
     def test_passes_over_no_option_of_a_later_run_in_silence(self):
         place = Place(self, self.installed)
@@ -179,9 +179,8 @@ class Setup(Case):
             ("links [https://vpn.example.com]: ", "n\n"),
             ("links [https://vpn.example.com]: ", "vpn\n"),
             ("links [https://vpn.example.com]: ", f"{place.url.removeprefix('https://')}\n"),
-            ("mails show [localhost]: ", "Example Ltd\n"),
-            ("do not apply. [Y/n] ", "\n"),
-            ("Go ahead? [y/N] ", "Y\n"),
+            ("in emails [localhost]: ", "Example Ltd\n"),
+            ("Go ahead? [Y/n] ", "Y\n"),
             (place.last_line(), ""),
         )
         code, screen = converse(place.command, ENVIRONMENT, dialogue)
@@ -189,14 +188,14 @@ class Setup(Case):
         self.assertIn(f'public_url = "{place.url}"', place.config.read_text())
         self.assertIn('common_name = "per-download"', place.config.read_text())
         self.assertEqual(tomllib.loads(place.config.read_text())["share"], {"name": "Example Ltd"})
-        self.assertLessEqual(rows(screen[screen.rindex("Address") : screen.index("Go ahead")]), 20, screen)
+        self.assertLessEqual(rows(screen[screen.rindex("Public URL") : screen.index("Go ahead")]), 20, screen)
         self.assertEqual(screen.count("\n- "), 5, screen)
         for named in "pki/private/ca.key", "tls-crypt-v2.key", "server.conf", "crl.pem":
             self.assertIn(named, screen)
 
     def test_y_accepts_a_proposal_and_a_later_run_corrects_the_address(self):
         place = Place(self, self.installed)
-        questions = "links [https://vpn.example.com]: ", "show [vpn.example.com]: ", "[Y/n] ", "[y/N] "
+        questions = "links [https://vpn.example.com]: ", "emails [vpn.example.com]: ", "[Y/n] "
         dialogue = [*((question, "y\n") for question in questions), (place.last_line(), "")]
         code, screen = converse(place.command, ENVIRONMENT, dialogue)
         settings = tomllib.loads(place.config.read_text())

@@ -42,7 +42,7 @@ def client_sends_no_chain(site: Site) -> None:
     site.edit("ca ", f"ca {site.pki}/ca.crt")
     original = (site.vpn / "server.conf").read_text()
     before = file_contents(site.pki)
-    assert re.search(r"after a restart:\n +capath jeton-cas", setup(site))
+    assert re.search(r"after a restart:\n +capath /\S+/jeton-cas", setup(site))
     assert file_contents(site.pki) == before
 
     mira = without_chain(first_profile(site))

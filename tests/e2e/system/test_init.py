@@ -186,7 +186,10 @@ def the_users_name_keeps_its_rules(site: Site) -> None:
     assert not site.dial(site.download("noor")).is_up
 
     def remark(uses: str) -> bool:
-        return "`duplicate-cn`" in said(site.jeton("mint", "--user", "mira", "--uses", uses), 0)
+        remarks = said(site.jeton("mint", "--user", "mira", "--uses", uses), 0)
+        # With that line, mira's devices would share her fixed address.
+        assert "duplicate-cn" not in remarks, remarks
+        return "only one device" in remarks
 
     assert [remark("1"), remark("2"), remark("unlimited")] == [False, True, True]
     site.add("duplicate-cn")

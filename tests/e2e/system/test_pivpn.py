@@ -142,9 +142,8 @@ def the_script_stays_in_force_without_jeton(site: Site) -> None:
 
 def follows_a_change_of_the_own_line(site: Site) -> None:
     pivpn = PiVpn(site)
-    offer = "for 127 devices at a time? [Y/n] "
     end = f"jeton admin-link --config {site.config}\r\n"
-    dialogue = (("]: ", "\n"), (offer, "\n"), ("Go ahead? [y/N] ", "y\n"), (end, ""))
+    dialogue = (("]: ", "\n"), ("Go ahead? [Y/n] ", "\n"), (end, ""))
     code, screen = converse([*map(str, [*site.inside, *pivpn.setup_command])], ENVIRONMENT, dialogue)
     assert code == 0 and "ifconfig-pool 10.77.0.128 10.77.0.254\n" in pivpn.conf.read_text(), screen
 

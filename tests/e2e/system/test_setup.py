@@ -204,16 +204,16 @@ class Trouble(Installed):
         self.conf.write_text(self.conf.read_text() + gate)
         self.assertIn("refuses everyone", self.must("dpkg --remove jeton 2>&1"))
 
-    def test_restarts_only_after_a_yes_and_keeps_later_edits_if_that_fails(self):
+    def test_does_not_restart_after_a_no_and_keeps_later_edits_if_that_fails(self):
         self.install(installers.nyr)
         process = f"systemctl show --property MainPID {self.unit}"
         before = self.must(process)
-        question = f"Restart {self.unit} for that? Its users reconnect. [y/N] "
+        question = f"Restart {self.unit} now? Users are disconnected for a few seconds. [Y/n] "
         dialogue = (
             ("links [https://127.0.0.1]: ", "\n"),
-            ("mails show [127.0.0.1]: ", "\n"),
-            ("Go ahead? [y/N] ", "y\n"),
-            (question, "\n"),
+            ("in emails [127.0.0.1]: ", "\n"),
+            ("Go ahead? [Y/n] ", "y\n"),
+            (question, "n\n"),
             ("jeton admin-link\r\n", ""),
         )
         asking = self.machine.inside("jeton setup --no-acme")
@@ -221,7 +221,7 @@ class Trouble(Installed):
         self.assertEqual((code, self.must(process)), (0, before), screen)
         self.assertLessEqual(rows(screen[: screen.index(question)]), 23, screen)
         self.assertIn(f"systemctl restart {self.unit}", screen)
-        self.assertIn("The restart can wait. Until then,", screen[: screen.index(question)])
+        self.assertIn("The restart should not wait. Until then,", screen[: screen.index(question)])
 
         for command in "status", "user block tom", "mint --user tom", "doctor", "config check":
             said = self.must(f"cd /tmp; ! runuser -u nobody -- jeton {command} 2>&1")

@@ -131,7 +131,7 @@ class Upgrade(Story):
         # A server that 0.2.0 has set up lacks this line.
         self.replace(f"{SERVER}/server.conf", "^capath .*\n", "")
         self.must(f"rm -r {SERVER}/jeton-cas; systemctl restart {self.unit}")
-        self.assertIn("capath jeton-cas", self.must(SETUP))
+        self.assertIn(f"capath {SERVER}/jeton-cas", self.must(SETUP))
         self.assertIn("Nothing needs to change", self.must(SETUP))
 
     def test_with_the_gate(self):

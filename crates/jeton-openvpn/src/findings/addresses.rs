@@ -1,4 +1,4 @@
-//! Compares the fixed addresses in `client-config-dir` with the server's pool.
+//! Reports the ways in which two devices can get the same fixed address.
 
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
@@ -27,4 +27,27 @@ pub fn fixed_addresses_in_pool(inspection: &ServerInspection) -> Option<VpnFindi
         ),
     };
     Some(VpnFinding::warning(FindingName::FixedAddressInPool, cause, remedy))
+}
+
+/// Reports `duplicate-cn` on a server with fixed addresses. All devices with one common name then get
+/// the same address, and only the last of them receives traffic.
+pub(super) fn shared_fixed_addresses(inspection: &ServerInspection) -> Option<VpnFinding> {
+    let place = inspection.server.duplicate_cn.as_ref()?;
+    let users = &inspection.user_files.with_address;
+    if users.is_empty() {
+        return None;
+    }
+
+    let cause = format!(
+        "`duplicate-cn` at {place} lets several devices share the fixed address of {}, and only \
+         the last one to connect gets traffic",
+        some_of(users)
+    );
+    let several = if inspection.user_files.has_rules {
+        ""
+    } else {
+        ". To allow several devices per user, run `jeton setup --several-devices`"
+    };
+    let remedy = format!("remove that line, and restart the server{several}");
+    Some(VpnFinding::warning(FindingName::FixedAddressShared, cause, remedy))
 }

@@ -68,6 +68,7 @@ names! {
     UserNotAdmitted "user-not-admitted",
     ClientConfigUnreadable "client-config-unreadable",
     FixedAddressInPool "fixed-address-in-pool",
+    FixedAddressShared "fixed-address-shared",
     ScriptCannotRun "script-cannot-run",
     OwnKeyCheck "own-key-check",
     CrlVerifyMissing "crl-verify-missing",

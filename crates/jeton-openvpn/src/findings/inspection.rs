@@ -14,7 +14,8 @@ use jeton_core::x509::openssl::{certificates_in, crls_in, decimal_serial};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::{fixed_addresses, task_limit, tmp_dir};
+use super::user_files::{self, UserFiles};
+use super::{task_limit, tmp_dir};
 use crate::findings::AccessFiles;
 use crate::pki;
 use crate::server::process::ServerProcess;
@@ -53,7 +54,7 @@ pub struct ServerInspection {
     pub started_at: Option<UnixSeconds>,
     /// Whether the process may have started with other files, even if only a comment differs. See
     /// [`Self::restart`] for whether that matters.
-    pub is_older: bool,
+    pub(super) is_older: bool,
     /// `None` if it follows from `is_older`, as in the files of jeton 0.4.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) restart: Option<Restart>,
@@ -94,6 +95,8 @@ pub struct ServerInspection {
     /// The addresses in those files, if the server also gives addresses from a pool.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fixed_addresses: Vec<FixedAddress>,
+    #[serde(default, skip_serializing_if = "UserFiles::is_empty")]
+    pub(super) user_files: UserFiles,
     /// The first closed path of `capath`, which the server reads when a client connects.
     #[serde(rename = "closed_authority_file")]
     pub(super) closed_ca_file: Option<PathBuf>,
@@ -167,7 +170,7 @@ impl ServerInspection {
         inspection.read_ignored_crls(&server);
         inspection.read_ca_directory(&server);
         inspection.read_client_files(&server);
-        inspection.fixed_addresses = fixed_addresses::read(&server);
+        (inspection.user_files, inspection.fixed_addresses) = user_files::read(&server);
         inspection.check_programs(&server);
         inspection.read_pki(&server);
         if server.gate.command.is_some() {
@@ -204,7 +207,7 @@ impl ServerInspection {
 
     /// Returns the place above which the running server needs no access: its root directory. A
     /// container reaches its volumes without the directories above them.
-    pub(super) fn root(server: &VpnServer) -> &Path {
+    pub fn root(server: &VpnServer) -> &Path {
         match &server.chroot {
             Some(jail) => &jail.value,
             None if server.mounted_at.is_some() => &server.file,

@@ -5,7 +5,7 @@ use std::path::Path;
 use jeton_core::os::account::Account;
 use jeton_core::os::acl::{self, ENTER};
 
-use super::addresses::fixed_addresses_in_pool;
+use super::addresses::{fixed_addresses_in_pool, shared_fixed_addresses};
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::task_limit;
@@ -23,6 +23,7 @@ pub(super) fn findings(
         .flatten()
         .chain(inspection.low_task_limit.map(task_limit::too_low))
         .chain(fixed_addresses_in_pool(inspection))
+        .chain(shared_fixed_addresses(inspection))
         .collect()
 }
 

@@ -7,6 +7,7 @@ use jeton_core::problem::Problem;
 use super::finding::{FindingName, VpnFinding};
 use super::inspection::ServerInspection;
 use super::pair::{Pairing, some_of};
+use super::user_files::is_user_file;
 use crate::client;
 use crate::findings::NameAdmission;
 use crate::findings::permissions::{cannot_run, open_up};
@@ -120,14 +121,6 @@ const fn uses_certificate_name(server: &VpnServer) -> bool {
         && !server.login.ignores_certificates
 }
 
-/// Returns `true` for a file of `client-config-dir` that is for a user, and not for one device.
-pub fn is_user_file(name: &str) -> bool {
-    let is_device = name
-        .rsplit_once('.')
-        .is_some_and(|(_, id)| id.len() == 8 && u32::from_str_radix(id, 16).is_ok());
-    name != "DEFAULT" && !name.starts_with('.') && !is_device
-}
-
 /// Reports the rules that do not apply to a common name such as `alice.4f3c2a10`.
 fn bypassed_rules(pair: &Pairing<'_>) -> Option<VpnFinding> {
     const OWN_NAMES: &str = "each device has a common name of its own";
@@ -137,8 +130,12 @@ fn bypassed_rules(pair: &Pairing<'_>) -> Option<VpnFinding> {
     }
 
     let name = FindingName::NameRulesBypassed;
-    let files = pair.side.inspection.client_files.iter().flatten();
-    let users = some_of(files.map(|(file, _)| file).filter(|file| is_user_file(file)));
+    let inspection = pair.side.inspection;
+    // PiVPN writes a file for every user, which only keeps its own profiles' addresses apart.
+    let is_rule =
+        |file: &&String| is_user_file(file) && !inspection.user_files.from_pivpn.contains(*file);
+    let files = inspection.client_files.iter().flatten();
+    let users = some_of(files.map(|(file, _)| file).filter(is_rule));
 
     let exact = server.peer.x509_name.as_ref().filter(|line| line.value.1 != "name-prefix");
     if let Some(place) = server.ccd_exclusive.as_ref().or_else(|| exact.map(|line| &line.place)) {

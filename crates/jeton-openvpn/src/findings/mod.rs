@@ -5,6 +5,7 @@
 //!   inspection         a server's configuration, with the public content of the files that it names
 //!   running, tmp_dir   the server's process, and the room in its temporary directory
 //!   unnamed            the running servers that trust the same CA, and that no setting names
+//!   user_files         what the files of users in `client-config-dir` do
 //!   published          what root writes for a node that may not read those files
 //!   loading            chooses between the files and what root has published
 //!   access_files       whose the fingerprints are, and how easy-rsa revokes: only root can read that
@@ -16,7 +17,7 @@
 //! checks of one server
 //!   instance           its process and its management socket
 //!   permissions        what its user can open
-//!   addresses          whether its pool has the fixed address of a user
+//!   addresses          whether two devices can get the same fixed address
 //!   revocation, gate   whether it refuses a device that jeton has revoked
 //!   lost_revocations   whether it refuses a certificate that the PKI has revoked
 //!   authority          what jeton's CA could certify, and the CRLs of former CAs
@@ -39,7 +40,6 @@ mod comparison;
 mod crls;
 mod examination;
 mod finding;
-mod fixed_addresses;
 mod gate;
 mod inspection;
 mod instance;
@@ -61,6 +61,7 @@ mod tmp_dir;
 mod transport;
 mod trust;
 mod unnamed;
+mod user_files;
 mod users;
 
 pub(crate) use access_files::AccessFiles;
@@ -72,7 +73,6 @@ pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
 pub use finding::{FindingName, VpnFinding};
 pub use gate::{GATE_RULES, ROOT_RULES, gate_rules};
 pub use inspection::ServerInspection;
-pub use login::is_user_file;
 pub use pair::some_of;
 pub use published::{PublishedPkis, Publisher, published_path};
 pub use revocation::{RevocationMethod, check_revocation};
@@ -81,3 +81,4 @@ pub(crate) use stops::NameAdmission;
 pub use stops::Stops;
 pub use task_limit::{TASK_LIMIT_SETTING, is_task_limit_low};
 pub use unnamed::UnnamedServer;
+pub use user_files::{PIVPN_TEMPLATE, UserFiles, is_of_pivpn, is_user_file};

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::loading::LoadedServers;
-use super::login::is_user_file;
 use super::pair::Calendar;
+use super::user_files::is_user_file;
 use crate::pki::PkiIndex;
 
 #[derive(Debug, Default)]

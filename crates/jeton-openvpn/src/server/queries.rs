@@ -50,12 +50,15 @@ impl VpnServer {
     }
 
     /// Returns the path by which a line of the configuration names the new `file` in the server's
-    /// directory. Returns `None` unless the server is known to see such a file.
+    /// directory, whatever directory the server is started in. The path is absolute, except after
+    /// `chroot`, which also changes the working directory to the new root. Returns `None` unless the
+    /// server is known to see such a file.
     pub fn name_for(&self, file: &str) -> Option<PathBuf> {
         match &self.directory_name {
             DirectoryName::Unknown => None,
-            DirectoryName::Absolute(dir) if self.chroot.is_none() => Some(dir.join(file)),
-            DirectoryName::Absolute(_) | DirectoryName::Relative => Some(file.into()),
+            _ if self.chroot.is_some() => Some(file.into()),
+            DirectoryName::Same => Some(self.directory.join(file)),
+            DirectoryName::InContainer(dir) => Some(dir.join(file)),
         }
     }
 

@@ -208,7 +208,6 @@ fn read_running(
     } else if list.directory == launch.start.directory && !is_near(&list.directory, file) {
         // jeton's files do not belong where the administrator's shell happened to be.
         home.clone_into(&mut server.directory);
-        server.directory_name = DirectoryName::Absolute(home.to_owned());
     }
     Ok(server)
 }
@@ -218,8 +217,9 @@ fn describe_container(server: &mut VpnServer, launch: &ServerLaunch, view: &File
     let working = view.locate(&server.directory);
     let is_usable = is_near(&working, &server.file);
     server.directory = if is_usable { working } else { durable::parent(&server.file).to_owned() };
-    server.directory_name =
-        view.name_inside(&server.directory).map_or(DirectoryName::Unknown, DirectoryName::Absolute);
+    server.directory_name = view
+        .name_inside(&server.directory)
+        .map_or(DirectoryName::Unknown, DirectoryName::InContainer);
 
     server.has_own_network = launch.process.has_own_namespace("net");
     if server.has_own_network {

@@ -128,10 +128,10 @@ pub struct VpnServer {
 /// How a line of the configuration can name [`VpnServer::directory`].
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub enum DirectoryName {
-    /// It is the server's working directory.
+    /// The server sees it at the same path as this machine.
     #[default]
-    Relative,
-    Absolute(PathBuf),
+    Same,
+    InContainer(PathBuf),
     /// The server's container does not have the directory, or is not running.
     Unknown,
 }

@@ -43,12 +43,12 @@ pub(super) fn ask_for_vpn_port() -> Result<Option<u16>, Failure> {
 
 /// Returns the address of the links; `None` for the `proposed` one.
 pub(super) fn ask_for_url(proposed: Option<&PublicUrl>) -> Result<Option<PublicUrl>, Failure> {
-    ask_until("Address of the links", proposed.map(ToString::to_string).as_deref(), parse_url)
+    ask_until("Public URL for links", proposed.map(ToString::to_string).as_deref(), parse_url)
 }
 
 /// Returns the name of the organization; `None` if mails are to show the host of `url`.
 pub(super) fn ask_for_organization(url: &PublicUrl) -> Result<Option<String>, Failure> {
-    ask_until("Name of your organization, which mails show", Some(url.host()), parse_organization)
+    ask_until("Organization name, shown in emails", Some(url.host()), parse_organization)
 }
 
 /// A host of one word is taken for a mistake, unless it comes as a whole URL.

@@ -19,7 +19,11 @@ fn leaves_out_a_socket_that_the_server_cannot_create() {
             Confinement { command_line: vec!["management".into()], ..sandboxed("") },
             Some(LeftOut::CommandLine("management")),
         ),
-        (sandboxed("User=openvpn"), Some(LeftOut::NotRoot)),
+        (Confinement { starting_user: StartingUser::Other(970), ..sandboxed("") }, None),
+        (
+            Confinement { starting_user: StartingUser::Unknown, ..sandboxed("") },
+            Some(LeftOut::UnknownUser),
+        ),
         (sandboxed("ProtectSystem=strict"), Some(LeftOut::ReadOnly("/etc".into()))),
         (Confinement { has_apparmor: true, ..sandboxed("") }, Some(LeftOut::AppArmorRule(rule))),
         (
@@ -29,6 +33,20 @@ fn leaves_out_a_socket_that_the_server_cannot_create() {
     ] {
         let chooser = LineChooser { server: &server, confinement: &confinement };
         assert_eq!(chooser.socket().err(), expected);
+    }
+}
+
+#[test]
+fn gives_the_directory_of_the_socket_to_the_user_who_starts_the_server() {
+    let server = server_in(Path::new("/etc"));
+    for (starting_user, expected) in
+        [(StartingUser::Root, None), (StartingUser::Other(970), Some(970))]
+    {
+        let confinement = Confinement { starting_user, ..sandboxed("") };
+        let lines = LineChooser { server: &server, confinement: &confinement }.socket().unwrap();
+        assert!(
+            matches!(lines[0].file, Some(NamedFile::SocketDir { owner, .. }) if owner == expected)
+        );
     }
 }
 

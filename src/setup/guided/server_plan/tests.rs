@@ -55,7 +55,7 @@ fn edits_no_file_that_a_tool_manages() {
     let before = machine.read(FILE);
     let first = plan(&machine);
     assert_has(&first.lines_for_template().unwrap(), "management /");
-    assert!(first.steps().is_empty() && !first.must_restart(true, false));
+    assert!(first.steps().is_empty() && first.restart_reasons(&[], &Restart::NotNeeded).is_empty());
     first.carry_out(&machine.config(""), true).unwrap();
     assert_eq!(machine.read(FILE), before);
 
@@ -64,23 +64,65 @@ fn edits_no_file_that_a_tool_manages() {
 }
 
 #[test]
-fn restarts_only_a_running_server_that_lacks_lines_of_jeton() {
+fn restarts_only_for_what_the_running_server_lacks() {
+    use WaitingCost::{BlocksUnchecked, OldCaExpires, TunnelsStay};
     let own = "management own.sock unix\n";
     let block = format!("{BEGIN}\nmanagement jeton.sock unix\n{END}\n");
-    for (lines, is_running, is_older, expected) in [
-        ("", true, false, true),
-        ("", false, false, false),
-        (own, true, true, false),
-        (&block, true, true, true),
-        (&block, true, false, false),
+    let pending = |option: &str| Restart::Pending([option.to_owned()].into());
+    for (lines, pending, expected) in [
+        ("", Restart::NotNeeded, &[TunnelsStay][..]),
+        (own, Restart::Unknown, &[]),
+        (&block, Restart::NotNeeded, &[]),
+        (&block, Restart::Unknown, &[TunnelsStay, BlocksUnchecked]),
+        (&block, pending("management"), &[TunnelsStay, BlocksUnchecked]),
+        (&block, pending("cipher"), &[BlocksUnchecked]),
     ] {
-        assert_eq!(plan(&machine(lines)).must_restart(is_running, is_older), expected, "{lines}");
+        let plan = plan(&machine(lines));
+        let block = plan.file.block().unwrap().unwrap_or_default();
+        let found: Vec<_> = plan.restart_reasons(&block, &pending).costs().collect();
+        assert_eq!(found, expected, "{lines} {pending:?}");
+        // No process runs with this file.
+        assert!(plan.restart.is_empty());
     }
 
     let machine = machine(own);
-    assert!(
-        ServerPlan { outdated_cas: Some("cas".into()), ..plan(&machine) }.must_restart(true, false)
-    );
+    let outdated = ServerPlan { outdated_cas: Some("cas".into()), ..plan(&machine) };
+    assert!(outdated.restart_reasons(&[], &Restart::NotNeeded).costs().eq([OldCaExpires]));
+}
+
+#[test]
+fn makes_a_relative_path_absolute_without_a_restart() {
+    let machine = Machine::new();
+    let block = format!("{BEGIN}\ncrl-verify jeton-crl.pem\n{END}\n");
+    machine.write(FILE, &format!("{block}{SERVER}management own.sock unix\n"));
+    let absolute = machine.write("vpn/jeton-crl.pem", "").display().to_string();
+    let expected = machine.read(FILE).replace("jeton-crl.pem", &absolute);
+
+    let first = plan(&machine);
+    assert_has(&first.steps().concat(), &absolute);
+    assert!(first.restart_reasons(&[], &Restart::NotNeeded).is_empty());
+    first.carry_out(&machine.config(""), false).unwrap();
+    assert_eq!(machine.read(FILE), expected);
+    assert_eq!(plan(&machine).steps(), [""; 0]);
+}
+
+#[test]
+fn knows_whether_a_block_can_work() {
+    let socket_is_left_out = |_: &VpnServer| Confinement {
+        command_line: vec!["management".into()],
+        ..Confinement::default()
+    };
+    let machine = machine("");
+    let config = machine.config("");
+    let usual = plan(&machine);
+    assert!(usual.will_have_socket(&config) && usual.will_refuse_revoked(true));
+    assert!(!usual.will_refuse_revoked(false));
+
+    let file = machine.write(FILE, SERVER);
+    let bare =
+        ServerPlan::with_confinement(&file, &needs(false), &mut Vec::new(), socket_is_left_out);
+    let bare = bare.unwrap();
+    assert!(!bare.will_have_socket(&config) && !bare.will_refuse_revoked(true));
 }
 
 #[test]
@@ -90,8 +132,8 @@ fn leaves_the_restart_to_the_administrator_unless_it_may_restart_a_unit() {
         (Some("jeton-test"), false, "systemctl restart jeton-test"),
     ] {
         let machine = machine("");
-        let plan =
-            ServerPlan { needs_restart: true, unit: unit.map(str::to_owned), ..plan(&machine) };
+        let restart = [WaitingCost::TunnelsStay].into_iter().collect();
+        let plan = ServerPlan { restart, unit: unit.map(str::to_owned), ..plan(&machine) };
         assert_has(&plan.carry_out(&machine.config(""), may_restart).unwrap().unwrap(), words);
     }
 }
@@ -116,7 +158,7 @@ fn brings_a_server_back_without_losing_an_edit_of_the_administrator() {
             started_with.borrow_mut().push(machine.read(FILE).contains(BEGIN));
             start
         };
-        let report = plan.recover("vpn", Some(&edited), restart).unwrap();
+        let report = recover(&plan.server, "vpn", Some(&edited), restart).unwrap();
         assert!(report.contains(words) && !report.contains("REVOKED"), "{report}");
         assert_eq!(started_with.take(), [false]);
         let text = machine.read(FILE);
@@ -127,7 +169,8 @@ fn brings_a_server_back_without_losing_an_edit_of_the_administrator() {
 #[test]
 fn says_that_the_server_has_lost_its_gate() {
     let gate = format!("{BEGIN}\nscript-security 2\ntls-crypt-v2-verify jeton-gate.sh\n{END}\n");
-    let report = plan(&machine(&gate)).recover("vpn", None, || Serving).unwrap();
+    let machine = machine(&gate);
+    let report = recover(&plan(&machine).server, "vpn", None, || Serving).unwrap();
     assert_has(&report, "REVOKED DEVICES CAN CONNECT AGAIN");
 }
 
@@ -138,17 +181,20 @@ fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
     for (host, expected) in [(2, "10.8.0.128 10.8.0.254"), (250, "10.8.0.128 10.8.0.249")] {
         let line = format!("ifconfig-push 10.8.0.{host} 255.255.255.0\n");
         machine.write(&format!("vpn/ccd/user{host}"), &line);
-        let offered = plan(&machine);
-        assert!(offered.steps().is_empty() && offered.pool_question.is_some());
+        assert_eq!(plan(&machine).steps(), [""; 0]);
 
         let unconfined = |_: &VpnServer| Confinement::default();
         let moved =
             ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
-        moved.unwrap().carry_out(&machine.config(""), false).unwrap();
+        let moved = moved.unwrap();
+        assert_has(&moved.steps().concat(), &format!("pool to {}", expected.replace(' ', " to ")));
+        moved.carry_out(&machine.config(""), false).unwrap();
         let network = "server 10.8.0.0 255.255.255.0";
         let block =
             format!("{network}\n{BEGIN}\n{network} nopool\nifconfig-pool {expected}\n{END}\n");
         assert!(machine.read(FILE).starts_with(&block), "{}", machine.read(FILE));
-        assert_eq!(plan(&machine).pool_question, None);
+        let again =
+            ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
+        assert_eq!(again.unwrap().steps(), [""; 0]);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use jeton_core::profile::server::syntax::readable_options;
 use jeton_openvpn::server::VpnServer;
 
 use super::{SERVER, needs};
@@ -57,6 +58,29 @@ fn adds_only_the_lines_that_the_server_lacks_and_jeton_needs() {
         let server = moved(server(&machine, lines), "/etc");
         let chosen = choose(&server, &Confinement::default(), &needs(issues));
         assert_eq!(chosen, (expected.to_owned(), String::new()), "{issues} {lines}");
+    }
+}
+
+#[test]
+fn names_its_files_by_paths_that_work_from_any_directory() {
+    let machine = Machine::new();
+    machine.create_dir("my vpn/jail");
+    let shared = "proto tcp\nport 443\nmanagement own.sock unix";
+    for (file, more, dir) in [
+        ("server.conf", "", machine.path("")),
+        ("my vpn/server.conf", "", machine.path("my vpn")),
+        // After `chroot`, the working directory is the new root.
+        ("my vpn/server.conf", "chroot jail", PathBuf::new()),
+    ] {
+        let file = machine.write(file, &format!("{SERVER}{shared}\n{more}\n"));
+        let needs = NodeNeeds { reads_peers: true, ..needs(true) };
+        let server = VpnServer::read(&file).unwrap();
+        let new = additions::missing(&server, &Confinement::default(), &needs, &mut Vec::new());
+        let last_argument = |new: &additions::Addition| {
+            PathBuf::from(readable_options(&new.line)[0].args().last().unwrap())
+        };
+        let paths: Vec<_> = new.iter().map(last_argument).collect();
+        assert_eq!(paths, [dir.join("jeton-crl.pem"), dir.join("jeton-peers")], "{more}");
     }
 }
 
@@ -240,7 +264,7 @@ fn closes_the_directories_of_sockets_and_peers_to_others() {
     machine.create_dir("node/ledger");
     let config = machine.config("");
     for (file, mode) in [
-        (NamedFile::SocketDir(machine.path("a")), 0o700),
+        (NamedFile::SocketDir { dir: machine.path("a"), owner: None }, 0o700),
         (NamedFile::Peers(machine.path("b")), 0o2750),
     ] {
         file.create(&VpnServer::default(), &config).unwrap();

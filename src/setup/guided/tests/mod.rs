@@ -15,7 +15,7 @@ pub(super) fn needs(issues: bool) -> NodeNeeds {
         issues,
         makes_keys: true,
         is_new: true,
-        pool: PoolChoice::Offer,
+        pool: PoolChoice::Warn,
         ca: None,
         port: 443,
         listen,

@@ -4,16 +4,20 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use jeton_core::failure::Failure;
+use jeton_core::keyring::encode_any_private;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::x509::params::certificate_params;
-use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::net::tls::fault_of_file;
 use rcgen::{BasicConstraints, IsCa, KeyPair};
 
+use crate::setup::authority::{self, parent::Parent};
 use crate::setup::guided::CertificateChoice::{Device, Pki};
 use crate::setup::guided::node::{NodePlan, NodeWork};
+use crate::setup::guided::pool_move::PoolChoice;
 use crate::setup::guided::{AcmeOptions, SetupRequest, conflicts, parse_organization, plan_step};
 use crate::setup::layout::Layout;
+use crate::setup::openvpn_server::DevicesAtOnce;
 use crate::setup::tests::{DAY_S, EASY_RSA, ISSUE, Machine, NOW, OPENVPN, assert_has};
 
 const NO_OPTIONS: AcmeOptions<'static> =
@@ -42,6 +46,7 @@ impl Run {
             template: None,
             revokes_in_pki: true,
             devices: None,
+            is_interactive: false,
             moves_pool: false,
             vpn_port: None,
             acme: None,
@@ -93,6 +98,59 @@ fn gives_each_device_a_certificate_unless_that_may_cost_connections() {
             [plan.needs.issues, plan.needs.ca.is_some(), plan.config.admin.signing_key.is_some()]
         });
         assert_eq!(found, issues.map(|issues| [issues; 3]), "{why} {certificates:?}");
+    }
+}
+
+#[test]
+fn a_later_run_switches_pivpn_to_several_devices() {
+    let run = Run::new();
+    run.machine.append("vpn/server.conf", "client-config-dir ccd");
+    run.machine.write("vpn/ccd/olga", "ifconfig-push 10.8.0.2 255.255.255.0\n");
+    run.machine.write("vpn/pki/Default.txt", &run.machine.read("vpn/client-template.txt"));
+    let has_plain_names =
+        |plan: &NodePlan| plan.config.profiles.as_ref().unwrap().has_plain_names();
+    let mentions_pivpn =
+        |plan: &NodePlan| plan_step::items(&plan.steps, false).concat().contains("`pivpn revoke`");
+
+    let interactive = plan(&SetupRequest { is_interactive: true, ..run.request() }).unwrap();
+    assert!(!has_plain_names(&interactive) && mentions_pivpn(&interactive));
+    assert!(interactive.needs.pool == PoolChoice::Move);
+    let scripted = plan(&run.request()).unwrap();
+    assert!(has_plain_names(&scripted) && scripted.needs.pool == PoolChoice::Warn);
+    scripted.work.carry_out(&run.request()).unwrap();
+
+    let url = "https://localhost:9";
+    assert!(has_plain_names(&plan_again(&run.request(), url).unwrap()));
+    let several = SetupRequest { devices: Some(DevicesAtOnce::Several), ..run.request() };
+    run.machine.write("vpn/ccd/noor", "disable\n");
+    assert_has(plan_again(&several, url).err().unwrap().reason(), "would bypass");
+    run.machine.remove("vpn/ccd/noor");
+
+    let switch = plan_again(&several, url).unwrap();
+    assert!(mentions_pivpn(&switch));
+    assert!(!switch.work.carry_out(&several).unwrap().profiles.unwrap().has_plain_names());
+    assert!(matches!(plan_again(&several, url).unwrap().work, NodeWork::None));
+}
+
+#[test]
+fn takes_a_ca_that_another_machine_has_signed_as_it_is() {
+    for (dir, is_named) in [("answer", true), ("node/ca", true), ("node/ca", false)] {
+        let run = Run::new();
+        let now = SystemClock.now();
+        let root = Parent::open(&run.machine.path("vpn/pki"), None, &Passphrase::none(), now);
+        let new = authority::under(&root.unwrap(), "VPN".into(), now, now.plus(DAY_S)).unwrap();
+        run.machine.remove("vpn/pki/private/ca.key");
+        run.machine.write(&format!("{dir}/ca.crt"), &new.certificates);
+        run.machine.write(&format!("{dir}/ca.key"), &encode_any_private(&new.key, None).unwrap());
+        run.machine.chmod(&format!("{dir}/ca.key"), 0o600);
+
+        let path = run.machine.path(dir);
+        let request = SetupRequest { pki: is_named.then_some(&path), ..run.request() };
+        let plan = plan(&request).unwrap();
+        assert!(plan.needs.issues && plan.needs.ca.is_some(), "{dir}");
+        plan.work.carry_out(&request).unwrap();
+        assert_eq!(run.machine.read("node/ca/ca.crt"), new.certificates);
+        assert_eq!(run.machine.mode("node/ca/ca.key"), 0o600);
     }
 }
 

@@ -29,13 +29,13 @@ pub(super) struct DeviceCount {
 }
 
 impl DeviceCount {
-    /// Says what the devices can do without jeton; revoked ones only on `condition`, which is empty
-    /// or begins with a blank. Returns an empty text if there are no devices.
-    pub(super) fn describe(self, condition: &str) -> String {
+    /// Says that valid devices can do what `valid_can` says, and that revoked ones can connect again on
+    /// `condition`, which is empty or begins with a blank. Returns an empty text if there are no devices.
+    pub(super) fn describe(self, valid_can: &str, condition: &str) -> String {
         let Self { valid, revoked } = self;
         let mut parts = Vec::new();
         if valid > 0 {
-            parts.push(format!("{} can still connect without jeton", counted(valid, "device")));
+            parts.push(format!("{} can {valid_can}", counted(valid, "device")));
         }
         if revoked > 0 {
             let devices = counted(revoked, "revoked device");
@@ -120,9 +120,10 @@ mod tests {
 
     #[test]
     fn names_no_count_of_zero() {
-        let text = |valid, revoked| DeviceCount { valid, revoked }.describe(" if so");
+        let text =
+            |valid, revoked| DeviceCount { valid, revoked }.describe("still connect", " if so");
         assert_eq!(text(0, 0), "");
-        assert_eq!(text(2, 0), "2 devices can still connect without jeton");
+        assert_eq!(text(2, 0), "2 devices can still connect");
         assert_eq!(text(0, 1), "1 revoked device can connect again if so");
     }
 

@@ -45,7 +45,7 @@ impl AuditedDevice {
 }
 
 /// Says how many devices outlast jeton, and how to keep out the devices that only the gate refuses.
-pub(super) fn report(config: &Config, servers: &[VpnServer]) -> Option<String> {
+pub(super) fn report(config: &Config, servers: &[VpnServer], valid_can: &str) -> Option<String> {
     let rules = gate_rules(config, servers);
     let mut devices = config.log.audit.as_deref().map(audited_devices).unwrap_or_default();
     let (mut users, unknown) = revoked_users(&rules, &devices);
@@ -63,7 +63,7 @@ pub(super) fn report(config: &Config, servers: &[VpnServer]) -> Option<String> {
     let counts = if devices.is_empty() {
         String::new()
     } else {
-        format!("By the current audit log, {}.\n", count.describe(""))
+        format!("By the current audit log, {}.\n", count.describe(valid_can, ""))
     } + "Each device has its user's certificate, which you can revoke in the PKI.";
     if users.is_empty() && unknown == 0 {
         return (!devices.is_empty()).then_some(counts);

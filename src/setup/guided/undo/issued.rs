@@ -92,6 +92,7 @@ pub(super) fn ca_certificates(
 /// Says how many devices outlast jeton, and how to shut them out.
 pub(super) fn report(
     count: Option<DeviceCount>,
+    valid_can: &str,
     certificates: &[CaCertificate],
     servers: &[VpnServer],
 ) -> String {
@@ -108,7 +109,7 @@ pub(super) fn report(
     }
 
     let mut text = vec![if is_trusted {
-        describe(count)
+        describe(count, valid_can)
     } else {
         "jeton's CA is revoked in the PKI. Its devices stay out once the server has the PKI's CRL."
             .to_owned()
@@ -133,13 +134,16 @@ pub(super) fn report(
     text.join("\n")
 }
 
-fn describe(count: Option<DeviceCount>) -> String {
+fn describe(count: Option<DeviceCount>, valid_can: &str) -> String {
     const CONDITION: &str = " if another program replaces the server's CRL";
     let Some(count) = count else {
         return format!(
-            "jeton could not read its ledger to count the devices. They can still connect without \
-             jeton, and revoked devices can connect again{CONDITION}."
+            "jeton could not read its ledger to count the devices. They can {valid_can}, and \
+             revoked devices can connect again{CONDITION}."
         );
     };
-    format!("{}.\nThe PKI does not list the certificates from jeton.", count.describe(CONDITION))
+    format!(
+        "{}.\nThe PKI does not list the certificates from jeton.",
+        count.describe(valid_can, CONDITION)
+    )
 }

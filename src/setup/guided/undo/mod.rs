@@ -19,6 +19,7 @@ use jeton_service::node::config::{Config, ConfigError, Environment, ProfilesConf
 
 use self::device_count::DeviceCount;
 use self::issued::{CaCertificate, entries};
+use super::restart::{Outage, RestartOffer, RestartReasons};
 use super::server_file::ServerFile;
 use super::systemd::{self, SERVICES, ServerStart};
 use super::task_limit::TaskLimitDropIn;
@@ -78,15 +79,6 @@ impl BlockRemoval {
         self.server.gate.handover?;
         Some(self.server.own_key_check()?.value.to_owned())
     }
-
-    /// Returns the exception to the count of the devices that can still connect.
-    fn key_check_warning(&self) -> Option<String> {
-        let (own, name) = (self.own_key_check()?, self.server.name());
-        Some(format!(
-            "Those devices connect only while {name} has jeton's lines, unless {own} admits keys \
-             that it does not know. PiVPN's script does not."
-        ))
-    }
 }
 
 impl UndoPlan {
@@ -130,17 +122,23 @@ impl UndoPlan {
         }
 
         plan.ca_certificates = issued::ca_certificates(layout, &plan.config, &plan.servers);
-        let others = plan.warnings.len();
         plan.warn_of_issued_devices(passphrase);
         if let Some(ProfilesConfig::EasyRsa { .. } | ProfilesConfig::Directory { .. }) =
             plan.config.profiles
         {
-            plan.warnings.extend(gated::report(&plan.config, &plan.servers));
-        }
-        if plan.warnings.len() > others {
-            plan.warnings.extend(plan.blocks.iter().filter_map(BlockRemoval::key_check_warning));
+            let condition = plan.condition_to_connect();
+            plan.warnings.extend(gated::report(&plan.config, &plan.servers, &condition));
         }
         Ok(Some(plan))
+    }
+
+    /// Says when devices from jeton can connect. A server's own check of keys may refuse them once
+    /// jeton's lines are gone.
+    fn condition_to_connect(&self) -> String {
+        match self.blocks.iter().find(|block| block.own_key_check().is_some()) {
+            Some(block) => format!("connect only while {} has jeton's lines", block.server.name()),
+            None => "still connect without jeton".to_owned(),
+        }
     }
 
     /// Says what becomes of the devices with certificates of jeton's CA, unless there are none.
@@ -150,8 +148,8 @@ impl UndoPlan {
         if count == Some(DeviceCount::default()) {
             return;
         }
-        for BlockRemoval { server, .. } in &self.blocks {
-            if ca_directory::own_directory(server).is_some() {
+        for block @ BlockRemoval { server, .. } in &self.blocks {
+            if ca_directory::own_directory(server).is_some() && block.own_key_check().is_none() {
                 self.warnings.push(format!(
                     "Without jeton's `capath` line in {}, apps such as Passepartout cannot connect \
                      with profiles from jeton.",
@@ -160,7 +158,13 @@ impl UndoPlan {
             }
         }
         if has_ca {
-            self.warnings.push(issued::report(count, &self.ca_certificates, &self.servers));
+            let condition = self.condition_to_connect();
+            self.warnings.push(issued::report(
+                count,
+                &condition,
+                &self.ca_certificates,
+                &self.servers,
+            ));
         }
     }
 
@@ -215,12 +219,18 @@ impl UndoPlan {
     }
 
     /// Returns the units of the running VPN servers whose lines change.
-    pub(crate) fn restarts(&self) -> Vec<String> {
+    fn restarts(&self) -> Vec<(String, Outage)> {
         let changed = self.blocks.iter().filter(|block| !block.lines.is_empty());
-        changed
-            .filter_map(|block| systemd::unit_for(&block.server))
-            .filter(|unit| systemd::is_active(unit))
-            .collect()
+        let unit = |block: &BlockRemoval| {
+            let unit = systemd::unit_for(&block.server).filter(|unit| systemd::is_active(unit))?;
+            Some((unit, systemd::outage(&block.server)))
+        };
+        changed.filter_map(unit).collect()
+    }
+
+    /// Returns the restart of those servers. It can wait, because the files of jeton's lines stay.
+    pub(crate) fn restart_offer(&self) -> Option<RestartOffer> {
+        RestartOffer::new(&self.restarts(), &RestartReasons::default())
     }
 
     /// Copies the CA's certificates to where the printed commands find them after a purge.
@@ -243,7 +253,7 @@ impl UndoPlan {
         }
 
         let mut left = Vec::new();
-        for unit in self.restarts() {
+        for (unit, _) in self.restarts() {
             if !may_restart {
                 left.push(format!("{unit} keeps using those lines until you restart it."));
                 continue;

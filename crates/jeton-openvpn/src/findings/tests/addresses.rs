@@ -1,7 +1,7 @@
 //! Fixed addresses and the pool.
 
 use super::{Case, Site, absent, warning};
-use crate::findings::FindingName::FixedAddressInPool;
+use crate::findings::FindingName::{FixedAddressInPool, FixedAddressShared};
 
 const SUBNET: &str = "10.8.0.2 255.255.255.0";
 
@@ -24,6 +24,13 @@ pub(super) const CASES: &[Case] = &[
     warning(FixedAddressInPool, "behind many other files", |site| {
         fix(site, "", SUBNET);
         (0..300).for_each(|number| site.write(&format!("ccd/a{number}"), ""));
+    }),
+    warning(FixedAddressShared, "with duplicate-cn", |site| fix(site, "duplicate-cn", SUBNET))
+        .saying("share the fixed address of olga"),
+    absent(FixedAddressShared, "without duplicate-cn", |site| fix(site, "", SUBNET)),
+    absent(FixedAddressShared, "without an address", |site| {
+        site.server("client-config-dir ccd\nduplicate-cn");
+        site.write("ccd/olga", "push \"ping 5\"\n");
     }),
 ];
 
