@@ -40,17 +40,31 @@ class Machine:
         process = subprocess.Popen([HARNESS / "machine.sh", "boot"], stdin=subprocess.DEVNULL)
         case.addCleanup(process.wait, TIMEOUT_S)
         case.addCleanup(process.terminate)
-        unshare = wait_until("the namespaces", lambda: child(process.pid, "unshare"))
-        self.pid = wait_until("systemd", lambda: child(unshare, "systemd"))
-        self.root = Path(f"/proc/{self.pid}/root")
-        started = lambda: self.run("systemctl is-system-running").returncode == 0
-        wait_until("its services", lambda: self.file("/run/systemd/system").exists() and started())
+        self.power = wait_until("the namespaces", lambda: child(process.pid, "bash"))
+        self.pid = None
+        self.wait_for_boot()
         self.file("/etc/hosts").write_text(f"127.0.0.1 localhost {NAME}\n")
         for package in packages():
             shutil.copy(package, self.file("/root"))
         functions = self.file(str(HARNESS / "openvpn.sh"))
         functions.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(HARNESS / "openvpn.sh", functions)
+
+    def wait_for_boot(self):
+        def new_systemd():
+            unshare = child(self.power, "unshare")
+            found = unshare and child(unshare, "systemd")
+            return found != self.pid and found
+
+        self.pid = wait_until("systemd", new_systemd)
+        self.root = Path(f"/proc/{self.pid}/root")
+        started = lambda: self.run("systemctl is-system-running").stdout in ("running\n", "degraded\n")
+        wait_until("its services", lambda: self.file("/run/systemd/system").exists() and started())
+
+    def reboot(self):
+        """Keeps the files and the network."""
+        self.run("systemctl reboot")
+        self.wait_for_boot()
 
     def file(self, path):
         return self.root / path.lstrip("/")

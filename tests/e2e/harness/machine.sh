@@ -2,9 +2,12 @@
 # A Debian machine with systemd in namespaces, without a virtual machine or a container engine.
 #
 #   machine.sh make     makes its file system in tests/e2e/.machine, unless it is there
-#   machine.sh boot     needs root, and runs until it is stopped. Changes to files go to memory
+#   machine.sh boot     needs root, and runs until it is stopped. Changes to files go to memory,
+#                       where they outlast a reboot
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)/.machine
+self=$(realpath "$0")
+at=/run/jeton-machine
 
 make_root() {
     [ ! -e "$root/made" ] || return 0
@@ -32,7 +35,7 @@ boot() {
     echo $$ > "$group/cgroup.procs"
     trap 'end "$groups" "$group"' EXIT
     trap exit TERM
-    unshare --mount --pid --fork --kill-child --uts --ipc --net --cgroup "$0" start $((20000 + $$ % 40000)) &
+    unshare --mount --uts --ipc --net "$0" power-on $((20000 + $$ % 40000)) &
     wait $!
 }
 
@@ -45,9 +48,8 @@ end() {
     until find "$2" -depth -type d -exec rmdir {} +; do sleep 0.1; done
 }
 
-# start UID: gives this id to the user nobody.
-start() {
-    local at=/run/jeton-machine
+# power_on UID: gives this id to the user nobody, and starts the system again after each reboot.
+power_on() {
     mkdir -p "$at"
     mount -t tmpfs tmpfs "$at"
     mkdir "$at"/{root,new,work}
@@ -56,6 +58,17 @@ start() {
     # LimitNPROC=10 of OpenVPN's unit also counts the tasks of this id outside the machine. Those of
     # another test would keep the server from starting the gate.
     sed -i "s/^nobody:x:65534:/nobody:x:$1:/" etc/passwd
+    cd /
+    # A reboot ends the first process of its namespace with SIGHUP: see reboot(2).
+    local status=129
+    while [ "$status" = 129 ]; do
+        status=0
+        unshare --mount --pid --fork --kill-child --cgroup "$self" start || status=$?
+    done
+}
+
+start() {
+    cd "$at/root"
     mount -t proc proc proc
     # These settings are those of the machine outside, too.
     mount --bind proc/sys proc/sys
@@ -72,7 +85,7 @@ start() {
     ln -s pts/ptmx dev/ptmx
     mount -t tmpfs -o mode=755 tmpfs run
     ip link set lo up
-    mkdir old
+    mkdir -p old
     pivot_root . old
     umount -l old
     # systemd passes credentials to services by mounts.
@@ -83,5 +96,6 @@ start() {
 case ${1:?usage: machine.sh make|boot} in
 make) make_root ;;
 boot) boot ;;
-start) start "$2" ;;
+power-on) power_on "$2" ;;
+start) start ;;
 esac

@@ -5,6 +5,7 @@ import pty
 import select
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 
 from processes import TIMEOUT_S
 
@@ -31,6 +32,28 @@ def converse(
         process.kill()
         os.close(ours)
         os.close(theirs)
+
+
+def press_enter(
+    command: Sequence[str | os.PathLike[str]], environment: Mapping[str, str]
+) -> tuple[int, str]:
+    """Presses Enter at every question. Returns the exit code and the screen."""
+    ours, theirs = pty.openpty()
+    process = subprocess.Popen(command, env=environment, stdin=theirs, stdout=theirs, stderr=theirs)
+    os.close(theirs)
+    screen = b""
+    try:
+        # Reading fails once the command has closed the terminal.
+        with suppress(OSError):
+            while True:
+                assert select.select([ours], [], [], TIMEOUT_S)[0], screen.decode()
+                screen += os.read(ours, 4096)
+                if screen.endswith((b"]: ", b"] ")):
+                    os.write(ours, b"\n")
+        return process.wait(TIMEOUT_S), screen.decode()
+    finally:
+        process.kill()
+        os.close(ours)
 
 
 def rows(screen: str) -> int:
