@@ -101,7 +101,7 @@ pub(crate) fn next_steps(old: &CertificateChain, kept: &Path) -> String {
     let server = if old.is_root() {
         "Also put the new certificate into the VPN server's `ca` file, and restart the server.\n"
     } else {
-        "If the VPN server has `capath jeton-cas`, run `jeton setup` to give it the new certificate.\n"
+        "If the VPN server has jeton's `capath` line, run `jeton setup` to give it the new certificate.\n"
     };
     format!(
         "{server}The old certificate is in {}. In a cluster, copy the new one to each node.\n\

@@ -8,7 +8,7 @@ use crate::setup::openvpn_server::FoundServer;
 
 const SECTION: &str = "[openvpn]\n";
 const SETTING: &str =
-    "# Root revokes the installer's certificates of blocked users.\nrevoke_in_pki = true\n";
+    "# Root revokes the certificates of blocked users in your PKI.\nrevoke_in_pki = true\n";
 
 /// Adds the setting to the configuration of `found` if it can work there, and returns its step.
 /// Otherwise adds a remark, if the PKI lists certificates.
@@ -16,7 +16,7 @@ pub(super) fn add_to(found: &mut FoundServer) -> Option<PlanStep> {
     if let Err(failure) = check_can_revoke(&found.pki, SystemClock.now()) {
         if found.pki.join("index.txt").exists() {
             found.remarks.push(format!(
-                "jeton will not revoke the installer's certificates: {}. `jeton user block` prints \
+                "jeton will not revoke certificates in your PKI: {}. `jeton user block` prints \
                  the commands for that. If you remove the cause, set `revoke_in_pki = true` in \
                  [openvpn].",
                 failure.reason()

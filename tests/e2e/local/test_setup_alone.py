@@ -221,7 +221,7 @@ class Setup(Case):
         place = Place(self, self.installed)
         (place.server / "easy-rsa/pki/index.txt").chmod(0o666)
         done = place.setup("--yes")
-        self.assertRegex(done.stderr, "will not revoke the installer's certificates: other users can write")
+        self.assertRegex(done.stderr, "will not revoke certificates in your PKI: other users can write")
         self.assertNotIn("revoke_in_pki", tomllib.loads(place.config.read_text())["openvpn"])
 
     def test_asks_for_the_passphrase_of_a_ca_key_with_any_name(self):

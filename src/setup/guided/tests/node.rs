@@ -178,7 +178,7 @@ fn says_why_it_will_not_revoke_in_the_pki() {
     assert!(!plan.config.openvpn.revoke_in_pki);
     assert_has(
         &plan.notes.concat(),
-        "will not revoke the installer's certificates: other users can write",
+        "will not revoke certificates in your PKI: other users can write",
     );
 }
 
