@@ -48,8 +48,8 @@ impl<'a> PoolMove<'a> {
     pub(super) fn step(&self) -> Option<String> {
         let MovedPool { range, clients, .. } = self.target.as_ref().ok()?;
         Some(format!(
-            "move the address pool to {range} ({clients} devices at a time), away from the \
-             users'\n  fixed addresses"
+            "move the address pool away from the users' fixed addresses:\n  {range}, for {clients} \
+             devices at a time"
         ))
     }
 

@@ -252,7 +252,7 @@ impl ServerPlan {
             && let Some(own) = self.server.own_key_check()
         {
             steps.push(format!(
-                "let jeton judge its own keys, and hand all others to {}",
+                "let jeton check its own TLS keys, and hand all others to {}",
                 own.value
             ));
         }

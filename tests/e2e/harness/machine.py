@@ -1,14 +1,16 @@
 """A Debian machine with systemd (machine.sh), on which tests install packages and start services."""
 
 import atexit
+import ctypes
 import functools
 import os
+import re
 import shutil
 import subprocess
 import tempfile
 from pathlib import Path
 
-from processes import HARNESS, JETON, ROOT, TIMEOUT_S, must, require, run, wait_until
+from processes import HARNESS, JETON, ROOT, TIMEOUT_S, must, old_program, require, run, wait_until
 
 PACKAGING = ROOT / "packaging"
 NAME = "vpn.example.com"
@@ -32,6 +34,11 @@ def packages():
 def child(parent, name):
     """Returns the child process `name`, if there is one."""
     return run(["pgrep", "--parent", str(parent), "--exact", name]).stdout.strip()
+
+
+def enter_network(file):
+    """Moves this thread, and all that it starts, into a network namespace."""
+    assert ctypes.CDLL(None).setns(file.fileno(), 0) == 0
 
 
 class Machine:
@@ -87,3 +94,15 @@ class Machine:
 
     def install_jeton(self):
         self.must("dpkg --install ./jeton_*.deb")
+
+    def install_last_release(self):
+        """Replaces the package by one with the program, units and scripts of the last release."""
+        commit = re.search(r"(?m)^RELEASE\W+(\w+)", (ROOT / "Makefile").read_text())[1]
+        git = ["git", "-c", "safe.directory=*", "-C", ROOT]
+        with tempfile.TemporaryDirectory() as name:
+            work = Path(name)
+            must([*git, "archive", "--output", work / "old.tar", commit])
+            must(["tar", "-xf", "old.tar"], cwd=work)
+            must(["strip", "-o", work / "jeton", old_program()])
+            must([work / "packaging/deb.sh", work / "jeton", self.file("/root/old")])
+        self.must("dpkg --purge jeton; dpkg --install old/*.deb")

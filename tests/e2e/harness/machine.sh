@@ -63,7 +63,8 @@ power_on() {
     local status=129
     while [ "$status" = 129 ]; do
         status=0
-        unshare --mount --pid --fork --kill-child --cgroup "$self" start || status=$?
+        # The shell would report the signal.
+        { unshare --mount --pid --fork --kill-child --cgroup "$self" start 2>&3; } 3>&2 2>/dev/null || status=$?
     done
 }
 

@@ -1,6 +1,5 @@
 """Three commands from an installer's VPN server to a connected client, on a machine with systemd."""
 
-import ctypes
 import json
 import os
 import re
@@ -13,7 +12,7 @@ from pathlib import Path
 import installers
 import vpn
 from fixtures import Case
-from machine import ENVIRONMENT, NAME, Machine
+from machine import ENVIRONMENT, NAME, Machine, enter_network
 from pebble import Pebble
 from processes import must, wait_until
 from sites import Process
@@ -22,11 +21,6 @@ from test_enforce import REFUSAL
 from test_guides import made_by
 
 FILES = "find /etc/jeton /etc/openvpn /etc/systemd -type f ! -name ipp.txt -printf '%p %T@\\n' | sort"
-
-
-def enter_network(file):
-    """Moves this thread, and all that it starts, into a network namespace."""
-    assert ctypes.CDLL(None).setns(file.fileno(), 0) == 0
 
 
 class Installed(Case):

@@ -5,7 +5,7 @@ import shlex
 
 import installers
 from machine import NAME
-from processes import ROOT, must, old_program, wait_until
+from processes import wait_until
 from terminal import rows
 from test_setup import Installed
 
@@ -95,18 +95,8 @@ class Removal(Story):
 
 
 class Upgrade(Story):
-    def install_last_release(self):
-        """Replaces the package by one with the program, units and scripts of the last release."""
-        commit = re.search(r"(?m)^RELEASE\W+(\w+)", (ROOT / "Makefile").read_text())[1]
-        git = ["git", "-c", "safe.directory=*", "-C", ROOT]
-        must([*git, "archive", "--output", self.work / "old.tar", commit])
-        must(["tar", "-xf", "old.tar"], cwd=self.work)
-        must(["strip", "-o", self.work / "jeton", old_program()])
-        must([self.work / "packaging/deb.sh", self.work / "jeton", self.file("/root/old")])
-        self.must("dpkg --purge jeton; dpkg --install old/*.deb")
-
     def assert_goes_on_working(self):
-        self.install_last_release()
+        self.machine.install_last_release()
         self.must(SETUP)
         alice = self.device("alice")
         self.must("jeton revoke --downloads --user alice")

@@ -10,10 +10,10 @@ import vpn
 from accounts import add_sign_in, assert_no_secrets
 from cluster import enable_cluster_listener
 from fixtures import Case, World
+from machine import enter_network
 from processes import E2E, HARNESS, ROOT, free_port, run, wait_until
 from sites import Site, said
 from test_mail_journey import SHARE, logo
-from test_setup import enter_network
 from test_sign_in_nodes import add_two_nodes
 
 SCENARIO_TIMEOUT_S = 600

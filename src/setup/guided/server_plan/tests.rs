@@ -187,7 +187,7 @@ fn moves_the_pool_only_on_request_and_again_when_a_fixed_address_reaches_it() {
         let moved =
             ServerPlan::with_confinement(&machine.path(FILE), &moving, &mut Vec::new(), unconfined);
         let moved = moved.unwrap();
-        assert_has(&moved.steps().concat(), &format!("pool to {}", expected.replace(' ', " to ")));
+        assert_has(&moved.steps().concat(), &format!("  {}, for", expected.replace(' ', " to ")));
         moved.carry_out(&machine.config(""), false).unwrap();
         let network = "server 10.8.0.0 255.255.255.0";
         let block =

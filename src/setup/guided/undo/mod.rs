@@ -67,7 +67,7 @@ impl BlockRemoval {
         )];
         steps.extend(self.own_key_check().map(|own| {
             format!(
-                "let {own} judge all keys again. If it admits only the keys that it knows,\n  as \
+                "let {own} check all keys again. If it admits only the keys that it knows,\n  as \
                  PiVPN's script does, DEVICES FROM JETON NO LONGER CONNECT"
             )
         }));
