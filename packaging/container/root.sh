@@ -8,6 +8,7 @@ umask 022
 mkdir -p "$root/usr/bin" "$root/etc" "$root/var/lib/jeton" "$root/var/cache/jeton"
 install -m 755 "$jeton" "$root/usr/bin/jeton"
 ln -s jeton "$root/usr/bin/sacli"
+install -D -m 644 -t "$root/usr/share/doc/jeton" "$(dirname "$0")/../THIRD-PARTY-LICENSES.txt"
 # Commands that reach a node by its URL check its certificate.
 install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/ca-certificates.crt"
 echo 'jeton:x:65532:65532::/var/lib/jeton:/usr/sbin/nologin' >"$root/etc/passwd"
