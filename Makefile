@@ -10,6 +10,10 @@ TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
 BUILD_TESTED = $(CARGO) build --locked --bin jeton --example inspect
 # `release` builds quickly. `dist` gives the fastest program.
 PROFILE = release
+# With ARCH, the binary is for that architecture and needs only glibc 2.28. Without, it is for this machine.
+CPU = $(if $(ARCH),$(or $(filter x86_64 aarch64,$(subst amd64,x86_64,$(subst arm64,aarch64,$(ARCH)))), \
+    $(error ARCH=$(ARCH) is not supported. Use ARCH=amd64 or ARCH=arm64; jeton needs a 64-bit system)))
+BUILT = $${CARGO_TARGET_DIR:-target}/$(CPU:%=%-unknown-linux-gnu/)$(PROFILE:dev=debug)/jeton
 PYTHON = PYTHONPATH=tests/e2e/harness:xtask tests/e2e/.venv/bin/python -B
 # Installs nothing: fails if a tool of a group is missing, and names it.
 NEEDS = @tests/e2e/install.sh --check
@@ -38,13 +42,15 @@ run: ## build jeton and run its demo: working links on this machine
 	$${CARGO_TARGET_DIR:-target}/debug/jeton demo
 
 build: ## build target/release/jeton. The fastest program: PROFILE=dist, also for deb and rpm
-	$(CARGO) build --profile $(PROFILE) --locked
+	$(if $(CPU),packaging/cross.sh build $(CPU) $(PROFILE),$(CARGO) build --profile $(PROFILE) --locked)
 
-deb: build ## build the Debian package: target/dist/jeton_*.deb
-	packaging/deb.sh target/$(PROFILE)/jeton target/dist
-
-rpm: build ## build the RPM package: target/dist/jeton-*.rpm
-	packaging/rpm.sh target/$(PROFILE)/jeton target/dist
+deb: ## build the Debian package: target/dist/jeton_*.deb. For other systems: ARCH=arm64, ARCH=amd64
+rpm: ## build the RPM package: target/dist/jeton-*.rpm. Also with ARCH
+deb rpm:
+	@packaging/$@.sh --check
+	@$(if $(CPU),packaging/cross.sh check $(CPU))
+	$(MAKE) build
+	packaging/$@.sh $(BUILT) target/dist
 
 book: ## build the manual: target/book/index.html
 	$(NEEDS) python
@@ -95,11 +101,12 @@ lint: ## run clippy on the program and on the library without features, then lin
 	$(CARGO) clippy --locked -p jeton --lib --no-default-features -- -D warnings
 	$(MAKE) lint-layout lint-docs
 
-check: fmt-check test lint lint-scripts deny check-core doc simulate-short e2e-short fuzz-short
+check: fmt-check test lint lint-scripts deny check-licenses check-core doc simulate-short e2e-short fuzz-short
 check: ## the checks that CI runs; needs root and test-deps
 
 check-release: ## all other checks, which take hours; needs root, and installs their tools
-	tests/e2e/install.sh lint e2e system long bench
-	$(MAKE) --keep-going test-ledger e2e planted-sample fuzz-smoke instructions check-portable package bench-smoke
+	$(MAKE) test-deps bench-deps release-deps
+	$(MAKE) --keep-going check-generated-licenses check-oldest-rust check-portable package test-arm \
+	    test-ledger e2e planted-sample fuzz-smoke instructions bench-smoke
 
 include xtask/more.mk

@@ -8,6 +8,25 @@ dist: ## build the static program, its bill of materials and checksums (needs ca
 reproduce: ## build a release in two directories, and check that the files are the same
 	packaging/reproduce.sh $(TARGET)
 
+release-deps: ## install the oldest Rust, the tools for ARM packages, and cargo-about
+	tests/e2e/install.sh release
+
+# Another compiler needs a directory of its own.
+WITH_OLDEST_RUST = PATH=$(CURDIR)/tests/e2e/.tools/oldest-rust/bin:$(CURDIR)/tests/e2e/.tools/zig/bin:$$PATH \
+    CARGO_TARGET_DIR=target/oldest
+
+test-arm: ## build the ARM package with the oldest Rust, and use it under emulation (root)
+	$(NEEDS) release
+	$(NEEDS) system
+	$(BUILD_TESTED)
+	rm -f target/dist/jeton_*_arm64.deb
+	$(WITH_OLDEST_RUST) $(MAKE) deb ARCH=arm64
+	tests/e2e/run.sh arm
+
+check-oldest-rust: ## check that everything compiles with the rust-version of Cargo.toml
+	$(NEEDS) release
+	$(WITH_OLDEST_RUST) $(CARGO) check --locked --all-targets
+
 clean: ## remove build output
 	$(CARGO) clean
 
@@ -128,6 +147,12 @@ deny: ## check licenses, bans and sources of the dependencies
 	    command -v cargo-deny >/dev/null || tests/e2e/install.sh --check lint && \
 	    $(CARGO) deny --locked check bans licenses sources
 
+check-licenses: ## check that packaging/THIRD-PARTY-LICENSES.txt lists exactly the linked crates
+	python3 -B xtask/licenses.py --check
+
+check-generated-licenses: licenses ## check that this file is what cargo-about generates
+	git diff --exit-code packaging/THIRD-PARTY-LICENSES.txt
+
 check-core: ## check that the library without features needs no tokio, actix, rustls, moka or clap, and that no build has test support
 	@! $(CARGO) tree --locked -p jeton --no-default-features -e normal --prefix none | \
 	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
@@ -142,9 +167,9 @@ doc: ## build the documentation; warnings are errors
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' \
 	    $(CARGO) doc --locked --no-deps --document-private-items
 
-package: ## pack the crates, and document the part for other programs as docs.rs does
+package: ## pack the crates, build each from its archive, and document the part for other programs as docs.rs does
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --locked --no-deps -p jeton --lib --no-default-features
-	$(CARGO) package --locked --workspace --exclude jeton-benches --no-verify
+	$(CARGO) package --locked --workspace --exclude jeton-benches
 
 ## Generated files
 
@@ -155,6 +180,9 @@ snapshots: ## accept the current output of the commands and the current OpenAPI 
 
 reference: ## write the generated pages of docs/reference
 	python3 -B xtask/reference.py
+
+licenses: ## write packaging/THIRD-PARTY-LICENSES.txt after a change of dependencies (needs cargo-about)
+	PATH=$$PATH:$$PWD/tests/e2e/.tools/about/bin python3 -B xtask/licenses.py
 
 screenshots: ## take the pictures in docs/images from the running program
 	$(NEEDS) e2e

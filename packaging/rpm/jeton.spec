@@ -4,8 +4,9 @@ Version: %{version}
 Release: 1
 Summary: Hand out OpenVPN profiles by counted, signed links
 License: MIT OR Apache-2.0
-Packager: %{maintainer}
+%{?maintainer:Packager: %{maintainer}}
 Requires: acl, ca-certificates, procps-ng, systemd
+Recommends: logrotate
 
 # The program has no debug information to split off.
 %global debug_package %{nil}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the tools of the tests, or only says which are missing.
 #
-#   install.sh [--check] [GROUP...]      by default, all groups but bench
+#   install.sh [--check] [GROUP...]      by default, all groups but bench and release
 #
 #   python   the packages of requirements.txt: linters, mdbook, schemathesis
 #   lint     those, cargo-deny, actionlint, and the standard libraries for Windows and macOS
@@ -9,6 +9,7 @@
 #   system   for make test-system, with two Debian systems that only root can make
 #   long     for make test-long
 #   bench    the servers that the benchmarks compare jeton with
+#   release  the oldest Rust, a cross linker and an emulator for ARM, and cargo-about
 #
 # Debian's packages are installed with apt-get, and all else into directories beside this file.
 set -euo pipefail
@@ -19,7 +20,7 @@ is_check=false
 [ "${1:-}" != --check ] || { is_check=true && shift; }
 groups=" ${*:-lint e2e system long} "
 for group in $groups; do
-    [[ $group =~ ^(python|lint|e2e|system|long|bench)$ ]] || { echo "error: no group $group" >&2; exit 2; }
+    [[ $group =~ ^(python|lint|e2e|system|long|bench|release)$ ]] || { echo "error: no group $group" >&2; exit 2; }
 done
 
 # wants GROUP...: returns 0 if one of them was asked for.
@@ -48,7 +49,7 @@ lacking_for_lemonldap() {
 
 missing_packages() {
     lacking python3 git
-    if wants python lint e2e system bench; then
+    if wants python lint e2e system bench release; then
         # Debian's python3 package lacks these two modules.
         python3 -c 'import ensurepip, venv' 2>/dev/null || echo python3-venv
     fi
@@ -62,10 +63,14 @@ missing_packages() {
     if wants e2e; then lacking nginx:nginx-core caddy; fi
     if wants system; then lacking_for_lemonldap; fi
     if wants system; then
-        lacking iptables mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin
+        lacking iptables lintian mmdebstrap rpmbuild:rpm pgrep:procps nbdkit nbdfuse:libnbd-bin
         lacking certutil:libnss3-tools mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs ping:iputils-ping setfacl:acl
     fi
     if wants long; then lacking valgrind g++; fi
+    if wants release; then
+        lacking qemu-aarch64-static:qemu-user-static
+        [ -e /usr/aarch64-linux-gnu/lib/libc.so.6 ] || echo libc6-arm64-cross
+    fi
     if wants bench; then
         lacking nginx:nginx-core redis-server etcd:etcd-server protoc:protobuf-compiler cfssl:golang-cfssl
         compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || echo postgresql
@@ -171,6 +176,24 @@ install_lemonldap() {
     )
 }
 
+oldest_rust=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' ../../Cargo.toml)
+has_oldest_rust() { [[ $(.tools/oldest-rust/bin/rustc --version 2>/dev/null) == "rustc $oldest_rust."* ]]; }
+install_oldest_rust() {
+    command -v micromamba >/dev/null || give_up micromamba 'install it, for Rust from conda-forge'
+    micromamba create -q -y -p "$PWD/.tools/oldest-rust" -c conda-forge \
+        "rust=$oldest_rust.0" "rust-std-aarch64-unknown-linux-gnu=$oldest_rust.0"
+}
+
+has_zig() { cmp -s ../../packaging/requirements.txt .tools/zig/installed-from; }
+install_zig() {
+    python3 -m venv --clear .tools/zig
+    .tools/zig/bin/pip install -q -r ../../packaging/requirements.txt
+    cp ../../packaging/requirements.txt .tools/zig/installed-from
+}
+
+has_about() { [ -x .tools/about/bin/cargo-about ]; }
+install_about() { cargo install --locked --features cli --root .tools/about cargo-about@0.9.3; }
+
 has_systems() { [ -e .clients/made ] && [ -e .machine/made ]; }
 install_systems() {
     harness/clients.sh make
@@ -186,7 +209,9 @@ give_up() {
 # provide TOOL DESCRIPTION
 provide() {
     ! "has_$1" || return 0
-    ! "$is_check" || give_up "$2" "make $(wants bench && echo bench || echo test)-deps"
+    local tier=test
+    if wants bench; then tier=bench; elif wants release; then tier=release; fi
+    ! "$is_check" || give_up "$2" "make $tier-deps"
     echo "installing: $2" >&2
     "install_$1"
     "has_$1" || give_up "$2" 'see the output above'
@@ -206,6 +231,11 @@ fi
 if wants e2e; then
     provide traefik traefik
     provide importer "NetworkManager's importer of profiles"
+fi
+if wants release; then
+    provide oldest_rust "Rust $oldest_rust"
+    provide zig 'the packages of packaging/requirements.txt'
+    provide about cargo-about
 fi
 if wants system && [ "$(id -u)" = 0 ]; then
     provide systems 'two Debian systems for the tests of clients and packages'

@@ -19,16 +19,17 @@ NAMESPACES = "--mount --pid --uts --ipc --net --cgroup --root --wd".split()
 
 
 @functools.cache
-def packages():
-    """Builds both packages from the program under test, without its debug information."""
+def package(kind, compression="zstd"):
+    """Builds the deb or rpm from the binary under test, without its debug information.
+    zstd is much faster than the default, which `compression=""` selects for a deb."""
     directory = Path(tempfile.mkdtemp(prefix="jeton-e2e-packages-"))
     atexit.register(shutil.rmtree, directory)
     program = directory / "jeton"
     must(["strip", "-o", program, JETON])
-    must([PACKAGING / "deb.sh", program, directory])
-    must([PACKAGING / "rpm.sh", program, directory])
+    setting = [f"DPKG_DEB_COMPRESSOR_TYPE={compression}"] if compression else ["DPKG_DEB_COMPRESSOR_LEVEL=0"]
+    must(["env", *setting, PACKAGING / f"{kind}.sh", program, directory])
     program.unlink()
-    return list(directory.iterdir())
+    return next(directory.iterdir())
 
 
 def child(parent, name):
@@ -51,8 +52,7 @@ class Machine:
         self.pid = None
         self.wait_for_boot()
         self.file("/etc/hosts").write_text(f"127.0.0.1 localhost {NAME}\n")
-        for package in packages():
-            shutil.copy(package, self.file("/root"))
+        self.copy_package("deb")
         functions = self.file(str(HARNESS / "openvpn.sh"))
         functions.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(HARNESS / "openvpn.sh", functions)
@@ -91,6 +91,9 @@ class Machine:
     def last_log_lines(self):
         log = "journalctl --no-pager --output cat --lines 30; tail -n 15 /var/log/nginx/*"
         return self.run(log).stdout
+
+    def copy_package(self, kind):
+        shutil.copy(package(kind), self.file("/root"))
 
     def install_jeton(self):
         self.must("dpkg --install ./jeton_*.deb")

@@ -113,7 +113,8 @@ def named(name):
 def main(names):
     loader = unittest.TestLoader()
     directories = {path.parent.name for path in FILES.values()}
-    files = [path for path in FILES.values() if path.parent.name in (names or directories)]
+    # `make test-arm` builds the package that the tests in arm/ need.
+    files = [path for path in FILES.values() if path.parent.name in (names or directories - {"arm"})]
     files = [path for path in files if path.stem not in os.environ.get("E2E_LEAVE_OUT", "").split()]
     can_isolate = subprocess.run([*IN_ITS_OWN_NETWORK, "true"], stderr=subprocess.DEVNULL).returncode == 0
     # A node that runs as root probes the `remote` of its profiles, which must not leave the test.

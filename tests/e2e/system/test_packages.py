@@ -1,9 +1,14 @@
 """The packages: what they install runs as a service with few rights, survives upgrades, and can be
 removed. The guides (test_guides.py) use them, too."""
 
+import shutil
+import tempfile
+from pathlib import Path
+
 import vpn
 from fixtures import Case
-from machine import NAME, Machine
+from machine import NAME, PACKAGING, Machine, package
+from processes import ROOT, must, run
 from test_guides import Guide
 
 # A system call that the unit does not allow ends the node, instead of failing.
@@ -52,6 +57,22 @@ class Package(Case):
         left = "find /etc /var /usr /run -xdev -name '*jeton*' -not -path '/var/lib/dpkg/*'"
         self.assertEqual(self.must(left), "")
 
+    def test_installing_again_after_a_removal_restores_the_state_of_each_unit(self):
+        self.must(f"{INIT} systemctl enable --now jeton.socket jeton; systemctl enable jeton-enforce")
+        self.must("systemctl start jeton-renew.timer")
+        units = "jeton.socket jeton.service jeton-enforce.service jeton-renew.timer"
+        state = f"systemctl show --value --property ActiveState,UnitFileState {units}"
+        before = self.must(state)
+        self.assertEqual(before.split(), "active enabled active enabled inactive enabled active disabled".split())
+        self.must("dpkg --remove jeton")
+        self.assertEqual(self.machine.run("pgrep -x jeton").stdout, "")
+        self.machine.install_jeton()
+        self.assertEqual(self.must(state), before)
+        # An upgrade starts nothing that the administrator has stopped since.
+        self.must("systemctl stop jeton.socket jeton")
+        self.machine.install_jeton()
+        self.assertEqual(self.machine.run("systemctl is-active jeton").stdout, "inactive\n")
+
     def test_systemd_can_own_the_port_and_the_key(self):
         self.must(
             f"{INIT} cd /etc/jeton\n"
@@ -74,15 +95,18 @@ class Package(Case):
         self.must("man jeton.toml | grep -q public_url; man sacli | grep -q AddProfileToken")
 
     def test_the_rpm_installs_the_same_files(self):
+        self.machine.copy_package("rpm")
         of_deb = self.must("dpkg --listfiles jeton").split()
         self.must("dpkg --purge jeton; rpm --install --nodeps jeton-*.rpm")
         self.must("runuser -u jeton -- jeton --version; systemctl cat jeton")
         of_rpm = self.must("rpm --query --list jeton").replace("site-functions", "vendor-completions")
         # rpm refuses a package that has a directory of another one, with another mode.
         own = {path for path in of_deb if "jeton" in path or "sacli" in path}
-        self.assertEqual(set(of_rpm.split()), own)
+        only_in_one = {path.rpartition("/")[2] for path in set(of_rpm.split()) ^ own if "lintian" not in path}
+        self.assertEqual(only_in_one, {"LICENSE-APACHE", "changelog.gz", "copyright"})
 
     def test_rpm_upgrade_and_erase_keep_the_ledger_and_the_configuration(self):
+        self.machine.copy_package("rpm")
         install = "rpm --install --nodeps jeton-*.rpm"
         self.must(f"dpkg --purge jeton; {install}")
         self.must(f"{INIT} systemctl enable --now jeton; jeton user allow-autologin alice")
@@ -96,6 +120,51 @@ class Package(Case):
         self.must("rpm --erase jeton; test ! -e /usr/bin/jeton; ! pgrep -x jeton")
         self.must(f"{install}; systemctl start jeton")
         self.assertEqual(self.must(state), before)
+
+
+class Contents(Case):
+    def test_the_deb_follows_debians_rules_and_suits_the_dpkg_of_debian_11(self):
+        deb = package("deb", compression="")
+        done = run(["lintian", "--allow-root", "--fail-on", "error", deb], timeout=900)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertEqual(must(["ar", "t", deb]).split(), ["debian-binary", "control.tar.xz", "data.tar.xz"])
+        self.assertIn("/usr/share/doc/jeton/THIRD-PARTY-LICENSES.txt", must(["dpkg-deb", "--contents", deb]))
+        self.assertEqual(must(["dpkg-deb", "--field", deb, "Recommends"]).strip(), "logrotate")
+
+    def test_contacts_come_from_the_file_or_else_from_the_tag_and_the_repository(self):
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (work / "packaging").mkdir()
+        shutil.copy(PACKAGING / "contact.sh", work / "packaging")
+        (work / "CONTACTS").write_text("maintainer:\nsecurity:\n")
+        git = ["git", "-C", work, "-c", "user.name=Ann Lee", "-c", "user.email=ann@example.org"]
+        github = "GITHUB_SERVER_URL=https://git.example GITHUB_REPOSITORY=o/r GITHUB_ACTOR=bo GITHUB_ACTOR_ID=7".split()
+        page = "https://git.example/o/r/security/advisories/new"
+
+        def contacts(*variables):
+            script = ["env", "-i", "PATH=/usr/bin:/bin", *variables, work / "packaging/contact.sh"]
+            return [must([*script, role]).strip() for role in ("maintainer", "security")]
+
+        self.assertEqual(contacts(), ["", ""])
+        must([*git, "init", "--quiet"])
+        must([*git, "commit", "--quiet", "--allow-empty", "--message", "One"])
+        must([*git, "tag", "v1.0.0"])
+        self.assertEqual(contacts(*github), ["bo <7+bo@users.noreply.git.example>", page])
+        must([*git, "tag", "--force", "--message", "Release", "v1.0.0"])
+        self.assertEqual(contacts(*github), ["Ann Lee <ann@example.org>", page])
+        (work / "CONTACTS").write_text("maintainer: M <m@example.org>\nsecurity: S <s@example.org>\n")
+        self.assertEqual(contacts(*github), ["M <m@example.org>", "S <s@example.org>"])
+
+    def test_a_cross_build_first_lists_each_missing_tool_with_its_command(self):
+        tools = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in "bash", "uname":
+            (tools / name).symlink_to(shutil.which(name))
+        other = "x86_64" if must(["uname", "-m"]).strip() == "aarch64" else "aarch64"
+        done = run(["env", f"PATH={tools}", f"QEMU_LD_PREFIX={tools}", PACKAGING / "cross.sh", "check", other])
+        self.assertEqual(done.returncode, 1)
+        for command in "rustup", "pipx install cargo-zigbuild", "install qemu-user-static", "install libc6-":
+            self.assertRegex(done.stderr, f"(?m)^hint: .*{command}")
+        refused = run(["make", "--directory", ROOT, "deb", "ARCH=armhf"])
+        self.assertIn("ARCH=armhf is not supported", refused.stderr)
 
 
 class BesideAServer(Guide):

@@ -42,12 +42,16 @@ class Installed(Case):
         edit()
         self.original = self.conf.read_text()
         self.unit = "openvpn-server@server" if directory.endswith("server") else "openvpn@server"
-        self.must(f"systemctl start {self.unit}; apt-get install --yes ./jeton_*.deb")
+        self.must(f"systemctl start {self.unit}")
+        self.install_package()
         self.pebble = self.enterContext(Pebble())
         shutil.copy(self.pebble.ca_file, self.file("/etc/ssl/directory.pem"))
         self.must("cat >> /etc/ssl/certs/ca-certificates.crt", input=self.pebble.roots.read_text())
         directory = f"--acme-directory {self.pebble.url} --acme-ca-file /etc/ssl/directory.pem"
         self.setup = f"jeton setup {directory} --yes --restart-openvpn"
+
+    def install_package(self):
+        self.must("apt-get install --yes ./jeton_*.deb")
 
     def replace(self, path, old, new):
         file = self.file(path)
