@@ -127,7 +127,6 @@ def root_makes_a_closed_crl_readable(site: Site) -> None:
 
 
 def a_server_that_failed_to_load_its_crl_loads_it_again(site: Site) -> None:
-    site.use_tls_crypt_v2()
     server = site.start_vpn()
     site.init()
     site.serve()
@@ -136,7 +135,7 @@ def a_server_that_failed_to_load_its_crl_loads_it_again(site: Site) -> None:
     close_crl(site)
     assert not site.connects(profile, wait_s=3) and server.has_logged("CRL not loaded")
 
-    # With a gate, jeton adds nothing to the CRL that would make the server look again.
+    # Without a CA of its own, jeton adds nothing to the CRL that would make the server look again.
     content = (site.vpn / "crl.pem").read_text()
     site.serve()
     wait_until("a readable CRL", lambda: is_readable(site))

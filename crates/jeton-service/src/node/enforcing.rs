@@ -178,6 +178,10 @@ impl StateSource for NodeSource {
             return Ok(ReportDelivery::Done);
         }
 
+        if self.node.coordinator.revoked_position().is_none() {
+            // No server has anything to confirm.
+            return Ok(ReportDelivery::Done);
+        }
         let is_early_fault = report.facts.fault.is_some() && self.started_at.elapsed() <= GRACE;
         if is_early_fault || self.is_paused() {
             return Ok(ReportDelivery::Postponed);
@@ -189,9 +193,11 @@ impl StateSource for NodeSource {
     }
 
     fn is_paused(&self) -> bool {
+        let coordinator = &self.node.coordinator;
+        // Even if jeton can revoke no device, root keeps the server's CRL readable.
+        let has_work = || geteuid().is_root() || coordinator.revoked_position().is_some();
         self.scope == StateScope::Server
-            && (self.node.coordinator.has_external_enforcer(&self.target_name)
-                || self.node.coordinator.revoked_position().is_none())
+            && (coordinator.has_external_enforcer(&self.target_name) || !has_work())
     }
 }
 

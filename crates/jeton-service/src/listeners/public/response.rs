@@ -65,7 +65,7 @@ pub(super) fn no_such_page(request: &HttpRequest, listener: &PublicListener) -> 
 /// Returns the response to a client that would send a password for its profile.
 ///
 /// The status is not 401, after which clients ask for the password again. OpenVPN GUI shows only the
-/// status line.
+/// status number.
 pub(super) fn sign_in_first(request: &HttpRequest, listener: &PublicListener) -> HttpResponse {
     let address = format!("{}{ACCOUNT_PATH}", listener.public_url());
     let language = Site::for_request(request, listener).language;
