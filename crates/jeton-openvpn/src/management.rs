@@ -16,7 +16,7 @@ use thiserror::Error;
 use zeroize::Zeroizing;
 
 use super::server::process::ServerProcess;
-use super::server::{ListedClient, ManagementAddress, VpnServer, listed_clients};
+use super::server::{ClientDetails, ListedClient, ManagementAddress, VpnServer, listed_clients};
 
 /// How long the server may be silent. It has one thread, which also runs its scripts.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
@@ -92,6 +92,7 @@ pub struct VpnConnection {
     pub login: Option<String>,
     /// Whether the server has admitted the client, so that it has a tunnel.
     pub is_admitted: bool,
+    pub details: ClientDetails,
 }
 
 /// An open connection to the interface. Drop it at once: other programs wait meanwhile.
@@ -282,8 +283,9 @@ fn connect(host: &str, port: u16) -> Result<Socket, ManagementError> {
 
 /// Reads the answer to `status 3`.
 fn connections(lines: &[String]) -> Option<Vec<VpnConnection>> {
-    let connection = |ListedClient { name, login, since, id, is_admitted }| {
-        Some(VpnConnection { id: ConnectionId(id?), since: since?, name, login, is_admitted })
+    let connection = |ListedClient { name, login, since, id, is_admitted, details }| {
+        let (id, since) = (ConnectionId(id?), since?);
+        Some(VpnConnection { id, since, name, login, is_admitted, details })
     };
     let lines: Vec<_> = lines.iter().map(String::as_str).collect();
     listed_clients(&lines)?.into_iter().map(connection).collect()

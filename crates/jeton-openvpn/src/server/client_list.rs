@@ -5,7 +5,10 @@
 //!
 //! Source: `multi_print_status` in `multi.c` of OpenVPN 2.6.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
 
 /// The first line of version 1.
 const VERSION_1_TITLE: &str = "OpenVPN CLIENT LIST";
@@ -25,6 +28,19 @@ pub struct ListedClient {
     /// The number of the connection, if no name has shifted the columns.
     pub id: Option<u64>,
     pub is_admitted: bool,
+    pub details: ClientDetails,
+}
+
+/// The addresses and the traffic of a client. They are only shown, and decide nothing.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct ClientDetails {
+    /// The address from which the client connects.
+    pub source: Option<IpAddr>,
+    /// Its IPv4 address in the VPN, or else its IPv6 address.
+    pub vpn_address: Option<IpAddr>,
+    /// The bytes that the server has received from it.
+    pub bytes_received: Option<u64>,
+    pub bytes_sent: Option<u64>,
 }
 
 /// Returns the admitted clients in a status file; `None` if the file is not complete.
@@ -80,6 +96,14 @@ pub(crate) fn listed_clients(lines: &[&str]) -> Option<Vec<ListedClient>> {
             since: cell("Connected Since (time_t)").and_then(|since| since.parse().ok()),
             id: cell("Client ID").filter(|_| is_exact).and_then(|id| id.parse().ok()),
             is_admitted,
+            details: ClientDetails {
+                source: cell("Real Address").and_then(source_address),
+                vpn_address: ["Virtual Address", "Virtual IPv6 Address"]
+                    .into_iter()
+                    .find_map(|title| cell(title)?.parse().ok()),
+                bytes_received: cell("Bytes Received").and_then(|bytes| bytes.parse().ok()),
+                bytes_sent: cell("Bytes Sent").and_then(|bytes| bytes.parse().ok()),
+            },
         })
     };
     rows("CLIENT_LIST").map(client).collect()
@@ -88,15 +112,38 @@ pub(crate) fn listed_clients(lines: &[&str]) -> Option<Vec<ListedClient>> {
 fn version_1(lines: &[&str]) -> Option<Vec<ListedClient>> {
     let mut parts = lines.get(3..)?.split(|line| *line == "ROUTING TABLE");
     let (clients, routes) = (parts.next()?, parts.next()?);
-    let routed: HashSet<_> = routes.iter().filter_map(|row| row.rsplit(',').nth(1)).collect();
+    // A route may also lead to a network or to a MAC address.
+    let mut routed = HashMap::<_, Vec<IpAddr>>::new();
+    for row in routes {
+        if let (Some(source), Some((target, _))) = (row.rsplit(',').nth(1), row.split_once(',')) {
+            routed.entry(source).or_default().extend(target.parse::<IpAddr>());
+        }
+    }
 
     let client = |row: &&str| {
-        let mut cells = row.rsplitn(5, ',').skip(3);
+        let mut cells = row.rsplitn(5, ',').skip(1);
+        let (sent, received) = (cells.next()?, cells.next()?);
         let (address, name) = (cells.next()?, cells.next()?);
-        let is_admitted = routed.contains(address);
-        Some(ListedClient { name: named(name), is_admitted, ..ListedClient::default() })
+        let targets = routed.get(address);
+        let details = ClientDetails {
+            source: source_address(address),
+            vpn_address: targets.and_then(|targets| targets.iter().min().copied()),
+            bytes_received: received.parse().ok(),
+            bytes_sent: sent.parse().ok(),
+        };
+        let is_admitted = targets.is_some();
+        Some(ListedClient { name: named(name), is_admitted, details, ..ListedClient::default() })
     };
     clients.iter().map(client).collect()
+}
+
+/// Reads a real address. OpenVPN 2.6 writes IPv6 without a port, and 2.7 begins with the protocol, as
+/// in `udp6:[2001:db8::1]:1194`.
+fn source_address(cell: &str) -> Option<IpAddr> {
+    let has_protocol = cell.starts_with("udp") || cell.starts_with("tcp");
+    let text = if has_protocol { cell.split_once(':')?.1 } else { cell };
+    let with_port = text.parse::<SocketAddr>().map(|address| address.ip());
+    Some(with_port.or_else(|_| text.parse()).ok()?.to_canonical())
 }
 
 fn named(text: &str) -> Option<String> {
@@ -142,6 +189,34 @@ mod tests {
             assert_eq!(names(&file.replacen("10.213.77.2", "", 1)).len(), 2, "{file}");
             let unnamed = file.replace("alice.0a1b2c3d", "UNDEF");
             assert_eq!(names(&unnamed), ["", "smith, al.99999999"], "{unnamed}");
+        }
+    }
+
+    #[test]
+    fn reads_the_addresses_and_the_traffic_of_each_version() {
+        for file in FILES {
+            for client in admitted_clients(file).unwrap() {
+                let ClientDetails { source, vpn_address, bytes_received, bytes_sent } =
+                    client.details;
+                let host = if client.name.unwrap().contains(',') { 3 } else { 2 };
+                assert_eq!(source, Some([127, 0, 0, 1].into()), "{file}");
+                assert_eq!(vpn_address, Some([10, 213, 77, host].into()), "{file}");
+                assert!(Some(2_000) < bytes_received && bytes_received < bytes_sent, "{file}");
+            }
+        }
+    }
+
+    #[test]
+    fn reads_each_spelling_of_a_source_address() {
+        for (cell, address) in [
+            ("192.0.2.7:4711", "192.0.2.7"),
+            ("2001:db8::1", "2001:db8::1"),
+            ("::ffff:192.0.2.7", "192.0.2.7"),
+            ("tcp4-server:192.0.2.7:4711", "192.0.2.7"),
+            ("udp6:[2001:db8::1]:4711", "2001:db8::1"),
+            ("UNDEF", ""),
+        ] {
+            assert_eq!(source_address(cell), address.parse().ok(), "{cell}");
         }
     }
 

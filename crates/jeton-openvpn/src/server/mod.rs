@@ -31,7 +31,7 @@ mod tunnel_names;
 mod value;
 
 pub(crate) use client_list::listed_clients;
-pub use client_list::{ListedClient, admitted_clients};
+pub use client_list::{ClientDetails, ListedClient, admitted_clients};
 pub use fault::{ServerFault, ServerFaultKind};
 pub use key_check::{GATE_SCRIPT, KeyHandover};
 pub use key_digest::key_digest;

@@ -2,7 +2,7 @@
 //! `docs/internals/node-protocol.md` specifies it; it is no part of the admin API.
 
 use jeton_core::text::plain_fields::plain;
-use jeton_openvpn::server::TunnelNames;
+use jeton_openvpn::server::{ClientDetails, TunnelNames};
 use serde::{Deserialize, Serialize};
 
 /// Who is connected to one server.
@@ -36,6 +36,9 @@ pub struct Tunnel {
     pub id: Option<u64>,
     /// Whether jeton has closed it. The server lists it for five more seconds.
     pub is_closed: bool,
+    /// jeton 0.4.0 does not send these.
+    #[serde(default)]
+    pub details: ClientDetails,
 }
 
 impl Tunnel {
@@ -95,6 +98,9 @@ mod tests {
         let old = r#"{"server":"server.conf","clients":["alice"],"is_answer":true}"#;
         let report: ConnectionReport = serde_json::from_str(old).unwrap();
         assert_eq!((report.tunnels, report.socket), (None, None));
+
+        let tunnel: Tunnel = serde_json::from_str(r#"{"name":"alice","is_closed":false}"#).unwrap();
+        assert_eq!(tunnel.details, ClientDetails::default());
 
         assert_eq!(serde_json::to_string(&ConnectionOrders::List(true)).unwrap(), "true");
         let orders: ConnectionOrders = serde_json::from_str("false").unwrap();

@@ -242,6 +242,7 @@ fn list_and_close(
             since: Some(key.since),
             id: Some(key.id),
             is_closed: closed.contains(&key),
+            details: client.details,
         });
     }
     closed.retain(|key| listed.contains(key));
@@ -263,6 +264,7 @@ fn read_status(file: &Path) -> Option<Vec<Tunnel>> {
         name: client.name,
         login: client.login,
         since: client.since,
+        details: client.details,
         ..Tunnel::default()
     });
     Some(tunnels.collect())
