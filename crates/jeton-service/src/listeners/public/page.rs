@@ -18,6 +18,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::listener::PublicListener;
 use super::notice::Notice;
+use super::platform::ClientApp;
 use crate::redeem::cache::QrCode;
 use crate::texts::share::{Html, Language, LocalizedTime, Sender};
 
@@ -48,7 +49,8 @@ pub(super) struct Site<'a> {
 
 /// The messages that describe a kind of profile.
 pub(super) struct KindTexts {
-    name: &'static str,
+    /// `None` without passwords, because all kinds then work alike.
+    name: Option<&'static str>,
     asks: &'static str,
     about: &'static str,
 }
@@ -75,6 +77,10 @@ pub(super) struct SharePage<'a> {
     pub(super) needs_tap: bool,
     /// The browser is inside an app, and may not save a file.
     pub(super) is_in_app: bool,
+    /// The app to install first; `None` if none for this platform accepts the profile.
+    pub(super) app: Option<ClientApp>,
+    /// Whether the import is the main button, because the app is OpenVPN Connect.
+    pub(super) prefers_import: bool,
     /// The link from which OpenVPN Connect imports the profile; `None` if it would reject it.
     pub(super) import: Option<&'a str>,
     /// The link for *Import from URL*, in pieces. It is one text for a person who copies it, and
@@ -195,7 +201,11 @@ impl KindTexts {
             ProfileKind::Autologin => ("kind-autologin", "asks-nothing", "about-nothing"),
             ProfileKind::ServerLocked => ("kind-server-locked", "asks-name", "about-name"),
         };
-        Self { name, asks, about }
+        Self {
+            name: if matches!(passwords, Passwords::None) { None } else { Some(name) },
+            asks,
+            about,
+        }
     }
 }
 

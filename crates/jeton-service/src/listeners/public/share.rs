@@ -30,7 +30,7 @@ use jeton_ledger::{Platform, RequestId};
 use super::agent::UserAgent;
 use super::listener::{PublicListener, WorkerListener};
 use super::page::{KindTexts, SharePage, Site};
-use super::platform::client_platform;
+use super::platform::{ClientApp, client_platform};
 use super::refusal::Denial;
 use crate::certificates::ca::{ClientPublicKey, REQUEST_LEN_MAX};
 use crate::listeners::public::{attachment, attempt, intent, request_id, response};
@@ -212,6 +212,7 @@ fn render(
     let site = Site::for_request(request, listener);
     let language = site.language;
     let uses = delivery.uses_left.unwrap_or_default().into();
+    let app = ClientApp::for_platform(client_platform(request), import.is_some());
     let page = SharePage {
         site,
         language,
@@ -227,6 +228,8 @@ fn render(
             && matches!(client_platform(request), Platform::Linux | Platform::Unknown),
         needs_tap,
         is_in_app: UserAgent::from_request(request).is_in_app(),
+        app,
+        prefers_import: app.is_some_and(ClientApp::is_connect),
         import,
         address: pieces.filter_map(|piece| str::from_utf8(piece).ok()).collect(),
         action: &listener.public_path(&format!("{SHARE_PATH}/{token}")),

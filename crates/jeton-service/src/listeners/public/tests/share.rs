@@ -91,6 +91,8 @@ fn the_page_describes_the_link_and_how_to_use_it() {
     for part in [
         "<title>VPN profile for alice</title>",
         "User-locked",
+        "<li>Install <a href=\"https://openvpn.net/client/\"",
+        "type any name",
         "asks for the password when you connect",
         "3 <small>imports or downloads</small>",
         "in 57 minutes",
@@ -144,7 +146,10 @@ fn the_page_has_no_link_that_a_scanner_could_follow_to_the_profile() {
 #[test]
 fn previews_and_scanners_spend_nothing() {
     let (fixture, server, token) = Fixture::with_token(1);
-    let first = server.get(&page_of(&token));
+    let plain = server.get(&page_of(&token));
+    // The page links to the app for the visitor's platform.
+    let android = server.ask("GET", &page_of(&token), &["User-Agent: Mozilla/5.0 (Android 16)"]);
+    assert!(android.body.contains("https://play.google.com/"));
     for agent in [
         "TelegramBot (like TwitterBot)",
         "WhatsApp/2.24.8.76 A",
@@ -157,11 +162,12 @@ fn previews_and_scanners_spend_nothing() {
         "Mozilla/5.0 (compatible; Googlebot/2.1)",
         "Signal-Android/7.0",
     ] {
+        let first = if agent.contains("Android") { &android } else { &plain };
         let agent = format!("User-Agent: {agent}");
         for purpose in ["Sec-Purpose: prefetch;prerender", "Sec-Fetch-Site: cross-site"] {
             let ask = |method| server.ask(method, &page_of(&token), &[&agent, purpose]);
             assert_eq!(ask("GET").without_date(), first.without_date(), "{agent} {purpose}");
-            ask("HEAD").assert_head_of(&first);
+            ask("HEAD").assert_head_of(first);
         }
     }
     assert_eq!(fixture.used(&token), 0);
