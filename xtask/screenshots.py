@@ -171,6 +171,7 @@ def add_company(node: Node) -> None:
 
 def photograph(node: Node) -> None:
     """Gives the node some users, and has Chromium write PNG files into its directory."""
+    node.run("mint", "--user", "cleo", "--expires", "5s", "--record")
     token = node.mint("alice", "phone", uses=3)
     node.download(token, PHONE)
     node.run("user", "set", "dave", "--email", "dave@example.com")
@@ -180,7 +181,7 @@ def photograph(node: Node) -> None:
     node.connect("erin", "project laptop", LAPTOP)
     node.mint("farid", "new laptop")
     node.mint("grace", "tablet")
-    node.run("user", "allow-autologin", "dave")
+    wait_until("a link expires", lambda: "expired" in node.run("user", "show", "cleo"))
     users = ["--user", "alice", "--user", "bob"]
     node.run("mint", *users, "--expires", "7d", "--offline", "--sheet", "sheet.html")
     admin = node.run("admin-link", "--user", "olga", "--format", "token")

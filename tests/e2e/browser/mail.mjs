@@ -55,11 +55,11 @@ async function mailFromAdminPage(browser, options) {
   const errors = collectErrors(page);
   await signIn(page, options.link);
   const dialog = await openDialog(page, 'bob');
-  await dialog.getByLabel('Mail to').fill('b@example.com');
+  await dialog.getByLabel('Email to').fill('b@example.com');
   await dialog.getByLabel('Language').selectOption({ label: 'Japanese' });
   await audit(page, 'mail-dialog', options);
   const { shareUrl } = await make(dialog);
-  await dialog.getByText('accepted the mail to b@example.com').waitFor();
+  await dialog.getByText('accepted the email to b@example.com').waitFor();
   await page.screenshot({ path: join(options.screenshots, 'mail-dialog-sent.png') });
   await close(dialog);
 
@@ -68,9 +68,9 @@ async function mailFromAdminPage(browser, options) {
     body: JSON.stringify({ Recipient: { ErrorCode: 550, Probability: 100 } }),
   });
   await openDialog(page, 'bob');
-  await dialog.getByLabel('Mail to').fill('c@example.com');
+  await dialog.getByLabel('Email to').fill('c@example.com');
   await make(dialog);
-  await dialog.getByRole('alert').filter({ hasText: /not mailed.*550/ }).waitFor();
+  await dialog.getByRole('alert').filter({ hasText: /not emailed.*550/ }).waitFor();
   await page.screenshot({ path: join(options.screenshots, 'mail-dialog-failed.png') });
   assert.deepEqual(errors, []);
   console.log(shareUrl);

@@ -183,6 +183,25 @@ class Browser(Case):
         blocked = {one["user"]: one.get("blocked", False) for one in users}
         self.assertEqual(blocked, {"dora": False, "erik": False, "finn": True, "mira": True})
 
+    def test_an_expired_invitation_is_sent_again(self):
+        world = self.issuing_world()
+        server = self.enterContext(Mailpit())
+        configure(world, server.port)
+        world.serve()
+        operator = Operator(world)
+        world.must("user", "set", "carol", "--email", "carol@example.com")
+        for user in ("carol", "dave"):
+            operator.mint(user, lifetime=3)
+
+        def expired():
+            users = operator.must("GET", "users")["users"]
+            return [one["user"] for one in users if (one["invitation"] or {}).get("expired")]
+
+        wait_until("the links to expire", lambda: expired() == ["carol", "dave"])
+        self.run_scenario("invitations", world)
+        self.assertEqual([mail["To"] for mail in server.mails()], ["carol@example.com"])
+        self.assertEqual(expired(), [])
+
     def test_renewal_links_are_mailed_once_even_after_a_failure(self):
         world = self.issuing_world("mira", "noah")
         server = self.enterContext(Mailpit())

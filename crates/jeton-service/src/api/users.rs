@@ -1,5 +1,7 @@
 //! Users, and who may have `autologin` profiles.
 
+use std::net::IpAddr;
+
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
@@ -49,12 +51,45 @@ pub struct UserInfo {
     /// Whether jeton would have seen a connection, and has seen none.
     #[serde(default)]
     pub never_seen: bool,
+    /// `null` unless the user was given a link and has no profile yet that works.
+    pub invitation: Option<Invitation>,
     /// The number of recorded links that can still be used.
     #[serde(default)]
     pub links: usize,
     /// The number of devices that are neither expired nor revoked.
     #[serde(default)]
     pub devices: usize,
+}
+
+/// A link that its user has not opened. It stays visible for 30 days after it has expired.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
+pub struct Invitation {
+    /// Whether the user needs a new link.
+    pub expired: bool,
+    /// When the latest link expires or has expired. After a day or two, this is only approximate.
+    pub expires_at: UnixSeconds,
+}
+
+/// A connection to a VPN server. A value is `null` if the server does not report it.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub struct UserConnection {
+    /// The server's configuration file, after the name of its machine if that is another machine.
+    #[serde(deserialize_with = "plain")]
+    pub server: String,
+    /// The name of the device; `null` if the server does not tell the user's devices apart.
+    #[serde(deserialize_with = "plain")]
+    pub device: Option<String>,
+    /// The IP address from which the device connects.
+    #[schema(value_type = Option<String>)]
+    pub source_address: Option<IpAddr>,
+    /// The IP address of the device inside the VPN.
+    #[schema(value_type = Option<String>)]
+    pub vpn_address: Option<IpAddr>,
+    pub connected_at: Option<UnixSeconds>,
+    /// The bytes that the server has received from the device.
+    pub bytes_received: Option<u64>,
+    /// The bytes that the server has sent to the device.
+    pub bytes_sent: Option<u64>,
 }
 
 /// A user with all links and devices.
@@ -81,6 +116,11 @@ pub struct UserDetails {
     /// The code of the user's account at the sign-in provider; missing if none is bound.
     #[serde(default, deserialize_with = "plain", skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
+    /// `null` unless the user was given a link and has no profile yet that works.
+    pub invitation: Option<Invitation>,
+    /// The present connections, the oldest first.
+    #[serde(default)]
+    pub connections: Vec<UserConnection>,
     /// The recorded links that have not expired.
     pub links: Vec<UserLinkInfo>,
     /// The devices, including those that expired or were revoked in the last 400 days.
@@ -144,7 +184,7 @@ pub struct BlockInfo {
     pub blocked: bool,
     /// Whether they were before.
     pub was_blocked: bool,
-    /// The stored mail address that unblocking has removed.
+    /// The email address that unblocking has removed. Only jeton 0.4.0 removes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed_email: Option<MailAddress>,
     /// The last second whose links and devices stay revoked after the block.

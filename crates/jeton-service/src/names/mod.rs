@@ -254,6 +254,12 @@ pub fn typo_distance(typed: &str, meant: &str) -> Option<usize> {
     (distance <= typos_max).then_some(distance)
 }
 
+/// Returns a text that is the same for all names that differ only in letter case, or in whether an
+/// accent is a character of its own.
+pub fn in_any_case(name: &UserName) -> String {
+    ComposingNormalizerBorrowed::new_nfc().normalize(name.as_str()).to_lowercase()
+}
+
 /// Returns `name` without `CORP\` before it and `@example.com` after it.
 pub fn without_domain(name: &str) -> &str {
     split_domain(name).0

@@ -38,6 +38,7 @@ impl Runner {
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let enforcing = Box::pin(self.enforce());
         let ending_access = Box::pin(self.service.enforce_last_days());
+        let noting_invitations = Box::pin(service.keep_invitations());
         let following_blocks = Box::pin(service.follow_blocks());
         let following_stalls = Box::pin(service.follow_stalls());
         let watching_intruders = Box::pin(self.service.watch_intruders(&config.ledger.dir));
@@ -71,6 +72,7 @@ impl Runner {
             renewing,
             enforcing,
             ending_access,
+            noting_invitations,
             following_blocks,
             following_stalls,
             watching_clients,

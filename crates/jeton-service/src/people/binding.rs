@@ -1,10 +1,11 @@
 //! Explains to an administrator why an account at the sign-in provider cannot have a name. Pure.
 
 use jeton_core::problem::Problem;
-use jeton_core::token::UserName;
-use jeton_ledger::{AccountHash, BindingRefusal, State};
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{AccountHash, BindingRefusal, RegistryChange, State};
 use thiserror::Error;
 
+use super::invitation::are_links_revoked;
 use crate::certificates::ca::COMMON_NAME_LEN_MAX;
 
 /// The name of the command line in the audit log, if it has no login name.
@@ -105,6 +106,15 @@ pub(crate) fn confirm_adoption(
     Err(AdoptionError::Overtaken(user.clone()))
 }
 
+/// Returns the change that removes the email address of `user` once a new account has adopted the
+/// name, if the name may have been another person's: another account had it, or its links were revoked,
+/// as by a block. Renewal emails must not reach that person.
+pub(crate) fn former_address_removal(state: &State, user: &UserName) -> Option<RegistryChange> {
+    let settings = state.registry().user(user).filter(|settings| settings.email.is_some())?;
+    let may_be_reused = settings.was_unbound || are_links_revoked(state, user, UnixSeconds::new(0));
+    may_be_reused.then(|| RegistryChange::SetEmail { user: user.clone(), email: None })
+}
+
 /// Returns `user` in the letter case that `names` has.
 fn spelling<'a>(user: &'a UserName, mut names: impl Iterator<Item = &'a UserName>) -> UserName {
     let lower_case = user.as_str().to_lowercase();
@@ -148,6 +158,31 @@ mod tests {
             (free, "eve", Err(Blocked(user("Eve")))),
         ] {
             assert_eq!(check_adoption(&office.state, account, &user(name)), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn an_adoption_removes_the_address_only_of_a_name_that_may_have_changed_hands() {
+        let mut office = Office::new();
+        for name in ["same", "unbound", "unblocked"] {
+            let email = Some("old@example.com".parse().unwrap());
+            office.register(RegistryChange::SetEmail { user: user(name), email });
+        }
+        office.bind("unbound");
+        office.register(RegistryChange::UnbindAccount(user("unbound")));
+        let block = AccessChange::Block { user: user("unblocked"), at: day(0) };
+        for (id, change) in [(8, block), (9, AccessChange::Unblock(user("unblocked")))] {
+            office.apply(Command::ChangeAccess { request_id: RequestId([id; 16]), change });
+        }
+
+        for (name, is_removed) in
+            [("same", false), ("unbound", true), ("unblocked", true), ("new", false)]
+        {
+            assert_eq!(
+                former_address_removal(&office.state, &user(name)).is_some(),
+                is_removed,
+                "{name}"
+            );
         }
     }
 

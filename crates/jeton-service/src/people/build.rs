@@ -6,13 +6,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jeton_core::token::UserName;
-use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, State, TokenUse};
+use jeton_ledger::{
+    DeviceId, DownloadRecord, PkiDevice, State, TokenRecord, TokenUse, UserSettings,
+};
 
 use super::device::Device;
 use super::evidence::{Evidence, ViewScope};
 use super::person::{Person, UserLink};
 use super::view::People;
-use super::{old_root, sightings};
+use super::{invitation, old_root, sightings};
 
 impl People {
     pub fn new(evidence: &Evidence<'_>) -> Self {
@@ -57,6 +59,25 @@ impl People {
 #[derive(Default)]
 struct PersonsByName(HashMap<UserName, Person>);
 
+/// The links that have expired, and that the ledger has not forgotten yet.
+#[derive(Default)]
+struct ExpiredLinks {
+    /// The latest unused invitation of each user.
+    missed: HashMap<UserName, TokenRecord>,
+    used_by: HashSet<UserName>,
+}
+
+impl ExpiredLinks {
+    /// Adds a link. Links arrive in the order of their expiry.
+    fn add(&mut self, link: TokenUse, evidence: &Evidence<'_>) {
+        if link.used > 0 {
+            self.used_by.insert(link.record.user);
+        } else if invitation::is_missed(evidence.state, &link, evidence.now) {
+            self.missed.insert(link.record.user.clone(), link.record);
+        }
+    }
+}
+
 impl PersonsByName {
     fn person(&mut self, name: &UserName) -> &mut Person {
         self.0.entry(name.clone()).or_insert_with(|| Person::new(name.clone()))
@@ -73,18 +94,23 @@ impl PersonsByName {
         for name in evidence.among(state.access().blocked()) {
             self.person(name).is_blocked = true;
         }
-        for (name, settings) in evidence.settings() {
-            self.person(name).settings = settings.clone();
+        for (name, stored) in evidence.settings() {
+            let settings = invitation::visible_settings(state, name, stored, evidence.now);
+            if settings != UserSettings::default() {
+                self.person(name).settings = settings;
+            }
         }
     }
 
     fn add_links(&mut self, evidence: &Evidence<'_>) {
         let state = evidence.state;
+        let mut expired = ExpiredLinks::default();
         // A restored ledger refuses the links that are older than itself.
-        let is_current = |token: &TokenUse| {
-            state.born_at() <= token.record.issued_at && evidence.now < token.record.expires_at
-        };
-        for token in evidence.links().filter(is_current) {
+        for token in evidence.links().filter(|token| state.born_at() <= token.record.issued_at) {
+            if token.record.expires_at <= evidence.now {
+                expired.add(token, evidence);
+                continue;
+            }
             let details = state.registry().link(token.record.token);
             self.person(&token.record.user).links.push(UserLink {
                 state: state.state_of(&token),
@@ -92,6 +118,16 @@ impl PersonsByName {
                 renews: details.and_then(|details| details.renews),
                 token,
             });
+        }
+
+        for (name, link) in expired.missed {
+            let devices = self.0.get(&name).map_or(&[][..], |person| &person.devices);
+            let has_later_device = devices.iter().any(|it| it.created_at > Some(link.issued_at));
+            // If jeton cannot list devices, a used link is the only sign of one.
+            let has_unlisted_device = devices.is_empty() && expired.used_by.contains(&name);
+            if !has_later_device && !has_unlisted_device {
+                self.person(&name).missed_link = Some(link);
+            }
         }
     }
 

@@ -11,6 +11,8 @@
 //! index            finds the evidence about a few users, for a view of only them
 //! build            builds the view
 //! sightings        when a user or a device was last connected
+//! connected        the addresses and the traffic of a user's connections
+//! invitation       who was given a link and has not used it
 //! person, device   the rows of the view
 //! view             the view, and the search for a user or a device
 //! to_api           the rows as JSON
@@ -21,11 +23,13 @@
 
 pub mod binding;
 mod build;
+mod connected;
 pub mod connections;
 mod device;
 mod evidence;
 pub(crate) mod findings;
 mod index;
+pub(crate) mod invitation;
 mod old_root;
 mod person;
 pub(crate) mod renewal;

@@ -1,7 +1,9 @@
 //! A user, with links, devices and settings.
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::{DeviceId, LastDayState, State, TokenState, TokenUse, UserSettings};
+use jeton_ledger::{
+    DeviceId, LastDayState, State, TokenRecord, TokenState, TokenUse, UserSettings,
+};
 
 use super::device::{Device, Sighting};
 use crate::api::people::DeviceSource;
@@ -17,9 +19,13 @@ pub struct Person {
     pub settings: UserSettings,
     /// The recorded links that have not expired.
     pub links: Vec<UserLink>,
+    /// The latest link that has expired unused, unless the user has downloaded a profile since.
+    pub(super) missed_link: Option<TokenRecord>,
     /// Sorted by expiry, the latest first.
     pub devices: Vec<Device>,
     pub is_connected: bool,
+    /// The names under which the servers list the user now, apart from the names of devices.
+    pub(super) connected_as: Vec<String>,
     pub last_seen: Sighting,
 }
 
@@ -58,8 +64,10 @@ impl Person {
             is_blocked: false,
             settings: UserSettings::default(),
             links: Vec::new(),
+            missed_link: None,
             devices: Vec::new(),
             is_connected: false,
+            connected_as: Vec::new(),
             last_seen: Sighting::Unknown,
         }
     }
@@ -113,21 +121,6 @@ impl Person {
             || self.revoked_devices().next().is_some()
     }
 
-    /// Returns `true` if the user was given a link, and has no profile yet that works.
-    pub(crate) fn is_invited(&self) -> bool {
-        // The uses of an unlimited link may not be counted.
-        let is_waiting =
-            |link: &UserLink| link.state == TokenState::Unused && link.token.uses_left().is_some();
-        // If jeton cannot list devices, a used link is the only sign of one.
-        let has_unlisted_device =
-            self.devices.is_empty() && self.links.iter().any(|link| link.token.used > 0);
-        !self.must_be_out()
-            && !self.is_connected
-            && !has_unlisted_device
-            && self.working_devices().next().is_none()
-            && (self.settings.invited_at.is_some() || self.links.iter().any(is_waiting))
-    }
-
     /// Returns the devices that would need a new link if the last day moved to `new_until`: they
     /// expire with the present last day, or were revoked because of it.
     pub(crate) fn left_behind_by(&self, new_until: Option<UnixSeconds>) -> Vec<&Device> {
@@ -154,6 +147,7 @@ impl Person {
         !self.has_profile
             && !has_setting
             && self.links.is_empty()
+            && self.missed_link.is_none()
             && self.devices.iter().all(is_revoked_in_pki)
     }
 }

@@ -74,7 +74,8 @@ pub(super) fn add(
         |name: &str| clients.connected.as_ref().is_some_and(|all| all.contains(name));
     let logins = || other_logins.iter().copied().chain([person.name.as_str()]);
     let listed_at = logins().filter_map(|login| clients.last_listed.get(login).copied()).max();
-    person.is_connected = logins().any(is_connected);
+    person.connected_as = logins().filter(|it| is_connected(it)).map(str::to_owned).collect();
+    person.is_connected = !person.connected_as.is_empty();
     let mut user_time = listed_at.max(person.settings.last_seen);
 
     for device in &mut person.devices {

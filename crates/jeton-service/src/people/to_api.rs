@@ -34,6 +34,7 @@ impl Person {
             ready: None,
             until: self.until(),
             email,
+            invitation: self.invitation(),
             links: self.live_links().count(),
             devices: self.working_devices().count(),
             connected: people.knows_connections.then_some(self.is_connected),

@@ -113,6 +113,7 @@ impl People {
                 || person.may_autologin
                 || !person.devices.is_empty()
                 || !person.links.is_empty()
+                || person.missed_link.is_some()
                 || person.settings != UserSettings::default()
         };
         self.has_unindexed_file(user) || self.user(user).is_some_and(is_known)

@@ -16,12 +16,14 @@
 //! changes
 //!   link_records          records links, and lets only one run renew a device
 //! background work
+//!   invitations           notes expired invitations before their links are forgotten
 //!   node_comparison       compares keys and files with those of the other nodes
 //!   user_certificates     counts the certificates of users that expire soon
 //! ```
 
 mod error;
 pub(crate) mod health;
+mod invitations;
 pub(crate) mod link_records;
 mod lists;
 mod loss;

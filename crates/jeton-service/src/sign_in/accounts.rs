@@ -26,6 +26,7 @@ use super::settings::SignInSettings;
 use crate::activity::{Activity, Event, EventKind};
 use crate::mint::Minter;
 use crate::net::rate_limit::RateLimiter;
+use crate::people::binding::former_address_removal;
 use crate::people::sources::PeopleSources;
 use crate::redeem::KeyStore;
 
@@ -210,6 +211,8 @@ impl Accounts {
             if self.bound_user(account)?.as_ref() != Some(&user) {
                 return Err(SignInRefusal::NeedsApproval(NameObstacle::Taken(user), account.hash));
             }
+            let removal = former_address_removal(&self.state()?, &user);
+            self.sources.ledger.register(Vec::from_iter(removal)).await?;
             self.record(&user, client, "got this name at the first sign-in".to_owned());
         }
         drop(binding);

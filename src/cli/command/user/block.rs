@@ -61,7 +61,7 @@ pub(super) struct BlockArgs {
 /// Accept new links of a blocked user again
 ///
 /// Links and devices from before the block stay revoked. Links that were minted during the block
-/// work from now on. The stored mail address is removed, as the name may go to another person.
+/// work from now on. The email address stays, so change it if the name goes to another person.
 #[derive(clap::Args)]
 #[command(after_help = UNBLOCK_EXAMPLES)]
 pub(super) struct UnblockArgs {

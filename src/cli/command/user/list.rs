@@ -23,7 +23,8 @@ Examples:
 
 DEVICES counts the certificates that are neither expired nor revoked, and LINKS the recorded
 links that can still be used. UNTIL is the end of the user's access. PROBLEM says why a link
-would give no profile, or which clients the profile needs. Times are in UTC.
+would give no profile, which clients the profile needs, or that an invitation has expired in the
+last 30 days. Times are in UTC.
 
 JSON and CSV also have the kinds of profile that a link can give now, and their expiry.";
 
@@ -91,6 +92,7 @@ fn for_people(users: &[UserInfo]) -> Table {
             ("autologin", |user| json!(user.autologin)),
             ("problem", |user| match problem(user) {
                 None if !user.profile => "there is no profile to deliver".into(),
+                None if is_expired(user) == Some(true) => "the invitation has expired".into(),
                 problem => problem.into(),
             }),
         ],
@@ -118,8 +120,18 @@ fn for_programs(users: &[UserInfo]) -> Table {
             ("connected", |user| json!(user.connected)),
             ("last_seen", |user| json!(user.last_seen)),
             ("never_seen", |user| json!(user.never_seen)),
+            ("invitation", |user| {
+                is_expired(user)
+                    .map(|is_expired| if is_expired { "expired" } else { "waiting" })
+                    .into()
+            }),
         ],
     )
+}
+
+/// Returns whether the user's invitation has expired; `None` if the user is not invited.
+fn is_expired(user: &UserInfo) -> Option<bool> {
+    user.invitation.map(|invitation| invitation.expired)
 }
 
 fn problem(user: &UserInfo) -> Option<String> {
@@ -154,13 +166,25 @@ mod tests {
         assert_eq!(
             written(&users, UserFormat::Csv).unwrap(),
             "user,autologin,profile,kinds,expires_at,problem,\
-             blocked,until,email,links,devices,connected,last_seen,never_seen\n\
-             alice,true,true,user-locked autologin,2028-03-03T10:00:00Z,,false,,,0,2,true,,false\n\
-             bob,false,false,,,the user is blocked,true,,,0,0,,,false\n"
+             blocked,until,email,links,devices,connected,last_seen,never_seen,invitation\n\
+             alice,true,true,user-locked autologin,2028-03-03T10:00:00Z,,false,,,0,2,true,,false,\n\
+             bob,false,false,,,the user is blocked,true,,,0,0,,,false,\n"
         );
         let toml = written(&users, UserFormat::Toml).unwrap();
         assert!(toml.contains("name = \"alice\"\nautologin = true\n"), "{toml}");
         assert!(toml.contains("name = \"bob\"\nautologin = false\n"), "{toml}");
+    }
+
+    #[test]
+    fn shows_an_expired_invitation() {
+        for (expired, word) in [(false, "waiting"), (true, "expired")] {
+            let invitation = json!({ "expired": expired, "expires_at": "2028-03-03T10:00:00Z" });
+            let carol = json!({ "user": "carol", "autologin": false, "profile": true, "invitation": invitation });
+            let users = [serde_json::from_value(carol).unwrap()];
+            let text = written(&users, UserFormat::Text).unwrap();
+            assert_eq!(text.contains("the invitation has expired"), expired, "{text}");
+            assert!(written(&users, UserFormat::Csv).unwrap().ends_with(&format!(",{word}\n")));
+        }
     }
 
     #[test]

@@ -3,9 +3,10 @@
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::text::mail_address::MailAddress;
+use jeton_core::text::shell;
 use jeton_core::token::UserName;
-use jeton_service::api::users::{UserDetails, UserLinkInfo};
-use jeton_service::texts::humanize::local_time;
+use jeton_service::api::users::{Invitation, UserConnection, UserDetails, UserLinkInfo};
+use jeton_service::texts::humanize::{byte_size, local_time};
 use serde_json::json;
 
 use crate::cli::command::device;
@@ -20,7 +21,7 @@ Examples:
   jeton user show alice
   jeton user show alice --format json | jq -r '.devices[].name'";
 
-/// Show the settings, links and devices of a user
+/// Show the settings, links, devices and connections of a user
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct UserShowArgs {
@@ -38,6 +39,13 @@ pub(super) fn run(args: &UserShowArgs, node: &AdminClient) -> Result<(), Failure
         InspectFormat::Text => for_people(&details),
         InspectFormat::Json => table::to_json(&details)?,
     })?;
+    if args.format == InspectFormat::Text && details.invitation.is_some_and(|it| it.expired) {
+        let mut options = shell::option("--user", details.user.as_str());
+        if let Some(address) = &details.email {
+            options = format!("{options} {}", shell::option("--mail", address.as_str()));
+        }
+        output::remark(&format!("To send a new link: jeton mint {options} --expires 7d"));
+    }
     details.warnings.iter().for_each(output::warn);
     Ok(())
 }
@@ -60,6 +68,10 @@ fn for_people(user: &UserDetails) -> String {
     if let Some(code) = &user.account {
         facts.add("account", format!("bound, with the code {code}"));
     }
+    if let Some(Invitation { expired, expires_at }) = user.invitation {
+        let state = if expired { "expired on" } else { "not used yet, expires on" };
+        facts.add("invitation", format!("{state} {}", local_time::on_paper(expires_at)));
+    }
 
     let links = match user.links.as_slice() {
         [] => "No recorded links.\n".to_owned(),
@@ -69,7 +81,27 @@ fn for_people(user: &UserDetails) -> String {
         [] => "No devices.\n".to_owned(),
         devices => device::list::for_people(devices).without("user").to_text(),
     };
-    [facts.to_text(), links, devices].join("\n")
+    let mut parts = vec![facts.to_text(), links, devices];
+    if !user.connections.is_empty() {
+        parts.push(connections_table(&user.connections).to_text());
+    }
+    parts.join("\n")
+}
+
+/// Shows the traffic as the user sees it: the server sends what the device downloads.
+fn connections_table(connections: &[UserConnection]) -> Table {
+    Table::from_items(
+        connections,
+        &[
+            ("connection", |it| json!(it.device.as_deref().unwrap_or("unknown device"))),
+            ("from", |it| json!(it.source_address)),
+            ("vpn address", |it| json!(it.vpn_address)),
+            ("since", |it| json!(it.connected_at)),
+            ("down", |it| it.bytes_sent.map(byte_size).into()),
+            ("up", |it| it.bytes_received.map(byte_size).into()),
+            ("server", |it| json!(it.server)),
+        ],
+    )
 }
 
 fn links_table(links: &[UserLinkInfo]) -> Table {

@@ -1,6 +1,7 @@
 //! Table tests of the view.
 
 mod devices;
+mod invitations;
 mod office;
 mod one_user;
 mod renewals;

@@ -16,9 +16,36 @@ pub fn clock_offset(seconds: i64) -> Option<String> {
     (seconds.unsigned_abs() >= CLOCK_OFFSET_MIN_S).then(|| format!("{seconds:+} s"))
 }
 
+/// Formats a number of bytes in decimal units, rounded down, such as `1.4 MB` or `230 kB`.
+pub fn byte_size(bytes: u64) -> String {
+    let units =
+        [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
+    match units.into_iter().find(|(size, _)| *size <= bytes) {
+        None => format!("{bytes} B"),
+        Some((size, unit)) if bytes < 10 * size => {
+            format!("{}.{} {unit}", bytes / size, bytes % size * 10 / size)
+        }
+        Some((size, unit)) => format!("{} {unit}", bytes / size),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shows_bytes_with_at_most_three_digits() {
+        for (bytes, text) in [
+            (999, "999 B"),
+            (1_000, "1.0 kB"),
+            (9_999, "9.9 kB"),
+            (10_000, "10 kB"),
+            (1_499_999, "1.4 MB"),
+            (230_000_000_000, "230 GB"),
+        ] {
+            assert_eq!(byte_size(bytes), text);
+        }
+    }
 
     #[test]
     fn shows_clock_offsets_from_two_seconds() {

@@ -19,13 +19,13 @@ export async function api(method, path, body) {
       body: body && JSON.stringify(body),
     });
   } catch {
-    throw new ApiError("jeton does not answer", "is it running, and are you connected?");
+    throw new ApiError("jeton is not responding", "is it running, and are you connected?");
   }
   const result = await response.json().catch(() => ({}));
   if (response.status === 401) return signIn();
   if (response.ok) return result;
   const error = result.error ?? {};
-  throw new ApiError(error.message ?? `jeton answers ${response.status}`, error.hint, error.code);
+  throw new ApiError(error.message ?? `jeton returned status ${response.status}`, error.hint, error.code);
 }
 
 /** Goes to the sign-in page. The promise never settles, so callers stop there. */

@@ -7,7 +7,7 @@ import { compareStaff, mailRenewals, remind } from "./bulk.js";
 import { open } from "./dialogs.js";
 import { $, busy, errorLines, showToast } from "./dom.js";
 import { refresh } from "./lists.js";
-import { addUser, closeLinks, copy, discardLinks, newLink, renew } from "./new_link.js";
+import { addUser, closeLinks, copy, discardLinks, newLink, renew, sendAgain } from "./new_link.js";
 import * as revoking from "./revoking.js";
 import * as settings from "./settings.js";
 import { MINUTE_MS, updateTimes } from "./times.js";
@@ -28,6 +28,7 @@ const tasks = {
   refresh,
   remind,
   renew,
+  sendAgain,
 };
 
 // One listener serves all buttons, because lists are replaced.

@@ -16,7 +16,7 @@ export async function swap(address = location.href) {
   try {
     response = await fetch(address, { headers: { Accept: "text/html" } });
   } catch {
-    return showToast("jeton does not answer.", "Is it running, and are you connected?", true);
+    return showToast("jeton is not responding.", "Is it running, and are you connected?", true);
   }
   if (new URL(response.url).pathname === "/sign-in") return signIn();
   // A user is no longer listed once the last setting or link is gone.

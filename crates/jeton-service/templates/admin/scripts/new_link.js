@@ -1,7 +1,7 @@
 // The dialogs that create a link, for a user, a new user or a renewal, and show it once.
 import { api, ApiError, userPath } from "./api.js";
 import { open, openForm } from "./dialogs.js";
-import { $, $$, showError, subject } from "./dom.js";
+import { $, $$, showError, showToast, subject } from "./dom.js";
 import { swap } from "./lists.js";
 import { formatDate, MINUTE_MS, untilFrom } from "./times.js";
 
@@ -15,7 +15,21 @@ const createForm = $("#new-token form");
 export function newLink(button) {
   const { user, shown, email, autologin } = subject(button);
   const title = `New Token URL for ${shown}`;
-  openCreateDialog(button, { title, email, parts: ["kind"], mayAutologin: autologin === "true" }, () => ({ user }));
+  const mayAutologin = autologin === "true";
+  openCreateDialog(button, { title, email, parts: hasPasswords() || mayAutologin ? ["kind"] : [], mayAutologin }, () => ({ user }));
+}
+
+/** Returns `false` if the server asks for no password, so that all kinds of profile work alike. */
+const hasPasswords = () => $("[data-part=kind]", createDialog).dataset.passwords === "true";
+
+/** Replaces an expired invitation. Emails the new link if that is possible, and otherwise shows it. */
+export async function sendAgain(button) {
+  const { user, shown, email } = subject(button);
+  const canEmail = Boolean(email && createForm.email);
+  const token = await api("POST", "tokens", { user, lifetime: INVITATION_HOURS * 3600, email: canEmail ? email : undefined });
+  if (token.mail?.sent) showToast(`Emailed a new link for ${shown} to ${email}.`, `It works until ${formatDate(new Date(token.expires_at))}.`);
+  else showLinks(token, button);
+  await swap();
 }
 
 export function renew(button) {
@@ -27,7 +41,8 @@ export function renew(button) {
 export function addUser(button) {
   // The user whom a failed attempt has added already.
   let added;
-  openCreateDialog(button, { title: "Add user", parts: ["user", "kind"], hours: INVITATION_HOURS }, async () => {
+  const parts = hasPasswords() ? ["user", "kind"] : ["user"];
+  openCreateDialog(button, { title: "Add user", parts, hours: INVITATION_HOURS }, async () => {
     const user = createForm.user.value.trim();
     if (user !== added) await refuseKnownName(user);
 
@@ -47,7 +62,7 @@ async function refuseKnownName(name) {
   const known = users.find(({ user }) => user.toLowerCase() === name.toLowerCase());
   if (!known) return;
   const hint = "Choose another name. If this is the same person, use New Token URL in the list of users";
-  throw invalid(createForm.user, `The user ${known.user} exists already`, hint);
+  throw invalid(createForm.user, `The user ${known.user} already exists`, hint);
 }
 
 /** Opens the form with the optional `parts`. `identify` returns the fields that say whose link it is. */
@@ -77,7 +92,7 @@ function updateForm() {
   const { hours, uses, unlimited, email } = createForm;
   const end = new Date(Date.now() + hours.valueAsNumber * 60 * MINUTE_MS);
   $("#hours-hint").textContent = hours.validity.valid ? `Until ${formatDate(end)}` : "";
-  $("[type=submit]", createForm).textContent = email?.value.trim() ? "Create and mail" : "Create";
+  $("[type=submit]", createForm).textContent = email?.value.trim() ? "Create and email" : "Create";
   uses.disabled = unlimited.checked;
 }
 
@@ -92,8 +107,8 @@ function invalid(field, text, hint) {
 function readForm() {
   const { user, until, hours, uses, unlimited } = createForm;
   for (const [field, text] of [
-    [user, "Enter the name of the user"],
-    [until, "Enter a whole date as the last day, or leave the field empty"],
+    [user, "Enter a user name"],
+    [until, "Enter a complete date as the last day, or leave the field empty"],
     [hours, `The hours must be a number from ${hours.min} to ${hours.max}`],
     [uses, "The uses must be a whole number, at least 1"],
   ]) {
@@ -133,6 +148,7 @@ function showLinks(token, opener) {
     input.scrollLeft = 0;
   }
   fact("kind", $(`[value="${token.profile_type}"]`, createDialog).parentElement.querySelector("strong").textContent);
+  $("[data-fact=kind]", linksDialog).parentElement.hidden = !hasPasswords() && token.profile_type === "user-locked";
   fact("uses", token.uses === 1 ? "once" : `${token.uses ?? "any number of"} times`);
   fact("expires", formatDate(new Date(token.expires_at)));
   fact("profile", token.profile_valid_until ? formatDate(new Date(token.profile_valid_until)) : "Unknown");
@@ -155,11 +171,11 @@ function showMail({ mail, stored_email: stored }) {
   const mailed = $("[data-mailed]", linksDialog);
   const problem = $("[data-not-mailed]", linksDialog);
   mailed.hidden = !mail?.sent;
-  const renewals = stored ? ` Renewal mails ${stored === mail.to ? "go there, too" : `still go to ${stored}`}.` : "";
-  mailed.textContent = mail?.sent ? `The mail server has accepted the mail to ${mail.to}.${renewals}` : "";
+  const renewals = stored ? ` Renewal emails ${stored === mail.to ? "go there, too" : `still go to ${stored}`}.` : "";
+  mailed.textContent = mail?.sent ? `The mail server has accepted the email to ${mail.to}.${renewals}` : "";
   problem.hidden = true;
   if (mail && !mail.sent) {
-    showError(problem, { message: `The link works, but was not mailed: ${mail.problem}`, hint: mail.hint });
+    showError(problem, { message: `The link works, but was not emailed: ${mail.problem}`, hint: mail.hint });
   }
 }
 
@@ -206,7 +222,7 @@ export async function copy(button) {
   if (!isWritten) {
     input.focus();
     input.select();
-    status.textContent = `This browser does not let the page copy; the ${name} is selected, copy it yourself.`;
+    status.textContent = `This browser does not let the page copy. The ${name} is selected, so you can copy it yourself.`;
     return;
   }
   isCopied = true;

@@ -10,7 +10,7 @@ function revokeLinks(button, { revocation, done, ...question }) {
     ...question,
     send: () => api("POST", "revocations", revocation),
     report: () => {
-      showToast(done, "Devices that have a profile already can still connect.");
+      showToast(done, "Devices that already have a profile can still connect.");
       swap();
     },
   });
@@ -31,7 +31,7 @@ export function revokeUserLinks(button) {
   const { user, shown } = subject(button);
   revokeLinks(button, {
     title: `Revoke all links of ${shown}?`,
-    text: "All present links stop working, including links that were minted offline and are not listed. Later links work. This cannot be undone.",
+    text: "All existing links stop working, including links that were minted offline and are not listed. Later links work. This cannot be undone.",
     action: "Revoke all",
     revocation: { user },
     done: `Revoked all links of ${shown}.`,
@@ -53,7 +53,7 @@ export function revokeDevice(button) {
   const { id, label, shown } = subject(button);
   ask(button, {
     title: `Revoke this device of ${shown}?`,
-    text: `jeton asks the VPN servers to refuse and disconnect ${label ? `${id} (${label})` : id}. Other devices and the links of ${shown} keep working. This cannot be undone.`,
+    text: `jeton asks the VPN servers to refuse and disconnect ${label ? `${label} (${id})` : id}. Other devices and the links of ${shown} keep working. This cannot be undone.`,
     action: "Revoke",
     send: () => api("POST", "devices/revocations", { device: id }),
     report: (result) => reportRevocation(button, { device: result.device }, [result]),
@@ -64,7 +64,7 @@ export function block(button) {
   const { user, shown } = subject(button);
   ask(button, {
     title: `Block ${shown}?`,
-    text: `jeton refuses all links of ${shown}, and revokes the devices. Unblocking does not bring the devices back. You will see next whether ${shown} can still connect in any way.`,
+    text: `jeton refuses all links of ${shown} and revokes their devices. Unblocking does not restore the devices. jeton then checks whether ${shown} has any remaining access.`,
     action: "Block",
     send: () => api("PUT", userPath(user, "blocked"), { blocked: true }),
     report: (result) => reportRevocation(button, { users: [user] }, [result]),
@@ -72,15 +72,15 @@ export function block(button) {
 }
 
 export function unblock(button) {
-  const { user, shown } = subject(button);
+  const { user, shown, email } = subject(button);
   ask(button, {
     title: `Unblock ${shown}?`,
     text: `Links that were created after the block will work. Older links and revoked devices stay revoked.`,
     action: "Unblock",
     isHarmless: true,
     send: () => api("PUT", userPath(user, "blocked"), { blocked: false }),
-    report: ({ removed_email: removed }) => {
-      showToast(`Unblocked ${shown}.${removed ? ` Renewal mails no longer go to ${removed}.` : ""}`);
+    report: () => {
+      showToast(`Unblocked ${shown}.`, email && `Renewal emails go to ${email}. If the name now belongs to someone else, change the address.`);
       swap();
     },
   });
@@ -90,7 +90,7 @@ export function confirmLastDay(button) {
   const { user, shown } = subject(button);
   ask(button, {
     title: `Has the last day of ${shown} really passed?`,
-    text: `The clock of the server jumped past this date. If you confirm, jeton revokes the devices of ${shown}. This cannot be undone.`,
+    text: `The server's clock jumped past this date. If you confirm, jeton revokes the devices of ${shown}. This cannot be undone.`,
     action: "Revoke the devices",
     send: () => api("POST", "last-days/confirmations", { users: [user] }),
     report: ({ users: [access], since }) => (access ? reportRevocation(button, { users: [user] }, [{ ...access, since }]) : swap()),

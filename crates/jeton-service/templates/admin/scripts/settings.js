@@ -35,7 +35,7 @@ export function editSettings(button) {
     const saved = await api("POST", userPath(user, "settings"), changes);
     await swap();
     dialog.close();
-    return reportSettings(button, `Saved the settings of ${shown}`, saved, "until" in changes);
+    return reportSettings(button, `Saved the settings for ${shown}`, saved, "until" in changes);
   });
   form.email.value = email;
   form.until.value = lastDay;
@@ -63,7 +63,7 @@ function reportSettings(opener, title, saved, hasNewLastDay) {
 export function editLabel(button) {
   const { id, label } = subject(button);
   const dialog = $("#label");
-  $("h2", dialog).textContent = `Label of ${id}`;
+  $("h2", dialog).textContent = `Label for ${id}`;
 
   const form = openForm(dialog, button, async () => {
     await api("POST", "devices/labels", { name: id, label: form.text.value.trim() });

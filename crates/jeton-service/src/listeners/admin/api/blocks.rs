@@ -4,7 +4,7 @@
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use jeton_core::token::{AdminRole, UserName};
-use jeton_ledger::{AccessChange, RegistryChange};
+use jeton_ledger::AccessChange;
 use tokio::time::Instant;
 
 use super::body::RequestBody;
@@ -22,8 +22,8 @@ use crate::listeners::admin::listener::{AdminListener, Changeable, Operator};
 ///
 /// A block revokes the user's links and devices, and refuses all links that are minted later. The
 /// `verdict` says whether the user is out; the answer waits up to 5 seconds for the VPN servers.
-/// Unblocking accepts the later links and removes the stored mail address; what the block has revoked
-/// stays revoked. Role: admin.
+/// Unblocking accepts the later links; what the block has revoked stays revoked.
+/// Role: admin.
 #[utoipa::path(
     put,
     path = "/api/v1/users/{user}/blocked",
@@ -48,18 +48,10 @@ pub(super) async fn set(
 
     let state = listener.service.ledger.copy().state;
     let was_blocked = state.access().blocked().contains(&user);
-    // The name may go to another person, whose renewal links must not reach the former holder.
-    let removed_email =
-        state.registry().user(&user).filter(|_| was_blocked).and_then(|it| it.email.clone());
-    let has_address = removed_email.is_some();
-    let info = BlockInfo { removed_email, ..BlockInfo::unblocked(user.clone(), was_blocked) };
+    let info = BlockInfo::unblocked(user.clone(), was_blocked);
     let what = format!("unblocked user {user}");
     let operator = operator.about(&user);
     let unblock = |node: Changeable| async move {
-        if has_address {
-            let change = RegistryChange::SetEmail { user: user.clone(), email: None };
-            node.ledger.register(vec![change]).await?;
-        }
         node.ledger.change_access(AccessChange::Unblock(user)).await
     };
     listener.change(operator, what, unblock).await?;

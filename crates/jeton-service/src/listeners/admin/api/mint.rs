@@ -8,6 +8,7 @@ use std::time::Duration;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::os::random;
+use jeton_core::profile::Passwords;
 use jeton_core::token::{AdminRole, Lifetime, ProfileKind, UnixSeconds, UseLimit};
 use jeton_ledger::{LedgerError, Note, Platform};
 use serde_json::Value;
@@ -55,6 +56,12 @@ pub(super) async fn mint(
     let mail =
         new.email.clone().map(|to| MailRequest::new(&listener, to, new.language)).transpose()?;
 
+    // A link for `Lars` would work while `lars` is blocked.
+    if new.renews.is_none() && listener.service.ledger.copy().state.is_name_blocked(new.user.name())
+    {
+        return Err(AdminError::Blocked);
+    }
+
     let people = match new.renews {
         Some(_) => Some(listener.service.people_or_all(&[new.user.name().clone()]).await?),
         None => None,
@@ -87,11 +94,11 @@ pub(super) async fn mint_and_record(
     let qr_svg = QrDrawing::of(&minted.links.scan).map(|drawing| drawing.svg());
     let qr_svg = qr_svg.map_err(RequestFault::NoQrCode)?;
 
-    let kind = minted.kind;
+    let token = token_words(listener, minted.kind);
     let user = &minted.claims.user;
     let to =
         mail.as_ref().map(|mail| format!(", to be {MAILED_TO}{}", mail.to)).unwrap_or_default();
-    let what = format!("minted {kind} token {} for {user}{to}", minted.claims.nonce);
+    let what = format!("minted {token} {} for {user}{to}", minted.claims.nonce);
     let record = minted.record();
     let kept_note = note.clone();
     let renews = renewed.map(|device| RenewedDevice { device: device.to_ref(), is_exclusive });
@@ -122,6 +129,16 @@ pub(super) async fn mint_and_record(
         MintedToken { profile_valid_until, mail, ..MintedToken::new(minted, note, qr_svg) };
     response.recorded.stored_email = stored_email;
     Ok(response)
+}
+
+/// Returns how the audit log calls a token. Without passwords, the usual kind is not worth a word.
+pub(super) fn token_words(listener: &AdminListener, kind: ProfileKind) -> String {
+    let has_passwords = listener.service.redeemer.profiles.passwords() != Passwords::None;
+    if has_passwords || kind != ProfileKind::UserLocked {
+        format!("{kind} token")
+    } else {
+        "token".to_owned()
+    }
 }
 
 /// Mints a token, and returns it if a download with it would deliver the profile now. Also returns

@@ -14,6 +14,7 @@ use jeton_ledger::{DeviceRef, Note, TokenRecord};
 use super::body::RequestBody;
 use super::error_responses::RecordErrors;
 use super::fields::Fields;
+use super::mint::token_words;
 use super::renewals::renewed_device;
 use crate::api::tokens::{
     LINK_RECORDS_MAX, LinkRecord, NewLinkRecords, NewRecord, NewRecords, RECORDS_MAX,
@@ -90,7 +91,8 @@ async fn record_one(
     let note = note.unwrap_or_default();
     let recorded = RecordedToken::new(token.id(), kind, claims, note.clone());
     let mailed = mailed_to.as_ref().map(|to| format!(", {MAILED_TO}{to}")).unwrap_or_default();
-    let what = format!("recorded {kind} token {} for {}{mailed}", claims.nonce, claims.user);
+    let words = token_words(listener, kind);
+    let what = format!("recorded {words} {} for {}{mailed}", claims.nonce, claims.user);
 
     let link = TokenRecord::of(token.id(), kind, claims);
     let renewed = device.map(|device| RenewedDevice { device, is_exclusive: exclusive });

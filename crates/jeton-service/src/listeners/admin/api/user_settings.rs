@@ -189,14 +189,17 @@ async fn adopt(
     let AccountCode(account) = code;
     let has_plain_names = listener.service.people_sources.settings.load().has_plain_names;
     binding::check_name(&user, has_plain_names)?;
-    binding::check_adoption(&listener.service.ledger.copy().state, account, &user)?;
+    let state = listener.service.ledger.copy().state;
+    binding::check_adoption(&state, account, &user)?;
+    let is_new = state.registry().user_with_account(account).is_none();
+    let removal = binding::former_address_removal(&state, &user).filter(|_| is_new);
 
     let what = format!("bound the account {code} to {user}");
     let bind = move |node: Changeable| async move {
         let change = RegistryChange::BindAccount { account, user: user.clone(), may_adopt: true };
         node.ledger.register(vec![change]).await?;
-        binding::confirm_adoption(&node.ledger.copy().state, account, &user)
-            .map_err(AdminError::from)
+        binding::confirm_adoption(&node.ledger.copy().state, account, &user)?;
+        node.ledger.register(Vec::from_iter(removal)).await.map_err(AdminError::from)
     };
     listener.change(operator, what, bind).await
 }

@@ -31,6 +31,9 @@ use crate::sign_in::AccountCode;
             description = "Only users who have had a device for this many seconds, and were not \
                 connected in that time.",
             minimum = 1, maximum = 4_294_967_295_u32),
+        ("related" = Option<UserName>, Query,
+            description = "Only the user with this name, and the users who may be the same person, \
+                such as `Mira` and `mira-laptop` for `mira`."),
     ),
     responses((status = 200, description = "The users", body = UserList), UserErrors),
 )]
@@ -42,16 +45,22 @@ pub(super) async fn list(
     let mut fields = Fields::from_query(&request)?;
     let ready = fields.flag("ready")?;
     let idle = fields.number("idle", 1..=u32::MAX)?.map(u64::from);
+    let related: Option<UserName> = fields.optional("related")?;
     fields.finish()?;
 
-    let is_live = ready || idle.is_some();
-    let people = if is_live {
-        listener.service.people_live().await?
-    } else {
-        listener.service.people().await?
+    let people = match &related {
+        _ if ready || idle.is_some() => listener.service.people_live().await?,
+        Some(name) => listener.service.people_around(std::slice::from_ref(name)).await?,
+        None => listener.service.people().await?,
     };
+    let related: Option<Vec<_>> = related.map(|name| {
+        let index = people.name_index();
+        let others = index.related(name.as_str()).into_iter().map(|other| other.user.clone());
+        others.chain([name]).collect()
+    });
     let users = people
         .users()
+        .filter(|person| related.as_ref().is_none_or(|names| names.contains(&person.name)))
         .filter(|person| idle.is_none_or(|seconds| people.is_idle(person, seconds)))
         .map(|person| person.to_api(&people, sees_email(&operator)))
         .collect();
@@ -100,6 +109,8 @@ pub(super) async fn show(
         last_seen: row.last_seen,
         never_seen: row.never_seen,
         account: person.settings.account.map(|account| AccountCode(account).to_string()),
+        invitation: row.invitation,
+        connections: person.connections(&listener.service.people_sources.connections.tunnels(None)),
         links: links(person),
         devices: person.devices.iter().map(Device::to_api).collect(),
         warnings: people.doubts(),

@@ -207,11 +207,13 @@ const fn refused(reason: Reason) -> &'static str {
         Reason::BeforeLedger => "The link is older than this ledger",
         Reason::DeviceLimit => "The user has reached the limit of devices",
         Reason::AccessEnded => "The user's last day of access has passed",
-        Reason::AutologinDenied => "The user has no permission for autologin",
+        Reason::AutologinDenied => "The user is not allowed autologin profiles",
         Reason::NoProfile => "No profile is available for the user",
         Reason::ProfileUnreadable => "The profile could not be read: see the log",
         Reason::UsedUp => "The link was used up",
-        Reason::ClaimsMismatch => "Another link has the same ID: is a key being misused?",
+        Reason::ClaimsMismatch => {
+            "Another link has the same ID: someone may be misusing a signing key"
+        }
         Reason::LedgerUnavailable => "The ledger was unavailable: see the log",
         Reason::LedgerOverloaded => "Too many requests were waiting for the ledger",
         Reason::OutcomeUnknown => "The ledger did not answer in time; a use may have been spent",

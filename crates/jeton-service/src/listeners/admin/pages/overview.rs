@@ -4,7 +4,6 @@ use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
 use askama::Template;
-use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::{UnixSeconds, UserName};
 
 use super::devices::ShownDevices;
@@ -14,12 +13,13 @@ use super::link::HasPage as _;
 use super::link::OVERVIEW;
 use super::link_form::LinkForm;
 use super::response::html;
-use super::rows::ProblemRow;
+use super::rows::{ConnectionRow, DeviceTitle, ProblemRow, visible_email};
 use super::users::ShownUsers;
 use crate::api::people::Overview;
 use crate::api::sign_in::SignInOverview;
 use crate::listeners::admin::AdminListener;
-use crate::people::{Device, People};
+use crate::people::People;
+use crate::people::connections::ServerTunnels;
 use crate::texts::share::Language;
 
 /// The most entries that a card shows.
@@ -59,8 +59,17 @@ struct OverviewCard {
 
 struct CardEntry {
     user: UserName,
-    text: String,
+    /// The lines below the name.
+    lines: Vec<String>,
     at: Option<UnixSeconds>,
+    /// Set if the invitation can be sent again: the address, which is empty if none is known.
+    send_again_to: Option<String>,
+}
+
+impl CardEntry {
+    fn new(user: &UserName, line: impl Into<String>, at: Option<UnixSeconds>) -> Self {
+        Self { user: user.clone(), lines: vec![line.into()], at, send_again_to: None }
+    }
 }
 
 pub(super) async fn show(
@@ -75,7 +84,13 @@ pub(super) async fn show(
     let more_problems = problems.len().saturating_sub(PROBLEMS);
     problems.truncate(PROBLEMS);
 
-    let mut cards = [connected(&people), invited(&people), due(&people), leaving(&people)];
+    let tunnels = listener.service.people_sources.connections.tunnels(None);
+    let mut cards = [
+        connected(&people, &tunnels, &frame),
+        invited(&people, &frame),
+        due(&people),
+        leaving(&people),
+    ];
     for card in &mut cards {
         card.entries.sort_by_key(|entry| entry.at);
     }
@@ -112,11 +127,18 @@ fn totals(people: &People) -> [LinkedTotal; 4] {
     ]
 }
 
-fn connected(people: &People) -> OverviewCard {
-    let entries = ShownUsers::Connected.select(people).map(|person| {
-        let devices = person.devices.iter().filter(|device| device.is_connected);
-        let text = devices.map(name_and_label).collect::<Vec<_>>().join(", ");
-        CardEntry { user: person.name.clone(), text, at: None }
+fn connected(people: &People, tunnels: &[ServerTunnels], frame: &Frame) -> OverviewCard {
+    let entries = ShownUsers::Connected.select(people).enumerate().map(|(place, person)| {
+        // The other entries are only counted.
+        let rows = if place < ENTRIES { ConnectionRow::all(person, tunnels) } else { Vec::new() };
+        let lines =
+            rows.iter().take(ENTRIES).flat_map(|row| [row.device.in_one_line(), row.facts(frame)]);
+        CardEntry {
+            user: person.name.clone(),
+            lines: lines.filter(|line| !line.is_empty()).collect(),
+            at: None,
+            send_again_to: None,
+        }
     });
     OverviewCard {
         title: "Connected now",
@@ -130,11 +152,15 @@ fn connected(people: &People) -> OverviewCard {
     }
 }
 
-fn invited(people: &People) -> OverviewCard {
-    let entries = ShownUsers::Invited.select(people).map(|person| {
-        let at = person.live_links().map(|link| link.token.record.expires_at).max();
-        let text = if at.is_some() { "The link expires" } else { "Needs a new link" };
-        CardEntry { user: person.name.clone(), text: text.to_owned(), at }
+fn invited(people: &People, frame: &Frame) -> OverviewCard {
+    let entries = people.users().filter_map(|person| {
+        let invitation = person.invitation()?;
+        let line = if invitation.expired { "The link has expired" } else { "The link expires" };
+        let can_send = invitation.expired && person.has_profile && person.has_access(people.now);
+        Some(CardEntry {
+            send_again_to: can_send.then(|| visible_email(person, frame)),
+            ..CardEntry::new(&person.name, line, Some(invitation.expires_at))
+        })
     });
     OverviewCard {
         title: "Invited, no download yet",
@@ -145,10 +171,12 @@ fn invited(people: &People) -> OverviewCard {
 }
 
 fn due(people: &People) -> OverviewCard {
-    let entries = ShownDevices::Due.select(people).map(|device| CardEntry {
-        user: device.user.clone(),
-        text: name_and_label(device),
-        at: Some(device.expires_at),
+    let entries = ShownDevices::Due.select(people).map(|device| {
+        CardEntry::new(
+            &device.user,
+            DeviceTitle::new(device).in_one_line(),
+            Some(device.expires_at),
+        )
     });
     OverviewCard {
         title: "Devices that expire soon",
@@ -159,23 +187,13 @@ fn due(people: &People) -> OverviewCard {
 }
 
 fn leaving(people: &People) -> OverviewCard {
-    let entries = ShownUsers::Leaving.select(people).map(|person| CardEntry {
-        user: person.name.clone(),
-        text: "Access ends".to_owned(),
-        at: person.until(),
-    });
+    let entries = ShownUsers::Leaving
+        .select(people)
+        .map(|person| CardEntry::new(&person.name, "Access ends", person.until()));
     OverviewCard {
         title: "Last days of access",
-        if_empty: "No user has a last day ahead.",
+        if_empty: "No user's access is about to end.",
         address: ShownUsers::Leaving.address(),
         entries: entries.collect(),
-    }
-}
-
-fn name_and_label(device: &Device) -> String {
-    let name = without_steering(&device.name()).into_owned();
-    match device.details.label.as_str() {
-        "" => name,
-        label => format!("{name} ({label})"),
     }
 }

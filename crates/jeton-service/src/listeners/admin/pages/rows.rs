@@ -1,5 +1,7 @@
 //! Users, devices and problems, worded for the reader of a page.
 
+use std::net::IpAddr;
+
 use jeton_core::problem::{Level, Problem};
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::{UnixSeconds, UserName};
@@ -8,10 +10,11 @@ use jeton_ledger::ProfileChange;
 use super::frame::Frame;
 use super::listing::SortValue;
 use crate::api::people::{DeviceSource, DeviceState, ProblemInfo};
-use crate::api::users::ProfileReadiness;
+use crate::api::users::{Invitation, ProfileReadiness, UserConnection};
 use crate::listeners::admin::AdminListener;
+use crate::people::connections::ServerTunnels;
 use crate::people::{Device, People, Person, Sighting};
-use crate::texts::humanize::Moment;
+use crate::texts::humanize::{Moment, byte_size};
 
 /// A state, and the CSS class that colors it.
 pub(super) struct Badge {
@@ -44,6 +47,24 @@ pub(super) struct UserRow {
     pub(super) is_blocked: bool,
     /// Whether a new link would deliver a profile.
     pub(super) can_download: bool,
+    pub(super) invitation: Option<Invitation>,
+}
+
+/// How the pages call a device.
+pub(super) struct DeviceTitle {
+    /// The label, or else the platform, or else the name.
+    pub(super) title: String,
+    /// The name, such as `bob.7abe1a3b`, unless it is the title.
+    pub(super) name: Option<String>,
+}
+
+pub(super) struct ConnectionRow {
+    pub(super) device: DeviceTitle,
+    pub(super) server: String,
+    pub(super) source: Option<IpAddr>,
+    pub(super) vpn_address: Option<IpAddr>,
+    pub(super) started: Option<UnixSeconds>,
+    pub(super) traffic: Option<String>,
 }
 
 pub(super) struct DeviceRow {
@@ -52,11 +73,12 @@ pub(super) struct DeviceRow {
     pub(super) other_names: String,
     /// The name without characters that change the direction of text.
     pub(super) shown_name: String,
+    pub(super) title: DeviceTitle,
     pub(super) user: UserName,
     /// As in [`UserRow`].
     pub(super) email: String,
     pub(super) label: String,
-    /// The platform, the kind of profile and the source, as far as they are known.
+    /// The name, the source, the platform and the kind of profile, as far as the title lacks them.
     pub(super) origin: String,
     pub(super) badge: Badge,
     pub(super) remark: Option<&'static str>,
@@ -130,7 +152,63 @@ impl UserRow {
             may_autologin: person.may_autologin,
             is_blocked: person.is_blocked,
             can_download: has_profile && person.has_access(frame.now),
+            invitation: person.invitation(),
         }
+    }
+
+    /// Returns `true` if the invitation has expired, and a new link would work.
+    pub(super) fn can_send_again(&self) -> bool {
+        self.can_download && self.invitation.is_some_and(|invitation| invitation.expired)
+    }
+}
+
+impl DeviceTitle {
+    pub(super) fn new(device: &Device) -> Self {
+        let name = without_steering(&device.name()).into_owned();
+        let label = Some(device.details.label.as_str()).filter(|label| !label.is_empty());
+        match label.or_else(|| device.details.platform().title()) {
+            Some(title) => Self { title: title.to_owned(), name: Some(name) },
+            None => Self { title: name, name: None },
+        }
+    }
+
+    /// Returns the title, and the name in parentheses.
+    pub(super) fn in_one_line(&self) -> String {
+        self.name
+            .as_ref()
+            .map_or_else(|| self.title.clone(), |name| format!("{} ({name})", self.title))
+    }
+}
+
+impl ConnectionRow {
+    /// Returns the connections of `person` in `lists`, the oldest first.
+    pub(super) fn all(person: &Person, lists: &[ServerTunnels]) -> Vec<Self> {
+        person.connections(lists).into_iter().map(|found| Self::new(person, found)).collect()
+    }
+
+    fn new(person: &Person, connection: UserConnection) -> Self {
+        let device = person.devices.iter().find(|it| Some(it.name()) == connection.device);
+        let unknown = || DeviceTitle { title: "Unidentified device".to_owned(), name: None };
+        // The device downloads what the server sends.
+        let bytes = connection.bytes_sent.zip(connection.bytes_received);
+        Self {
+            device: device.map_or_else(unknown, DeviceTitle::new),
+            server: connection.server,
+            source: connection.source_address,
+            vpn_address: connection.vpn_address,
+            started: connection.connected_at,
+            traffic: bytes
+                .map(|(down, up)| format!("{} down, {} up", byte_size(down), byte_size(up))),
+        }
+    }
+
+    /// Returns the addresses, the start and the traffic, as far as they are known.
+    pub(super) fn facts(&self, frame: &Frame) -> String {
+        let source = self.source.map(|address| format!("From {address}"));
+        let vpn_address = self.vpn_address.map(|address| format!("VPN {address}"));
+        let started = self.started.map(|at| format!("started {}", frame.moment(&at).relative));
+        let facts = [source, vpn_address, started, self.traffic.clone()].into_iter().flatten();
+        facts.collect::<Vec<_>>().join(" \u{b7} ")
     }
 }
 
@@ -146,6 +224,8 @@ fn user_badge(person: &Person, has_profile: bool, has_way_in: bool, now: UnixSec
         ("", "Past the last day")
     } else if !has_profile {
         ("soon", "No profile to deliver")
+    } else if person.has_expired_invitation() {
+        ("soon", "Invitation expired")
     } else if person.is_invited() {
         ("unused", "Invited")
     } else if !has_device && !person.devices.is_empty() {
@@ -182,7 +262,8 @@ impl DeviceRow {
             user: device.user.clone(),
             email: visible_email(person, frame),
             label: device.details.label.as_str().to_owned(),
-            origin: origin(device, frame),
+            title: DeviceTitle::new(device),
+            origin: subtitle(device, frame),
             badge: device_badge(device.state),
             remark: device_remark(person, device),
             created: device.created_at.map(|at| frame.moment(&at)),
@@ -222,13 +303,28 @@ fn device_remark(person: &Person, device: &Device) -> Option<&'static str> {
         return Some("Has a renewal link");
     }
     device.outdated_by.map(|change| match change {
-        ProfileChange::Address => "The server has another address, port or protocol",
-        ProfileChange::TlsKey | ProfileChange::TlsCryptV2 => "The server has another TLS key",
-        ProfileChange::RootCa => "The server has another root CA or fingerprint",
-        ProfileChange::RootRenewed(_) => "Has the root CA's certificate from before its renewal",
+        ProfileChange::Address => "The server's address, port or protocol has changed",
+        ProfileChange::TlsKey | ProfileChange::TlsCryptV2 => "The server's TLS key has changed",
+        ProfileChange::RootCa => "The server's root CA or fingerprint has changed",
+        ProfileChange::RootRenewed(_) => {
+            "Contains the root CA's certificate from before its renewal"
+        }
     })
 }
 
+fn subtitle(device: &Device, frame: &Frame) -> String {
+    let name = DeviceTitle::new(device).name;
+    let has_label = !device.details.label.is_empty();
+    let parts = [
+        name.as_deref(),
+        is_from_pki(device).then_some("From your PKI"),
+        device.details.platform().title().filter(|_| has_label),
+        device.kind.and_then(|kind| frame.kind_title(&kind)),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(" \u{b7} ")
+}
+
+/// Returns the source, the platform and the kind of profile, for a search.
 pub(super) fn origin(device: &Device, frame: &Frame) -> String {
     let platform = device.details.platform().title();
     let source = is_from_pki(device).then_some("From your PKI");

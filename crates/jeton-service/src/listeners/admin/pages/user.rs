@@ -14,7 +14,7 @@ use super::link::{ACTIVITY, DEVICES, Section, TOKENS, USERS, link, user_at};
 use super::link_form::LinkForm;
 use super::listing::{Listing, ROWS};
 use super::response::html;
-use super::rows::{DeviceRow, LastConnection, ProblemRow, UserRow};
+use super::rows::{ConnectionRow, DeviceRow, LastConnection, ProblemRow, UserRow};
 use crate::api::tokens::TokenInfo;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::sign_in::AccountCode;
@@ -38,6 +38,7 @@ struct UserPage {
     has_sign_in: bool,
     /// The code of the account that is bound to the user.
     account: Option<AccountCode>,
+    connections: Vec<ConnectionRow>,
     devices: Vec<DeviceRow>,
     links: Vec<TokenInfo>,
     /// The address of all devices of the user, if they do not fit on this page.
@@ -66,6 +67,7 @@ pub(super) async fn show(
     devices.sort_by_key(|device| !device.is_working());
 
     let all_in = |list: Section| link(list.path, &[("user", name.as_str()), ("state", "all")]);
+    let tunnels = listener.service.people_sources.connections.tunnels(None);
     let settings = &person.settings;
     let page = UserPage {
         row: rows.pop().ok_or(PageError::NotFound)?,
@@ -75,6 +77,7 @@ pub(super) async fn show(
         is_last_day_held: settings.last_day.is_some_and(|day| day.state == LastDayState::Held),
         has_sign_in: listener.service.sign_in.settings().is_some(),
         account: settings.account.map(AccountCode),
+        connections: ConnectionRow::all(person, &tunnels).into_iter().take(ROWS).collect(),
         devices: devices
             .iter()
             .take(ROWS)

@@ -14,7 +14,7 @@ async fn users_have_their_permission() {
         json!({
             "user": user, "autologin": autologin, "profile": profile, "blocked": false,
             "until": null, "email": null, "links": 0, "devices": 0,
-            "connected": null, "last_seen": null, "never_seen": false,
+            "connected": null, "last_seen": null, "never_seen": false, "invitation": null,
         })
     };
     let rows = [row("alice", false, true), row("b@example.com", true, false)];

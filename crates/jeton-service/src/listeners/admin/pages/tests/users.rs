@@ -1,7 +1,7 @@
 //! The overview, the list of users, and the page of a user.
 
 use jeton_core::profile::UseNumber;
-use jeton_ledger::DeviceId;
+use jeton_ledger::{DeviceId, DeviceRef, RegistryChange};
 
 use super::*;
 use crate::activity::TokenSeen;
@@ -92,5 +92,56 @@ async fn the_doctor_is_listed_only_on_request() {
     for (uri, count) in [("/tokens?state=all&", "1 link"), ("/activity?", "1 event")] {
         let body = world.page(&format!("{uri}user=jeton++doctor"), &cookie).await.body;
         assert!(body.contains(count), "{body}");
+    }
+}
+
+#[actix_web::test]
+async fn an_expired_invitation_stays_on_each_page_and_can_be_sent_again() {
+    let world = minting_world();
+    world.record("alice", "").await;
+    let offers = async |role, uri| {
+        let claims =
+            Claims { issued_at: world.listener.service.now(), ..claims(Purpose::Admin(role)) };
+        let cookie = world.post_token(&token(&claims)).await.cookie();
+        let body = world.page(uri, &cookie).await.body;
+        assert!(body.contains("<bdi>alice</bdi>"), "{uri}: {body}");
+        (body.contains(" expired"), body.contains(r#"data-task="sendAgain""#))
+    };
+    assert_eq!(offers(AdminRole::Operator, "/overview").await, (false, false));
+
+    world.clock.set(UnixSeconds::new(NOW + 60));
+    world.listener.service.note_expired_invitations().await.unwrap();
+    let state = world.ledger.copy().state;
+    let settings = state.registry().user(&UserName::new("alice").unwrap()).unwrap();
+    assert_eq!((settings.invited_at, &settings.email), (Some(UnixSeconds::new(NOW + 60)), &None));
+
+    for uri in ["/overview", "/users?state=invited", "/users/alice"] {
+        assert_eq!(offers(AdminRole::Operator, uri).await, (true, true), "{uri}");
+        assert_eq!(offers(AdminRole::Viewer, uri).await, (true, false), "{uri}");
+    }
+}
+
+#[actix_web::test]
+async fn a_connection_shows_its_addresses_and_its_traffic() {
+    let (world, cookie) = signed_in(AdminRole::Viewer).await;
+    world.issue("alice", 100).await;
+    let record = world.ledger.copy().state.downloads().iter().next().unwrap().clone();
+    let name = DeviceId::Jeton(record.id).name(&record.user);
+    let device = DeviceRef::Jeton(record.id);
+    let label = RegistryChange::SetLabel { device, label: Note::new("work phone").unwrap() };
+    world.ledger.register(vec![label]).await.unwrap();
+    let report = serde_json::json!({ "server": "udp.conf", "is_answer": false, "tunnels": [{
+        "name": name, "since": NOW - 300, "is_closed": false,
+        "details": { "source": "192.0.2.7", "vpn_address": "10.8.0.2", "bytes_received": 2_000, "bytes_sent": 3_000_000 },
+    }] });
+    let connections = &world.listener.service.people_sources.connections;
+    connections.store(serde_json::from_value(report).unwrap(), UnixSeconds::new(NOW));
+
+    for uri in ["/overview", "/users/alice"] {
+        let body = world.page(uri, &cookie).await.body;
+        for part in ["192.0.2.7", "10.8.0.2", "3.0 MB down, 2.0 kB up", "5 minutes ago"] {
+            assert!(body.contains(part), "{part} in {uri}: {body}");
+        }
+        assert!(body.find("work phone").unwrap() < body.find(&name).unwrap(), "{uri}: {body}");
     }
 }

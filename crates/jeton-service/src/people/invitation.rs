@@ -1,0 +1,148 @@
+//! Who was given a link and has not used it. Pure.
+//!
+//! The ledger forgets a link a day or two after its expiry. Before that, the service notes the
+//! invitation in the user's settings, where it stays visible for 30 days.
+//!
+//! The only change that sets [`UserSettings::invited_at`] is [`RegistryChange::LinkMailed`], and a
+//! new change would need a state version that older nodes cannot apply. So the service registers the
+//! expired link as mailed to a placeholder, and then removes the placeholder again.
+
+use jeton_core::text::mail_address::MailAddress;
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_ledger::{RegistryChange, State, TokenRecord, TokenState, TokenUse, UserSettings};
+
+use super::device::DAY_S;
+use super::person::{Person, UserLink};
+use super::view::People;
+use crate::api::users::Invitation;
+
+/// For how long an invitation stays visible after it has expired.
+const VISIBLE_S: u64 = 30 * DAY_S;
+
+/// No email can reach this address. Source: RFC 2606, section 2.
+const PLACEHOLDER: &str = "no-address@jeton.invalid";
+
+/// Returns `true` if `link` has expired unused in the last 30 days, and was an invitation: counted,
+/// not revoked, no renewal, and not from signing in.
+pub(super) fn is_missed(state: &State, link: &TokenUse, now: UnixSeconds) -> bool {
+    let details = state.registry().link(link.record.token);
+    link.record.expires_at <= now
+        && now < link.record.expires_at.plus(VISIBLE_S)
+        && link.uses_left().is_some()
+        && state.state_of(link) == TokenState::Unused
+        && details.is_none_or(|details| details.renews.is_none() && details.limits.is_none())
+}
+
+/// Returns `true` if a link has expired unused since the last note about its user. This reads only
+/// the expired links.
+pub(crate) fn has_unnoted_links(state: &State, now: UnixSeconds) -> bool {
+    let mut expired = state.links().take_while(|link| link.record.expires_at <= now);
+    expired.any(|link| is_missed(state, &link, now) && !is_noted(state, &link.record))
+}
+
+fn is_noted(state: &State, link: &TokenRecord) -> bool {
+    state.registry().user(&link.user).and_then(|user| user.invited_at) >= Some(link.expires_at)
+}
+
+/// Returns the changes that remove the placeholder from the users who have it as their address.
+pub(crate) fn placeholder_removals(state: &State) -> Vec<RegistryChange> {
+    let users = state.registry().users().filter(|(_, settings)| has_placeholder(settings));
+    users.map(|(user, _)| RegistryChange::SetEmail { user: user.clone(), email: None }).collect()
+}
+
+fn has_placeholder(settings: &UserSettings) -> bool {
+    settings.email.as_ref().map(MailAddress::as_str) == Some(PLACEHOLDER)
+}
+
+/// Returns the `stored` settings without the placeholder, and without an invitation that is too old
+/// or was withdrawn.
+pub(super) fn visible_settings(
+    state: &State,
+    user: &UserName,
+    stored: &UserSettings,
+    now: UnixSeconds,
+) -> UserSettings {
+    let is_visible =
+        |at: &UnixSeconds| now < at.plus(VISIBLE_S) && !are_links_revoked(state, user, *at);
+    UserSettings {
+        email: stored.email.clone().filter(|_| !has_placeholder(stored)),
+        invited_at: stored.invited_at.filter(is_visible),
+        ..stored.clone()
+    }
+}
+
+/// Returns `true` if any link that `user` got at `issued_at` is revoked, as after a block.
+pub(super) fn are_links_revoked(state: &State, user: &UserName, issued_at: UnixSeconds) -> bool {
+    state.is_revoked(&TokenRecord {
+        token: TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) },
+        kind: ProfileKind::default(),
+        user: user.clone(),
+        issued_at,
+        expires_at: issued_at,
+        uses: UseLimit::ONCE,
+    })
+}
+
+impl Person {
+    /// Returns the invitation of a user who was given a link, and has no profile yet that works.
+    pub(crate) fn invitation(&self) -> Option<Invitation> {
+        // If jeton cannot list devices, a used link is the only sign of one.
+        let has_unlisted_device =
+            self.devices.is_empty() && self.links.iter().any(|link| link.token.used > 0);
+        if self.must_be_out()
+            || self.is_connected
+            || has_unlisted_device
+            || self.working_devices().next().is_some()
+        {
+            return None;
+        }
+
+        // The uses of an unlimited link may not be counted.
+        let is_counted = |link: &UserLink| link.token.uses_left().is_some();
+        let is_waiting = |link: &UserLink| link.state == TokenState::Unused && is_counted(link);
+        let live_until = self.live_links().map(|link| link.token.record.expires_at).max();
+        if let Some(expires_at) = live_until {
+            let is_invited = self.links.iter().any(is_waiting) || self.expired_at().is_some();
+            return is_invited.then_some(Invitation { expired: false, expires_at });
+        }
+        let has_connected = self.devices.is_empty() && self.last_seen.time().is_some();
+        let expires_at = self.expired_at().filter(|_| !has_connected)?;
+        Some(Invitation { expired: true, expires_at })
+    }
+
+    /// Returns when the latest link expired unused. Once the ledger has forgotten that link, this is
+    /// the time of the note.
+    fn expired_at(&self) -> Option<UnixSeconds> {
+        self.missed_link.as_ref().map(|link| link.expires_at).or(self.settings.invited_at)
+    }
+
+    pub(crate) fn is_invited(&self) -> bool {
+        self.invitation().is_some()
+    }
+
+    pub(crate) fn has_expired_invitation(&self) -> bool {
+        self.invitation().is_some_and(|invitation| invitation.expired)
+    }
+
+    /// Returns `true` if jeton would not know the user without the invitation.
+    pub(super) fn has_only_invitation(&self) -> bool {
+        let invited_at = self.settings.invited_at;
+        self.devices.is_empty()
+            && self.links.is_empty()
+            && !self.may_autologin
+            && self.settings == UserSettings { invited_at, ..UserSettings::default() }
+    }
+}
+
+impl People {
+    /// Returns the changes that note each expired invitation that the ledger would otherwise forget.
+    /// [`placeholder_removals`] must follow them.
+    pub(crate) fn unnoted_invitations(&self, state: &State) -> Vec<RegistryChange> {
+        let invited = self.users().filter(|person| person.has_expired_invitation());
+        let links = invited.filter_map(|person| person.missed_link.as_ref());
+        let change = |link: &TokenRecord| {
+            Some(RegistryChange::LinkMailed { token: link.token, to: PLACEHOLDER.parse().ok()? })
+        };
+        links.filter(|link| !is_noted(state, link)).filter_map(change).collect()
+    }
+}

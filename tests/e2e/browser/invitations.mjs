@@ -1,0 +1,33 @@
+// The links of carol and dave have expired unused. jeton has an email address only for carol.
+import assert from 'node:assert/strict';
+import { newContext } from './chromium.mjs';
+import { close, row, shownLinks, signIn } from './console.mjs';
+import { auditState } from './page_audit.mjs';
+import { collectErrors, runScenario } from './scenario.mjs';
+
+await runScenario(async (browser, options) => {
+  const page = await (await newContext(browser, { bypassCSP: true })).newPage();
+  const errors = collectErrors(page);
+  const sendAgain = (user) => page.getByRole('button', { name: `Send again to ${user}` });
+
+  await signIn(page, options.link, '/users');
+  await row(page, 'carol').getByText('Invitation expired').waitFor();
+  await auditState(page, options, 'users-with-expired-invitations');
+  await page.goto(`${options.adminUrl}/users/dave`);
+  await sendAgain('dave').waitFor();
+  await auditState(page, options, 'user-with-an-expired-invitation');
+  await page.goto(`${options.adminUrl}/overview`);
+  await auditState(page, options, 'overview-with-expired-invitations');
+
+  await sendAgain('carol').click();
+  await page.getByText('Emailed a new link for carol to carol@example.com').waitFor();
+  await sendAgain('carol').waitFor({ state: 'hidden' });
+
+  await sendAgain('dave').click();
+  const dialog = page.getByRole('dialog');
+  const { downloadUrl } = await shownLinks(dialog);
+  await close(dialog);
+  await sendAgain('dave').waitFor({ state: 'hidden' });
+  assert.ok((await page.request.get(downloadUrl)).ok());
+  assert.deepEqual(errors, []);
+});
