@@ -8,6 +8,7 @@ import { collectErrors, runScenario } from './scenario.mjs';
 
 const YEAR = new Date().getFullYear() + 2;
 const IPHONE = 'Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) Safari/604.1';
+const KINDS = /profile kind|user-locked|autologin/i;
 
 await runScenario(async (browser, options) => {
   const page = await (await newContext(browser, { bypassCSP: true })).newPage();
@@ -28,9 +29,8 @@ async function addUser(page, options) {
   await page.getByRole('button', { name: 'Add user' }).click();
   await dialog.getByLabel('User name').fill('Mira');
   await page.keyboard.press('Enter');
-  await dialog.getByText('The user mira exists already').waitFor();
-  const kinds = await dialog.getByRole('radio').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().y));
-  assert.deepEqual(kinds, [kinds[0], kinds[0]], 'without passwords, the kinds share one line');
+  await dialog.getByText('The user mira already exists').waitFor();
+  assert.doesNotMatch(await dialog.innerText(), KINDS);
   await auditState(page, options, 'add-user');
 
   await dialog.getByLabel('User name').fill('dora');
@@ -66,7 +66,7 @@ async function editUser(page, options) {
   await page.getByRole('button', { name: 'Edit settings' }).click();
   assert.equal(await dialog.getByLabel('Last day').inputValue(), `${YEAR}-01-31`);
   await dialog.getByLabel('Last day').fill(`${YEAR}-06-30`);
-  await dialog.getByLabel('Mail address').fill('dora@example.com');
+  await dialog.getByLabel('Email address').fill('dora@example.com');
   await auditState(page, options, 'settings');
   await dialog.getByRole('button', { name: 'Save' }).click();
   await dialog.getByText('need a new link').waitFor();
@@ -74,6 +74,10 @@ async function editUser(page, options) {
   await page.locator(`time[datetime="${YEAR}-06-30T22:00:00Z"]`).first().waitFor();
   await page.getByText('dora@example.com').waitFor();
   await auditState(page, options, 'user');
+  for (const path of ['users/dora', 'downloads', 'tokens?state=all', 'activity']) {
+    await page.goto(`${options.adminUrl}/${path}`);
+    assert.doesNotMatch(await page.getByRole('main').innerText(), KINDS, path);
+  }
 }
 
 async function assertViewerSeesNoAddress(page, { adminUrl, viewer }) {
@@ -118,7 +122,7 @@ async function blockWithAWayIn(page, options) {
 
   for (const path of ['users/mira', 'overview']) {
     await page.goto(`${options.adminUrl}/${path}`);
-    await page.getByText(/^Fault: .*mira/).first().waitFor();
+    await page.getByText(/^Error: .*mira/).first().waitFor();
   }
   await auditState(page, options, 'overview-with-a-fault');
 }
@@ -131,22 +135,29 @@ async function compareStaff(page, options) {
   };
   await page.goto(`${options.adminUrl}/users`);
   await page.getByRole('button', { name: 'Compare with staff list' }).click();
+  await compare('CORP\\dora');
+  await dialog.getByText('if your VPN users have no domain').waitFor();
   await compare('someone');
   await dialog.getByText('the list names only 0 of').waitFor();
   await auditState(page, options, 'staff-list');
 
-  await compare('dora\n Erik \n');
+  await compare('"dora"\n Erik \n');
+  await dialog.getByLabel('Is the first line').selectOption('user');
+  await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByRole('button', { name: 'Block 1 user' }).waitFor();
   await page.keyboard.press('Escape');
 
   await page.getByRole('button', { name: 'Compare with staff list' }).click();
-  await compare('Login\tStatut\ndora\tActif\nErik\tActif\nfinn\tSorti\n');
-  await dialog.getByLabel('The column "Statut"').selectOption('status_column');
+  await compare('Login\tCDI\tStatut\tMotif\ndora\t1\tActif\t\nErik\t0\tSorti\tCongé\nFinn\t1\tSorti\t\n');
+  await dialog.getByLabel('Which column says who has left?').selectOption({ label: 'Statut' });
   await dialog.getByLabel('"Actif"').selectOption('active');
   await dialog.getByLabel('"Sorti"').selectOption('leaving');
   await auditState(page, options, 'staff-question');
   await dialog.getByRole('button', { name: 'Compare' }).click();
   await dialog.getByText(/^Blocked before, but not known to be out:\s*mira$/).waitFor();
+  await dialog.getByText('finn (Statut is "Sorti")').waitFor();
+  await dialog.getByText('erik (Statut is "Sorti", but Motif is "Congé")').waitFor();
+  await auditState(page, options, 'staff-plan');
   await dialog.getByRole('button', { name: 'Block 1 user' }).click();
   const result = await outcome(page);
   assert.match(await result.innerText(), /mira can STILL connect/);

@@ -75,12 +75,26 @@ class Renewals(unittest.TestCase):
         later = api.mint("mira", renews=device["name"])
         self.assertEqual(self.world.download(later.token).status, 200)
 
-    def test_a_block_ends_all_mail_to_the_stored_address(self) -> None:
+    def test_unblocking_keeps_the_stored_address(self) -> None:
         Operator(self.world).must("POST", "blocks", {"users": ["mira"], "wait": 0})
-        self.assertIn("mira@example.com", self.world.must("user", "show", "mira"))
-        self.assertIn("mira@example.com", said(self.world.jeton("user", "unblock", "mira"), 0))
-        self.world.must("user", "unblock", "noor")
         self.world.must(*RENEW, "--mail")
         self.assertEqual(list(self.mailbox.take()), ["noor"])
+        self.world.must("user", "unblock", "mira")
+        self.assertIn("mira@example.com", self.world.must("user", "show", "mira"))
         told = said(self.world.jeton("mint", "--user", "mira", "--mail", "new@example.com"), 0)
-        self.assertIn("Renewal mails go to new@example.com", told)
+        self.assertIn("still go to mira@example.com", told)
+
+    def test_nothing_is_sent_for_a_blocked_user_in_another_letter_case(self) -> None:
+        Operator(self.world).must("POST", "blocks", {"users": ["mira"], "wait": 0})
+        table = self.world.dir / "people.csv"
+        table.write_text("user,email\nMira,mira@example.com\nNoor,noor@example.com\n")
+        told = said(self.world.jeton("mint", "--csv", table, "--mail"), 1)
+        self.assertIn("mira is blocked", told)
+        self.assertIn("Noor is not the user noor", told)
+        self.assertEqual(list(self.mailbox.take()), ["noor"])
+
+        printed = self.world.jeton("mint", "--csv", table, "--format", "json")
+        self.assertIn("no link for Mira (mira is blocked)", said(printed, 1))
+        self.assertEqual([json.loads(line)["user"] for line in printed.stdout.splitlines()], ["Noor"])
+        self.assertIn("NOOR is not the user", said(self.world.jeton("mint", "--user", "NOOR"), 0))
+        self.assertEqual(self.world.jeton("mint", "--user", "MIRA").stdout, "")

@@ -1,5 +1,7 @@
 //! A list of current staff, and the blocks that follow from it.
 
+use std::fmt;
+
 use jeton_core::text::plain_fields::plain;
 use jeton_core::token::UserName;
 use serde::{Deserialize, Serialize};
@@ -27,7 +29,7 @@ pub struct StaffList {
     /// The people whose accounts are disabled.
     #[schema(max_items = 200_000, required = false)]
     pub disabled: Vec<UserName>,
-    /// The mail addresses of the staff. A user who has such a name or address keeps access.
+    /// The email addresses of the staff. A user who has such a name or address keeps access.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 200_000, required = false)]
     pub addresses: Vec<UserName>,
@@ -50,6 +52,9 @@ pub struct NewStaffTable {
     pub table: String,
     /// The column of the users; the default is the obvious one.
     pub user_column: Option<String>,
+    /// Whether the first line is a person.
+    #[schema(required = false)]
+    pub no_header: bool,
     /// The column whose values are all in `active` or in `leaving`.
     pub status_column: Option<String>,
     #[schema(max_items = 100, required = false)]
@@ -58,6 +63,9 @@ pub struct NewStaffTable {
     pub leaving: Vec<String>,
     /// The column whose date has passed for those who have left.
     pub leaving_date_column: Option<String>,
+    /// Further columns with leaving dates.
+    #[schema(max_items = 100, required = false)]
+    pub leaving_date_columns: Vec<String>,
     /// The columns that do not say who has left.
     #[schema(max_items = 100, required = false)]
     pub ignore_columns: Vec<String>,
@@ -72,13 +80,45 @@ pub struct StaffTable {
     pub staff: Vec<UserName>,
     pub disabled: Vec<UserName>,
     pub addresses: Vec<UserName>,
+    /// The row of each name in `disabled`. If the row contradicts itself, the name is also in
+    /// `staff`, so the plan spares that user as `listed_twice`.
+    pub leaving_rows: Vec<LeavingRow>,
     /// How the table was read.
     pub remarks: Vec<String>,
     /// Why the table was not read; `null` if it was.
     #[schema(required = true)]
     pub refusal: Option<String>,
-    /// The questions whose answers remove the refusal.
+    /// The questions whose answers remove the refusal. Those of the types `status` and
+    /// `leaving_date` are alternatives, the most likely first: name one column, or ignore them all.
     pub questions: Vec<ColumnQuestion>,
+}
+
+/// A row with a cell that says that its person has left.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LeavingRow {
+    pub user: UserName,
+    /// The line of the table, from 1.
+    pub line: u64,
+    pub cell: StaffCell,
+    /// A cell that says that the person stays or is on leave; `null` if there is none.
+    #[schema(required = true)]
+    pub contradicted_by: Option<StaffCell>,
+}
+
+/// A cell of a staff list.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct StaffCell {
+    pub column: String,
+    pub value: String,
+}
+
+impl fmt::Display for StaffCell {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.value.as_str() {
+            "" => write!(f, "`{}` is empty", self.column),
+            value => write!(f, "`{}` is `{value}`", self.column),
+        }
+    }
 }
 
 /// A column that jeton cannot interpret.
@@ -86,7 +126,7 @@ pub struct StaffTable {
 pub struct ColumnQuestion {
     #[serde(rename = "question_type")]
     pub kind: QuestionKind,
-    /// Empty for the type `user`.
+    /// Empty for the types `user`, `header` and `domain`.
     pub column: String,
     /// Values of the column. For the type `user`, the columns to choose from.
     pub values: Vec<String>,
@@ -102,13 +142,17 @@ pub enum QuestionKind {
     Status,
     /// Does the column have leaving dates?
     LeavingDate,
+    /// Is the first line, which is in `values`, a header or a user?
+    Header,
+    /// Should the domain of names such as the one in `values` be dropped?
+    Domain,
 }
 
 /// The users to block so that only the staff has access.
 #[derive(Debug, Default, Deserialize, Serialize, ToSchema)]
 pub struct StaffPlan {
-    /// The number of users who were compared: all but the blocked ones, the kept ones, and unlisted
-    /// ones who are spared for having only a certificate of the PKI.
+    /// The number of users who were compared: all but the blocked ones, the kept ones, those whose
+    /// invitation has expired, and unlisted ones who have only a certificate of the PKI.
     pub users: usize,
     /// How many of these users the list names, in any spelling.
     pub matched: usize,
@@ -157,9 +201,9 @@ pub struct SparedUser {
 pub enum SparingReason {
     /// A pattern of `keep` matches the name.
     Kept,
-    /// The list has the name only in another spelling: in another letter case, with other accents or
-    /// a lost character, with or without a domain, or as a mail address. These share one word, because
-    /// the command of 0.3.0 cannot read a plan with a reason that it does not know.
+    /// The list has the name only in another spelling: in a letter case that fits several users, with
+    /// other accents or a lost character, with or without a domain, or as an email address. These share
+    /// one word, because the command of 0.3.0 cannot read a plan with a reason that it does not know.
     LetterCase,
     /// The list has the name both as enabled and as disabled.
     ListedTwice,

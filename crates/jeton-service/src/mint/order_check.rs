@@ -13,7 +13,7 @@ use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UserName};
 use thiserror::Error;
 
 use super::permission::{NeedAutologin, Permissions};
-use crate::api::users::UserList;
+use crate::api::users::{UserInfo, UserList};
 use crate::mint::Order;
 use crate::names::{NameIndex, NameRelation};
 
@@ -76,17 +76,23 @@ impl OrderCheck {
             Permissions::Vouched | Permissions::Listed(_) => given,
         };
 
-        let listed = Some(NameIndex::of_names(users.iter().map(|user| &user.user)));
+        let listed = Some(name_index(&users));
         let known = users.into_iter().filter(|user| user.profile).map(|user| user.user);
         let known = (!any_user).then(|| known.collect());
         Self { known, listed, ..Self::offline(permissions) }
     }
 
-    /// Returns the user of the node for whom `user` may be a typing error.
+    /// Returns the check that compares new names with `users`, unless it has asked a node already.
+    pub fn with_related_users(self, users: impl FnOnce() -> Vec<UserInfo>) -> Self {
+        Self { listed: self.listed.or_else(|| Some(name_index(&users()))), ..self }
+    }
+
+    /// Returns the known user who may be the same person as the new `user`.
     pub(crate) fn look_alike(&self, user: &UserName) -> Option<&UserName> {
         let closest = *self.listed.as_ref()?.find(user.as_str()).first()?;
-        let is_other = closest.relation != NameRelation::Identical;
-        (is_other && closest.relation.is_same_login()).then_some(closest.user)
+        let is_related =
+            !matches!(closest.relation, NameRelation::Identical | NameRelation::Imitation);
+        is_related.then_some(closest.user)
     }
 
     /// Returns the users who are known to have a profile. This may read all profiles.
@@ -200,6 +206,10 @@ impl OrderCheck {
             Some(_) | None => Ok(()),
         }
     }
+}
+
+fn name_index(users: &[UserInfo]) -> NameIndex {
+    NameIndex::new(users.iter().map(|user| (&user.user, user.email.as_ref())))
 }
 
 impl OrderError {

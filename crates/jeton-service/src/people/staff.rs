@@ -11,8 +11,10 @@ use super::device::Device;
 use super::person::Person;
 use super::view::People;
 use crate::api::people::DeviceSource;
-use crate::api::staff::{Leaver, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal};
-use crate::names::{NameIndex, NameRelation, RelatedUser};
+use crate::api::staff::{
+    Leaver, LeavingRow, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
+};
+use crate::names::{NameIndex, NameRelation, RelatedUser, in_any_case};
 
 /// By default, a plan may block one in this many users.
 const USERS_PER_BLOCK: usize = 10;
@@ -41,8 +43,30 @@ struct Listings {
 struct Mentions<'a> {
     exact: Listings,
     in_any_case: Listings,
+    /// Whether one of the names in `in_any_case` fits another user, too.
+    is_shared: bool,
     /// The closest further name of someone on the staff.
     other: Option<(NameRelation, &'a UserName)>,
+}
+
+/// Finds the row of a staff table that says that a user has left.
+pub struct LeavingRows<'a>(HashMap<String, Vec<&'a LeavingRow>>);
+
+impl<'a> LeavingRows<'a> {
+    pub fn new(rows: &'a [LeavingRow]) -> Self {
+        let mut by_name = HashMap::<_, Vec<_>>::new();
+        for row in rows {
+            by_name.entry(in_any_case(&row.user)).or_default().push(row);
+        }
+        Self(by_name)
+    }
+
+    /// Returns the row of `user`. Prefers the exact spelling, and then a row that contradicts itself.
+    pub fn of(&self, user: &UserName) -> Option<&'a LeavingRow> {
+        let name = composed(user);
+        let rows = self.0.get(&in_any_case(user))?.iter().copied();
+        rows.min_by_key(|row| (row.user.as_str() != name, row.contradicted_by.is_none()))
+    }
 }
 
 /// Returns the users to block so that only the staff has access.
@@ -51,6 +75,7 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
     let all_mentions = mentions(&index, list);
     let patterns: Vec<_> = list.keep.iter().map(composed).collect();
     let mut plan = StaffPlan { warnings: people.doubts(), ..StaffPlan::default() };
+    let mut counted_blocks = 0;
 
     for person in people.users() {
         let name = composed(&person.name);
@@ -69,7 +94,9 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
 
         let is_protected = !list.include_pki && has_only_pki_certificates(person);
         let is_listed = mentions.is_match();
-        if !is_kept && (is_listed || !is_protected) {
+        // Someone who never opened the link has no access to lose.
+        let has_lapsed = person.has_expired_invitation() && !people.has_own_profile(person);
+        if !is_kept && !has_lapsed && (is_listed || !is_protected) {
             plan.users += 1;
             plan.matched += usize::from(is_listed);
         }
@@ -77,11 +104,13 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
         let user = person.name.clone();
         let reason = match entry {
             StaffEntry::Enabled => continue,
+            StaffEntry::Missing if has_lapsed && person.has_only_invitation() => continue,
             _ if is_kept => SparingReason::Kept,
             StaffEntry::Doubtful(reason) => reason,
             _ if is_protected => SparingReason::PkiOnly,
             StaffEntry::Disabled | StaffEntry::Missing => {
                 let devices = person.working_devices().count();
+                counted_blocks += usize::from(!has_lapsed);
                 plan.block.push(Leaver { user, disabled: is_listed, devices });
                 continue;
             }
@@ -98,12 +127,16 @@ pub fn plan(people: &People, list: &StaffList) -> StaffPlan {
             plan.unused_patterns.push(given.clone());
         }
     }
+    apply_thresholds(plan, counted_blocks, list.at_most)
+}
 
+/// Refuses a plan whose list matches too few users, or that has too many `blocks`.
+fn apply_thresholds(mut plan: StaffPlan, blocks: usize, at_most: Option<u32>) -> StaffPlan {
     let usual_limit = (plan.users / USERS_PER_BLOCK).max(BLOCKS_ALWAYS_ALLOWED);
-    plan.at_most = list.at_most.map_or(usual_limit, |limit| limit as usize);
+    plan.at_most = at_most.map_or(usual_limit, |limit| limit as usize);
     if plan.matched * 2 < plan.users {
         plan.refusal = Some(StaffRefusal::FewMatches);
-    } else if plan.block.len() > plan.at_most {
+    } else if blocks > plan.at_most {
         plan.refusal = Some(StaffRefusal::TooManyBlocks);
     }
     plan
@@ -117,14 +150,18 @@ fn mentions<'a>(index: &'a NameIndex, list: &'a StaffList) -> HashMap<&'a UserNa
     };
     for (names, is_enabled) in [(&list.staff, true), (&list.disabled, false)] {
         for name in names {
-            for RelatedUser { user, relation } in users_of(name) {
+            let listed = composed(name);
+            let fits = |user: &UserName| in_any_case(user) == in_any_case(name);
+            let related: Vec<_> = users_of(name).collect();
+            let is_shared = related.iter().filter(|one| fits(one.user)).count() > 1;
+            for RelatedUser { user, relation } in related {
                 let mentions = all.entry(user).or_default();
-                let (listed, own) = (composed(name), composed(user));
-                if listed == own {
+                if listed == composed(user) {
                     mentions.exact.add(is_enabled);
                 }
-                if listed.to_lowercase() == own.to_lowercase() {
+                if fits(user) {
                     mentions.in_any_case.add(is_enabled);
+                    mentions.is_shared |= is_shared;
                 } else if is_enabled {
                     // A disabled name spares no one: the user is that person, or is not listed.
                     mentions.add_other(relation, name);
@@ -165,6 +202,7 @@ impl<'a> Mentions<'a> {
 
     fn entry(&self, person: &Person) -> StaffEntry {
         match (self.exact.entry(), self.in_any_case.entry(), self.other) {
+            (_, Some(entry), _) if !self.is_shared => entry,
             (Some(entry), ..) => entry,
             // Signing in has put the name into lower case, and the list has the provider's spelling.
             (None, Some(entry), _) if person.is_bound() => entry,
@@ -229,161 +267,4 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use jeton_ledger::{Command, DownloadRule, RegistryChange};
-
-    use super::*;
-    use crate::people::tests::{Office, day, user};
-
-    fn list(staff: &str, disabled: &str, keep: &str) -> StaffList {
-        let names = |text: &str| text.split_whitespace().map(user).collect();
-        StaffList {
-            staff: names(staff),
-            disabled: names(disabled),
-            keep: names(keep),
-            ..StaffList::default()
-        }
-    }
-
-    fn fates(plan: &StaffPlan) -> String {
-        let blocked = plan.block.iter().map(|leaver| format!("{}:Block", leaver.user));
-        let spared = plan.spared.iter().map(|spared| match (&spared.listed_as, spared.reason) {
-            (Some(_), SparingReason::LetterCase) => format!("{}:OtherName", spared.user),
-            (_, reason) => format!("{}:{reason:?}", spared.user),
-        });
-        blocked.chain(spared).collect::<Vec<_>>().join(" ")
-    }
-
-    #[test]
-    fn blocks_missing_and_disabled_users_and_spares_each_doubt() {
-        let mut office = Office::new();
-        office.issue("ann", 100);
-        office.link("bob", None);
-        office.pki("old", 100, None);
-        office.issue(UserName::doctor().as_str(), 1);
-
-        for (list, expected) in [
-            (list("ann bob old new", "", ""), ""),
-            (list("ann old", "", ""), "bob:Block"),
-            (list("bob old", "ann", ""), "ann:Block"),
-            (list("bob old", "ann", "a*"), "ann:Kept"),
-            (list("Ann bob old", "", ""), "ann:LetterCase"),
-            (list("bob old", "ANN", ""), "ann:LetterCase"),
-            (list("ann bob old", "ann", ""), "ann:ListedTwice"),
-            (list("ann bob", "", ""), "old:PkiOnly"),
-            (list("ann bob", "old", ""), "old:PkiOnly"),
-            (StaffList { include_pki: true, ..list("ann bob", "", "") }, "old:Block"),
-        ] {
-            let plan = plan(&office.view(), &list);
-            assert_eq!(fates(&plan), expected, "{list:?}");
-            assert_eq!(plan.refusal, None, "{list:?}");
-        }
-    }
-
-    #[test]
-    fn refuses_few_matches_and_many_blocks_without_counting_kept_machines() {
-        use StaffRefusal::{FewMatches, TooManyBlocks};
-        for (users, listed, at_most, expected) in [
-            (10, 7, None, None),
-            (10, 6, None, Some(TooManyBlocks)),
-            (59, 54, None, None),
-            (59, 53, None, Some(TooManyBlocks)),
-            (10, 9, Some(0), Some(TooManyBlocks)),
-            (10, 5, Some(5), None),
-            (11, 5, Some(99), Some(FewMatches)),
-            (3, 1, None, Some(FewMatches)),
-        ] {
-            let mut office = Office::new();
-            for number in 0..users {
-                office.issue(&format!("u{number}"), 100);
-                office.issue(&format!("router-{number}"), 100);
-            }
-            let staff = (0..listed).map(|number| user(&format!("u{number}"))).collect();
-            let plan =
-                plan(&office.view(), &StaffList { staff, at_most, ..list("", "", "router-* x") });
-            assert_eq!(plan.refusal, expected, "{listed} of {users}");
-            assert_eq!(plan.unused_patterns, [user("x")]);
-        }
-    }
-
-    #[test]
-    fn a_binding_is_access_even_without_a_device_from_jeton() {
-        let mut office = Office::new();
-        office.pki("old", 100, None);
-        for name in ["ann", "old", "unbound"] {
-            office.bind(name);
-        }
-        office.register(RegistryChange::UnbindAccount(user("unbound")));
-
-        for (list, expected) in [
-            (list("old", "", ""), "ann:Block"),
-            (list("ann", "", ""), "old:Block"),
-            (list("Ann old", "", ""), ""),
-            (list("old", "Ann", ""), "ann:Block"),
-            (list("ANN old", "Ann", ""), "ann:ListedTwice"),
-        ] {
-            assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
-        }
-    }
-
-    #[test]
-    fn spares_the_staff_under_their_other_names() {
-        let mut office = Office::new();
-        for name in ["ann", "bob", "cem", "j\u{f6}rg", "dora@corp.test"] {
-            office.issue(name, 100);
-        }
-        let email = Some("c.kaya@corp.test".parse().unwrap());
-        office.register(RegistryChange::SetEmail { user: user("cem"), email });
-
-        for (staff, disabled, address, expected) in [
-            ("cem j?rg dora@corp.test", "", "x@y.test", "j\u{f6}rg:OtherName"),
-            ("cem j\u{f6}rg dora", "", "x@y.test", "dora@corp.test:OtherName"),
-            ("cem j\u{f6}rg dlund", "", "Dora@corp.test", "dora@corp.test:OtherName"),
-            ("kaya j\u{f6}rg dora@corp.test", "", "c.kaya@corp.test", "cem:OtherName"),
-            ("cem j\u{f6}rg dora@other.test", "", "x@y.test", "dora@corp.test:Block"),
-            ("cem j\u{f6}rg", "dora", "x@y.test", "dora@corp.test:Block"),
-            ("cem-laptop j\u{f6}rg dora@corp.test", "", "x@y.test", "cem:Block"),
-        ] {
-            let list = list(&format!("ann bob {staff}"), disabled, "");
-            let plan = plan(&office.view(), &StaffList { addresses: vec![user(address)], ..list });
-            assert_eq!((&*fates(&plan), plan.refusal), (expected, None), "{staff}");
-        }
-
-        let addresses = list("ann@corp.test bob@corp.test cem@corp.test", "", "");
-        assert_eq!(plan(&office.view(), &addresses).refusal, Some(StaffRefusal::FewMatches));
-    }
-
-    #[test]
-    fn a_revoked_device_does_not_end_the_protection_of_a_router() {
-        let mut office = Office::new();
-        office.pki("branch", 100, None);
-        let test = office.issue("branch", 100);
-        office.now = day(1);
-        assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), "branch:Block");
-        office.apply(Command::EndDownloads(DownloadRule::Token(test.token.nonce)));
-        assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), "branch:PkiOnly");
-    }
-
-    #[test]
-    fn a_separate_accent_is_the_same_name() {
-        let mut office = Office::new();
-        office.issue("zoe\u{308}", 100);
-        assert_eq!(fates(&plan(&office.view(), &list("zo\u{eb}", "", ""))), "");
-    }
-
-    #[test]
-    fn a_pattern_matches_the_whole_name() {
-        for (pattern, name, expected) in [
-            ("r*", "r", true),
-            ("r*", "xr", false),
-            ("r", "r1", false),
-            ("r?", "r", false),
-            ("r?", "r\u{fc}", true),
-            ("*ab", "aabab", true),
-            ("*a*b", "xaxbx", false),
-            ("a.b", "axb", false),
-        ] {
-            assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
-        }
-    }
-}
+mod tests;

@@ -152,6 +152,14 @@ impl AccountColumns {
         states.max().unwrap_or(AccountState::Enabled)
     }
 
+    /// Returns the first column that marks the account in `line` as disabled.
+    pub(super) fn disabling_column(&self, line: &TableLine<'_>) -> Option<usize> {
+        let mut marks = self.marks.iter();
+        let found =
+            marks.find(|(at, mark)| mark.read(line.cell(Some(*at))) == AccountState::Disabled);
+        found.map(|(at, _)| *at)
+    }
+
     pub(super) fn entry(&self, line: &TableLine<'_>) -> DirectoryEntry {
         // The last word counts in `#microsoft.graph.group` and in `top;person;user;computer`.
         let entry_type = line.cell(self.entry_type).rsplit(['.', ';']).next().unwrap_or_default();

@@ -2,16 +2,20 @@
 //!
 //! The heading and the values of a column only raise a question. The administrator answers it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 
 use super::account_state::{AccountState, DisabledMark, answer};
 use super::column_names::key;
+use super::leaver_question::{Candidate, LeaverQuestion, ValueMeaning};
 use super::leaving_day::LeavingDay;
 use super::people::is_blank;
+use super::people_table::PeopleTable;
+use super::staff_row::{RowFate, RowRules};
 use super::status_words::{
-    HeadingTopic, sounds_like_answer, sounds_like_leaver, sounds_like_staff,
+    HeadingTopic, asks_if_staff, is_about_employment, sounds_like_absence, sounds_like_answer,
+    sounds_like_leaver, sounds_like_staff,
 };
 use super::table_error::excerpt;
 use crate::api::staff::QuestionKind;
@@ -19,12 +23,20 @@ use crate::api::staff::QuestionKind;
 /// The most different values of a column that are remembered. A status has fewer.
 const VALUES_MAX: usize = 40;
 
-/// What one column has. The counts are of the people who would stay.
-pub(super) struct ColumnSurvey {
+/// What the columns of a staff list contain.
+pub(super) struct TableSurvey {
+    /// The columns with a status that jeton understands, or that the administrator has named.
+    pub(super) status_columns: Vec<usize>,
+    pub(super) question: Option<LeaverQuestion>,
+}
+
+/// What one column contains. The counts are of the people who would stay.
+struct ColumnSurvey<'a> {
+    column: usize,
+    heading: &'a str,
     topic: HeadingTopic,
-    /// Whether the heading has the very word `status`.
-    is_called_status: bool,
     mark: Option<DisabledMark>,
+    today: Date,
     /// Each value, and whether someone who would stay has it.
     values: BTreeMap<String, bool>,
     /// Whether `mark` has understood a value.
@@ -40,22 +52,54 @@ pub(super) struct ColumnSurvey {
     first_passed: Option<String>,
 }
 
-/// What is known about the whole table.
-#[derive(Clone, Copy)]
-pub(super) struct TableEvidence {
-    /// Whether a column has a status that jeton understands.
-    pub(super) has_status: bool,
-    /// Whether the table is a directory's list of members, whose columns say what each entry is.
-    pub(super) is_member_list: bool,
+impl TableSurvey {
+    pub(super) fn new(people: &PeopleTable, rules: &RowRules<'_>) -> Self {
+        let survey = |column| ColumnSurvey::new(people, column, rules.today);
+        let mut others: Vec<_> = rules.others.iter().map(|(column, _)| survey(*column)).collect();
+        let mut status = rules.status.map(survey);
+        let mut unnamed = BTreeSet::new();
+        for line in people.person_lines().chain(people.nameless_lines()) {
+            // The check of the rows reports an error.
+            let Ok(fate) = rules.judge(people, &line) else { continue };
+            if fate == RowFate::UnnamedStatus && unnamed.len() < VALUES_MAX {
+                unnamed.insert(excerpt(line.cell(rules.status)));
+            }
+            for survey in others.iter_mut().chain(&mut status) {
+                survey.add(line.cell(Some(survey.column)), fate == RowFate::Stays);
+            }
+        }
+
+        let understood = others.iter().filter(|survey| survey.is_understood);
+        let status_columns: Vec<_> =
+            understood.map(|survey| survey.column).chain(rules.status).collect();
+        let question = if let Some(status) = status.filter(|_| !unnamed.is_empty()) {
+            let column = status.candidate(people, QuestionKind::Status, true);
+            Some(LeaverQuestion::Values { column, unnamed: Vec::from_iter(unnamed) })
+        } else {
+            let has_status = !status_columns.is_empty();
+            let candidates = others.iter().filter_map(|survey| {
+                if let Some(kind) = survey.word_for_leaving() {
+                    return Some(survey.candidate(people, kind, true));
+                }
+                let kind = survey.likeness(has_status, people.accounts.has_entry_types())?;
+                (!rules.is_answered()).then(|| survey.candidate(people, kind, false))
+            });
+            let named = rules.status.map(|column| people.heading.label(column));
+            LeaverQuestion::about(candidates.collect(), named)
+        };
+        Self { status_columns, question }
+    }
 }
 
-impl ColumnSurvey {
-    /// Begins the survey of a column. It has a `mark` if jeton knows the heading.
-    pub(super) fn new(heading: &str, mark: Option<DisabledMark>) -> Self {
+impl<'a> ColumnSurvey<'a> {
+    fn new(people: &'a PeopleTable, column: usize, today: Date) -> Self {
+        let heading = people.heading.name(column);
         Self {
+            column,
+            heading,
             topic: HeadingTopic::of(heading),
-            is_called_status: key(heading).contains("statu"),
-            mark,
+            mark: people.accounts.mark(column),
+            today,
             values: BTreeMap::new(),
             is_understood: false,
             has_unclear_mark: false,
@@ -67,7 +111,7 @@ impl ColumnSurvey {
         }
     }
 
-    pub(super) fn add(&mut self, cell: &str, stays: bool, today: Date) {
+    fn add(&mut self, cell: &str, stays: bool) {
         if let Some(has_staying) = self.values.get_mut(cell) {
             *has_staying |= stays;
         } else if self.values.len() < VALUES_MAX {
@@ -86,85 +130,132 @@ impl ColumnSurvey {
 
         self.staying += 1;
         let day = match self.topic {
-            HeadingTopic::Leaving => LeavingDay::read_any(cell, today),
-            HeadingTopic::Other => None,
+            HeadingTopic::Leaving => LeavingDay::read_any(cell, self.today),
+            HeadingTopic::Absence | HeadingTopic::Entry | HeadingTopic::Other => None,
             HeadingTopic::Status | HeadingTopic::Unknown if self.has_other_text => None,
-            HeadingTopic::Status | HeadingTopic::Unknown => LeavingDay::read(cell, today),
+            HeadingTopic::Status | HeadingTopic::Unknown => LeavingDay::read(cell, self.today),
         };
         self.has_other_text |= day.is_none();
-        if matches!(day, Some(LeavingDay::Past | LeavingDay::Ambiguous)) {
+        if day.is_some_and(LeavingDay::may_have_passed) {
             self.passed += 1;
             self.first_passed.get_or_insert_with(|| excerpt(cell));
         }
     }
 
-    /// Returns `true` if the column gives a status that jeton understands.
-    pub(super) const fn is_understood(&self) -> bool {
-        self.is_understood
+    /// Returns `true` if someone who would stay has a value that passes `test`.
+    fn any(&self, test: impl Fn(&str) -> bool) -> bool {
+        self.values.iter().any(|(value, stays)| *stays && test(value))
     }
 
-    /// Returns the values that a question of this `kind` shows.
-    pub(super) fn values(&self, kind: QuestionKind) -> Vec<String> {
-        match (kind, &self.first_passed) {
-            (QuestionKind::LeavingDate, Some(date)) => vec![date.clone()],
-            _ => self.values.keys().cloned().collect(),
-        }
+    /// Returns `false` if all who stay have the same value, which then is the staff's value.
+    fn separates(&self) -> bool {
+        self.values.values().filter(|stays| **stays).count() > 1
     }
 
-    /// Returns what to ask about the column, if it may mark one of those who would stay.
-    pub(super) fn question(&self, table: TableEvidence, today: Date) -> Option<QuestionKind> {
-        let values = self.values.iter().filter(|(_, stays)| **stays);
-        let values: Vec<_> = values.map(|(value, _)| value.as_str()).collect();
-        let any = |test: &dyn Fn(&str) -> bool| values.iter().any(|value| test(value));
-        // If all who stay have one value, that value is the staff's.
-        let separates = values.len() > 1;
-        let names_a_leaver = any(&sounds_like_leaver);
+    fn is_yes_or_no(&self) -> bool {
+        let is_answer = |value: &str| answer(value).is_some() || sounds_like_answer(value);
+        self.any(is_answer) && !self.any(|value| !is_blank(value) && !is_answer(value))
+    }
 
-        // `state` may be a part of an address.
-        let mark = self.mark.filter(|mark| *mark != DisabledMark::State || self.is_understood);
-        if let Some(mark) = mark {
-            let takes_words = matches!(mark, DisabledMark::Status | DisabledMark::State);
-            let is_unclear = self.has_unclear_mark && (separates || names_a_leaver || !takes_words);
-            // Under `active`, a list may have `x` for yes, and nothing for no.
-            let may_omit_no = mark == DisabledMark::False && !self.has_disabled;
-            let has_gaps = may_omit_no && separates && any(&str::is_empty);
-            return (is_unclear || has_gaps).then_some(QuestionKind::Status);
-        }
+    /// Returns the mark by which jeton reads the column. `state` may be a part of an address.
+    fn known_mark(&self) -> Option<DisabledMark> {
+        self.mark.filter(|mark| *mark != DisabledMark::State || self.is_understood)
+    }
 
-        let has_dates = !self.has_other_text && self.passed > 0;
+    /// Returns what to ask if a word for leaving marks someone who would stay.
+    fn word_for_leaving(&self) -> Option<QuestionKind> {
+        let names_a_leaver = self.any(sounds_like_leaver);
         let is_status = match self.topic {
+            _ if self.known_mark().is_some() => names_a_leaver && self.has_unclear_mark,
             HeadingTopic::Other => false,
+            HeadingTopic::Absence | HeadingTopic::Entry => names_a_leaver,
             HeadingTopic::Leaving if self.passed > 0 => return Some(QuestionKind::LeavingDate),
             HeadingTopic::Leaving => {
                 let is_mark = |value: &str| {
-                    let is_word = value.contains(char::is_alphabetic) && separates;
-                    LeavingDay::read_any(value, today).is_none()
+                    let is_word = value.contains(char::is_alphabetic) && self.separates();
+                    LeavingDay::read_any(value, self.today).is_none()
                         && answer(value).unwrap_or_else(|| is_word || value.contains(['/', '-']))
                 };
-                names_a_leaver || any(&is_mark)
+                names_a_leaver || self.any(is_mark)
             }
-            HeadingTopic::Status | HeadingTopic::Unknown if has_dates => {
-                // Everyone has a day of birth or of entry, but few have a leaving date.
-                let is_sparse = (self.staying - self.passed) * 3 > self.staying;
-                let is_doubtful = is_sparse && !table.has_status && !table.is_member_list;
-                return is_doubtful.then_some(QuestionKind::LeavingDate);
-            }
+            // `No` is a word for leaving under a heading such as `Employed`.
             HeadingTopic::Status | HeadingTopic::Unknown => {
-                let has_other = any(&|value| !is_blank(value) && !sounds_like_staff(value));
-                let is_answer = |value: &str| answer(value).is_some() || sounds_like_answer(value);
-                let is_yes_or_no = !table.is_member_list
-                    && any(&is_answer)
-                    && !any(&|value| !is_blank(value) && !is_answer(value));
-                let has_shape = self.topic == HeadingTopic::Status || is_yes_or_no;
-                // A second status agrees with the first if it has a value of its own for leavers.
-                let may_disagree =
-                    self.is_called_status && self.values.values().all(|stays| *stays);
                 names_a_leaver
-                    || (may_disagree && separates)
-                    || (any(&sounds_like_staff) && (has_other || (separates && !table.has_status)))
-                    || (has_shape && separates && !table.has_status)
+                    || (asks_if_staff(self.heading) && self.is_yes_or_no() && self.separates())
             }
         };
         is_status.then_some(QuestionKind::Status)
+    }
+
+    /// Returns what to ask if the column only looks like a status or a leaving date. The table may
+    /// have a status that jeton understands, or be a directory's list of members.
+    fn likeness(&self, has_status: bool, is_member_list: bool) -> Option<QuestionKind> {
+        let separates = self.separates();
+        if let Some(mark) = self.known_mark() {
+            let takes_words = matches!(mark, DisabledMark::Status | DisabledMark::State);
+            let is_unclear = self.has_unclear_mark && (separates || !takes_words);
+            // Under `active`, a list may have `x` for yes, and nothing for no.
+            let may_omit_no = mark == DisabledMark::False && !self.has_disabled;
+            let has_gaps = may_omit_no && separates && self.any(str::is_empty);
+            return (is_unclear || has_gaps).then_some(QuestionKind::Status);
+        }
+        if !matches!(self.topic, HeadingTopic::Status | HeadingTopic::Unknown) {
+            return None;
+        }
+        if !self.has_other_text && self.passed > 0 {
+            // Everyone has a day of birth or of entry, but few have a leaving date.
+            let is_sparse = (self.staying - self.passed) * 3 > self.staying;
+            let is_doubtful = is_sparse && !has_status && !is_member_list;
+            return is_doubtful.then_some(QuestionKind::LeavingDate);
+        }
+
+        let names_staff = self.any(sounds_like_staff);
+        let is_status = if has_status {
+            // HR's status agrees with the account's if it has a value of its own for leavers.
+            let may_disagree =
+                key(self.heading).contains("statu") && self.values.values().all(|stays| *stays);
+            let has_other = self.any(|value| {
+                !is_blank(value) && !sounds_like_staff(value) && !sounds_like_absence(value)
+            });
+            is_about_employment(self.heading) && (may_disagree || (names_staff && has_other))
+        } else {
+            names_staff
+                || self.topic == HeadingTopic::Status
+                || (!is_member_list && self.is_yes_or_no())
+        };
+        (is_status && separates).then_some(QuestionKind::Status)
+    }
+
+    fn candidate(
+        &self,
+        people: &PeopleTable,
+        kind: QuestionKind,
+        has_leaving_word: bool,
+    ) -> Candidate {
+        let mut values: Vec<_> = match (kind, &self.first_passed) {
+            (QuestionKind::LeavingDate, Some(date)) => vec![(date.clone(), ValueMeaning::Unknown)],
+            _ => self.values.keys().map(|value| (value.clone(), self.meaning(value))).collect(),
+        };
+        // Where a word marks the leavers, an empty cell marks the staff.
+        if values.iter().any(|(_, meaning)| *meaning == ValueMeaning::Leaving) {
+            for (_, meaning) in values.iter_mut().filter(|(value, _)| is_blank(value)) {
+                *meaning = ValueMeaning::Active;
+            }
+        }
+        Candidate { column: people.heading.label(self.column), kind, has_leaving_word, values }
+    }
+
+    fn meaning(&self, value: &str) -> ValueMeaning {
+        let state = self.known_mark().map(|mark| mark.read(value));
+        let has_left = match answer(value) {
+            _ if is_blank(value) => return ValueMeaning::Unknown,
+            Some(is_yes) if self.topic == HeadingTopic::Leaving => is_yes,
+            Some(is_yes) if asks_if_staff(self.heading) => !is_yes,
+            _ if sounds_like_absence(value) || sounds_like_staff(value) => false,
+            _ if sounds_like_leaver(value) || state == Some(AccountState::Disabled) => true,
+            _ if state == Some(AccountState::Enabled) => false,
+            Some(_) | None => return ValueMeaning::Unknown,
+        };
+        if has_left { ValueMeaning::Leaving } else { ValueMeaning::Active }
     }
 }

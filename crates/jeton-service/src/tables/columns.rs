@@ -208,7 +208,7 @@ impl Columns {
             HeadingTopic::Status | HeadingTopic::Unknown => sample.iter().any(|line| {
                 LeavingDay::read(line.cell(Some(*column)), today) == Some(LeavingDay::Coming)
             }),
-            HeadingTopic::Other => false,
+            HeadingTopic::Absence | HeadingTopic::Entry | HeadingTopic::Other => false,
         };
         let names: Vec<_> =
             self.others.iter().filter(is_last_day).map(|(_, name)| name.clone()).collect();

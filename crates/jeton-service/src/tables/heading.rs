@@ -17,7 +17,7 @@ const SEPARATORS: [char; 5] = [',', ';', '\t', '|', '\u{2502}'];
 const HEAD_LINES_MAX: usize = 50;
 
 /// What the command line says about a table.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct TableOptions<'a> {
     /// The name of the users' column, or its number from 1.
     pub user_column: Option<String>,
@@ -111,6 +111,13 @@ impl Heading {
             wanted: wanted.to_owned(),
             columns: self.names.clone(),
         })
+    }
+
+    /// Returns the name by which an option finds `column`: its heading, or else its number.
+    pub(super) fn label(&self, column: usize) -> String {
+        let name = self.name(column);
+        let is_clear = !name.is_empty() && self.column(name).is_ok_and(|found| found == column);
+        if is_clear { name.to_owned() } else { (column + 1).to_string() }
     }
 
     /// Returns the number of columns, without the empty cells that spreadsheets write at the end.

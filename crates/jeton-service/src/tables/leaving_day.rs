@@ -58,6 +58,10 @@ impl LeavingDay {
             .or_else(|| sounds_like_no_date(cell).then_some(Self::Unset))
     }
 
+    pub(super) const fn may_have_passed(self) -> bool {
+        matches!(self, Self::Past | Self::Ambiguous)
+    }
+
     fn judge(readings: &[Date], today: Date) -> Option<Self> {
         let (first, last) = (*readings.iter().min()?, *readings.iter().max()?);
         // Programs write the start of their calendar for no date.

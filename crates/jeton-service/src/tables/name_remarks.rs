@@ -104,6 +104,7 @@ mod tests {
         assert!(remarks(["eve", "eve-phone", "joe@a.example", "joe@b.example"]).is_empty());
         assert!(remarks(["Eve", "EVE"])[0].ends_with("different users: EVE and Eve"));
         assert!(remarks(["ALICE"])[0].ends_with("ALICE is not the user alice"));
+        assert!(remarks(["bob-phone"])[0].ends_with("bob-phone is not the user bob"));
         assert!(remarks(["alice,bob"])[0].ends_with("as one user: `alice,bob`"));
     }
 

@@ -33,6 +33,8 @@ pub struct Orders<'a> {
     /// The orders of the command line.
     given: Vec<Order>,
     table: Option<OrderTable<'a>>,
+    /// The users whose orders are dropped.
+    left_out: BTreeSet<UserName>,
     pub count: usize,
     /// The names of the columns that are kept beside the links.
     pub other_columns: Vec<String>,
@@ -87,6 +89,7 @@ impl Orders<'_> {
             count: given.len(),
             given,
             table: None,
+            left_out: BTreeSet::new(),
             other_columns: Vec::new(),
             has_email: false,
             email_column: String::new(),
@@ -99,7 +102,16 @@ impl Orders<'_> {
     /// Returns the orders, from the first one on.
     pub fn rows(&self) -> impl Iterator<Item = Result<OrderRow, Failure>> + Send {
         let given = self.given.iter().map(|order| Ok(order.clone().into()));
-        given.chain(self.table.iter().flat_map(|table| table.rows()))
+        let rows = given.chain(self.table.iter().flat_map(|table| table.rows()));
+        rows.filter(|row| {
+            !row.as_ref().is_ok_and(|it| self.left_out.contains(it.order.user.name()))
+        })
+    }
+
+    /// Drops the orders for `users`.
+    pub fn leave_out(&mut self, users: impl IntoIterator<Item = UserName>) {
+        self.left_out.extend(users);
+        self.count = self.rows().count();
     }
 }
 
@@ -133,9 +145,10 @@ pub(super) fn parse<'a>(
     remarks.extend(table.people.user_remark(options));
     remarks.extend(table.columns.remarks(&table.people));
     remarks.extend(table.columns.lost_last_days(&table.people, local_time::day(now)));
-    remarks.extend(
-        table.people.check(|line, person| table.check_line(line, person, check, &mut summary))?,
-    );
+    remarks.extend(table.people.check(
+        |line| table.people.accounts.disabling_column(line).is_some(),
+        |line, person| table.check_line(line, person, check, &mut summary),
+    )?);
 
     Ok(Orders {
         given: Vec::new(),
@@ -147,6 +160,7 @@ pub(super) fn parse<'a>(
         email_column: excerpt(table.people.heading.name(table.columns.address_column())),
         remarks: remarks.into_iter().chain(summary.remarks()).map(|text| one_line(&text)).collect(),
         table: Some(table),
+        left_out: BTreeSet::new(),
     })
 }
 

@@ -14,7 +14,7 @@ use super::appearance::{CellAddress, CellOrigin};
 use super::cell_rows::TableLine;
 use super::column_names::{key, may_be_user};
 use super::heading::{Heading, TableOptions};
-use super::people::{LineKind, People, user_name};
+use super::people::{LineKind, People, is_blank, user_name};
 use super::spreadsheet::Spreadsheet;
 use super::table_error::{
     CellProblem, FirstFew, LEN_MAX, LineError, TableError, excerpt, listed, warning,
@@ -96,9 +96,11 @@ impl PeopleTable {
     /// Checks each line, and returns remarks on the table.
     ///
     /// `visit` gets each person's line, and returns further errors of that line. It gets no
-    /// [`Person`] if the user's cell is bad, so that one run reports all bad cells.
+    /// [`Person`] if the user's cell is bad, so that one run reports all bad cells. A line without a
+    /// name is skipped if it `may_lack_name`.
     pub(super) fn check(
         &self,
+        may_lack_name: impl Fn(&TableLine<'_>) -> bool,
         mut visit: impl FnMut(&TableLine<'_>, Option<Person>) -> Vec<LineError>,
     ) -> Result<Vec<String>, TableError> {
         let mut errors = FirstFew::default();
@@ -111,6 +113,9 @@ impl PeopleTable {
         for entry in self.lines() {
             let (line, kind) = entry?;
             match kind {
+                _ if self.is_nameless(&line, &kind) && may_lack_name(&line) => {
+                    remarks.pass_over(&line, "a disabled account without a name");
+                }
                 LineKind::Other(what) => remarks.pass_over(&line, what),
                 LineKind::Group => {
                     let name = line.cell(Some(self.heading.user));
@@ -158,8 +163,28 @@ impl PeopleTable {
     }
 
     pub(super) fn person_lines(&self) -> impl Iterator<Item = TableLine<'_>> + Send {
-        let lines = self.lines().flatten().filter(|(_, kind)| matches!(kind, LineKind::Person));
+        let lines = self.lines().flatten().filter(|(line, kind)| {
+            matches!(kind, LineKind::Person) && !self.is_nameless(line, kind)
+        });
         lines.map(|(line, _)| line)
+    }
+
+    /// Returns the lines of people whose user name is missing, such as Active Directory's `Guest`.
+    pub(super) fn nameless_lines(&self) -> impl Iterator<Item = TableLine<'_>> {
+        let lines = self.lines().flatten().filter(|(line, kind)| self.is_nameless(line, kind));
+        lines.map(|(line, _)| line)
+    }
+
+    fn is_nameless(&self, line: &TableLine<'_>, kind: &LineKind) -> bool {
+        let address = CellAddress { line: line.number, column: self.heading.user };
+        let name = line.cell(Some(address.column));
+        let is_missing = match kind {
+            LineKind::Person => name.is_empty(),
+            LineKind::Doubtful(_) => is_blank(name),
+            LineKind::Group | LineKind::Other(_) => false,
+        };
+        // A formula or a shifted cell may hide the name.
+        is_missing && self.check_user_cell(address).is_ok() && self.check_width(line).is_ok()
     }
 
     /// Returns the numbers of the lines that are groups.

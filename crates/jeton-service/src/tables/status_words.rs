@@ -8,6 +8,9 @@ use crate::names::plain_letters;
 /// The most words of a value that may be a status. A longer text is a title or a path.
 const VALUE_WORDS_MAX: usize = 3;
 
+/// The most words of a value that may name an absence, such as `On leave of absence`.
+const ABSENCE_WORDS_MAX: usize = 4;
+
 /// The patterns of each section of `status_words.txt`.
 static SECTIONS: LazyLock<HashMap<&str, Vec<String>>> = LazyLock::new(|| {
     let sections = include_str!("status_words.txt").split("\n[").skip(1);
@@ -20,6 +23,10 @@ static SECTIONS: LazyLock<HashMap<&str, Vec<String>>> = LazyLock::new(|| {
 pub(super) enum HeadingTopic {
     /// Something else that has a state or a date, such as a password or a birthday.
     Other,
+    /// Joining the company. Its dates mark no leaver, but `Hire status` may.
+    Entry,
+    /// Being away for a while.
+    Absence,
     Leaving,
     Status,
     Unknown,
@@ -30,12 +37,32 @@ impl HeadingTopic {
         let words = Words::new(heading);
         let topics = [
             ("heading: other topic", Self::Other),
+            ("heading: entry", Self::Entry),
+            ("heading: absence", Self::Absence),
             ("heading: leaving", Self::Leaving),
             ("heading: status", Self::Status),
         ];
         let topic = topics.into_iter().find(|(section, _)| words.match_any(section));
         topic.map_or(Self::Unknown, |(_, topic)| topic)
     }
+}
+
+/// Returns `true` for a heading such as `Worker status`, but not for `Storage status`.
+pub(super) fn is_about_employment(heading: &str) -> bool {
+    Words::new(heading).match_any("heading: employment")
+}
+
+/// Returns `true` for a heading such as `Employed` or `Is active`, under which no means leaver.
+pub(super) fn asks_if_staff(heading: &str) -> bool {
+    let mut words = Words::new(heading).each;
+    words.retain(|word| !Words::new(word).are_one_of("heading: filler"));
+    sounds_like_staff(&words.concat())
+}
+
+/// Returns `true` if `value` is short, and has words such as `parental leave`.
+pub(super) fn sounds_like_absence(value: &str) -> bool {
+    let words = Words::new(value);
+    words.each.len() <= ABSENCE_WORDS_MAX && words.match_any("value: absence")
 }
 
 /// Returns `true` if all of `value` is a word such as `active`.
@@ -104,7 +131,7 @@ fn fold(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::HeadingTopic::{self, Leaving, Other, Status, Unknown};
+    use super::HeadingTopic::{self, Absence, Entry, Leaving, Other, Status, Unknown};
 
     #[test]
     fn finds_the_topic_of_a_heading() {
@@ -113,7 +140,9 @@ mod tests {
             (Leaving, "Date de d\u{e9}part,Fecha de baja,\u{9000}\u{8077}\u{65e5}"),
             (Leaving, "Deactivation date,\u{c7}\u{131}k\u{131}\u{15f} tarihi"),
             (Status, "Worker Status,nsaccountlock,Activ\u{e9},\u{c9}tat,\u{c0c1}\u{d0dc}"),
-            (Other, "Password expires,MFA status,Marital status,Hire date,Last login"),
+            (Other, "Password expires,MFA status,Marital status,SickLeaveHours,Last login"),
+            (Entry, "Hire date,Hire Status,Starter/Leaver,Eintrittsdatum"),
+            (Absence, "On leave,OnLeave,Leave of absence,Parental leave until,Elternzeit"),
             (Unknown, "Department,D\u{e9}partement,Gender,Standort,Vendor,State"),
         ] {
             for heading in headings.split(',') {

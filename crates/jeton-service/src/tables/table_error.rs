@@ -3,10 +3,10 @@
 use std::{fmt, io};
 
 use jeton_core::problem::Problem;
-use jeton_core::text::shell;
 use thiserror::Error;
 
 use super::appearance::CellAddress;
+use super::leaver_question::LeaverQuestion;
 use crate::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX};
 
 /// The most bytes of a table, which is held in memory, and of an unpacked workbook: a million lines
@@ -108,8 +108,11 @@ pub(super) enum TableError {
     OnlyGroups,
     #[error("the table has no column `{}`; it has {}", excerpt(wanted), listed(columns))]
     NoColumn { wanted: String, columns: Vec<String> },
-    #[error("{}", .0.iter().map(asked).collect::<Vec<_>>().join("; "))]
-    Questions(Vec<ColumnQuestion>),
+    #[error("{0}")]
+    Question(LeaverQuestion),
+    /// An error that an option removes, and the question that would come after it.
+    #[error("{0}. jeton also {1}")]
+    WithQuestion(Box<Self>, LeaverQuestion),
     #[error("the value `{}` is given both as active and as leaving", excerpt(.0))]
     ActiveAndLeaving(String),
     #[error("line {line} has the name `{}`, with a domain", excerpt(name))]
@@ -203,8 +206,9 @@ impl TableError {
             }
             Self::Empty | Self::RepeatedColumn { .. } => HINT,
             Self::NoColumn { .. } => "name a column by its heading, or by its number",
-            Self::Questions(questions) => {
-                return questions.iter().map(answers).collect::<Vec<_>>().join("; ");
+            Self::Question(question) => return question.hint(),
+            Self::WithQuestion(error, question) => {
+                return format!("{}. Also {}", error.hint(), question.hint());
             }
             Self::ActiveAndLeaving(_) => "give each value either to --active or to --leaving",
             Self::WindowsDomain { .. } => "if the VPN's users have no domain, add --drop-domain",
@@ -216,41 +220,34 @@ impl TableError {
         hint.to_owned()
     }
 
-    /// Returns the questions whose answers remove this error.
-    pub(super) fn into_questions(self) -> Vec<ColumnQuestion> {
+    /// Returns the columns to choose from, if the error is about the column of the users.
+    pub(super) fn user_candidates(&self) -> Option<&[String]> {
         if let Self::NoUser { columns, .. }
         | Self::SeveralUsers { columns, .. }
         | Self::DisplayNames { candidates: columns, .. } = self
         {
-            let kind = QuestionKind::User;
-            return vec![ColumnQuestion { kind, column: String::new(), values: columns }];
+            return Some(columns);
         }
-        if let Self::Questions(questions) = self { questions } else { Vec::new() }
+        None
     }
-}
 
-fn asked(ColumnQuestion { kind, column, values }: &ColumnQuestion) -> String {
-    let column = excerpt(column);
-    if *kind == QuestionKind::LeavingDate {
-        return format!("the column `{column}` may have leaving dates, such as {}", listed(values));
+    /// Returns the questions whose answers remove this error.
+    pub(super) fn into_questions(self) -> Vec<ColumnQuestion> {
+        let only = |kind, values| vec![ColumnQuestion { kind, column: String::new(), values }];
+        if let Some(columns) = self.user_candidates() {
+            only(QuestionKind::User, columns.to_vec())
+        } else if let Self::HeaderOrUser { text, .. } = self {
+            only(QuestionKind::Header, vec![text])
+        } else if let Self::WindowsDomain { name, .. } = self {
+            only(QuestionKind::Domain, vec![excerpt(&name)])
+        } else if let Self::Question(question) = self {
+            question.into_api()
+        } else if let Self::WithQuestion(error, question) = self {
+            error.into_questions().into_iter().chain(question.into_api()).collect()
+        } else {
+            Vec::new()
+        }
     }
-    let empty = if values.iter().any(String::is_empty) { " and empty cells" } else { "" };
-    format!("the column `{column}` may say who has left: it has {}{empty}", listed(values))
-}
-
-/// Returns the options that answer a question.
-fn answers(ColumnQuestion { kind, column, values }: &ColumnQuestion) -> String {
-    let option = |name| shell::option(name, column);
-    let ignoring = format!("or add `{}`", option("--ignore-column"));
-    if *kind == QuestionKind::LeavingDate {
-        let taking = option("--leaving-date-column");
-        return format!("add `{taking}` to block those whose date has passed, {ignoring}");
-    }
-    let empty = if values.iter().any(String::is_empty) { " ('' is an empty cell)" } else { "" };
-    format!(
-        "add `{}` and, for each value, `--active VALUE` or `--leaving VALUE`{empty}, {ignoring}",
-        option("--status-column")
-    )
 }
 
 impl CellProblem {

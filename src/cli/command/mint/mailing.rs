@@ -11,7 +11,7 @@ use jeton_core::os::clock::SystemClock;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::text::{counted, shell};
-use jeton_core::token::{Batch, UnixSeconds, UserName};
+use jeton_core::token::{Batch, UnixSeconds};
 use jeton_service::mail::journal::Journal;
 use jeton_service::mail::recipients::{self, MAILS_MAX, Posting, PostingState};
 use jeton_service::mail::run::{LinkKeeper, MailRun, RunEvent};
@@ -23,6 +23,7 @@ use jeton_service::tables::{MintedPart, MintedParts, Recipient, sheet};
 use jeton_service::texts::humanize::local_time;
 use jeton_service::texts::share::Language;
 
+use super::blocked::BlockedOrders;
 use crate::cli::global::Global;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
@@ -147,7 +148,7 @@ impl Mailing {
         minter: &Minter,
         parts: MintedParts<'_>,
         are_shown: bool,
-        is_blocked: impl Fn(&UserName) -> bool,
+        blocked: &BlockedOrders,
     ) -> Result<Mailed, Failure> {
         let mailer = self.config.mailer(minter.public_url())?;
         let mut all = MintedPart::default();
@@ -156,9 +157,10 @@ impl Mailing {
         }
 
         let mut postings = recipients::postings(all.links, self.destinations);
-        for posting in postings.iter_mut().filter(|posting| is_blocked(&posting.minted.claims.user))
-        {
-            posting.withhold_as_blocked();
+        for posting in &mut postings {
+            if let Some(user) = blocked.blocked_user(&posting.minted.claims.user) {
+                posting.withhold_as_blocked(user);
+            }
         }
 
         let is_table = self.journal.is_some();

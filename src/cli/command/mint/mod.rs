@@ -1,5 +1,6 @@
 //! `jeton mint`: mints links for users or for each line of a file.
 
+mod blocked;
 mod dry_run;
 mod last_days;
 pub(super) mod mailing;
@@ -20,9 +21,7 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{processors, random};
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
-use jeton_core::token::{
-    Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit, UserName,
-};
+use jeton_core::token::{Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit};
 use jeton_service::mint::access_end::AccessEnd;
 use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::order_check::OrderCheck;
@@ -34,6 +33,7 @@ use jeton_service::tables::sheet::SheetDesign;
 use jeton_service::tables::{MintedPart, MintedParts, TableOptions, mint_in_parts, orders_csv};
 use jeton_service::texts::share::{Language, Sender};
 
+use self::blocked::BlockedOrders;
 use self::mailing::{Mailed, Mailing, MailingArgs};
 use self::service::{MintService, SentLinks};
 use crate::cli::global::Global;
@@ -191,23 +191,33 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let has_permissions = !matches!(permissions, Permissions::Unknown);
     let check = match service {
         Some(service) if service.is_required => service.recorder.ask(permissions)?,
-        Some(_) | None => args.offline_check(permissions, global, now),
+        Some(service) => args
+            .offline_check(permissions, global, now)
+            .with_related_users(|| service.users_around(&args.users)),
+        None => args.offline_check(permissions, global, now),
     };
     let check = if args.unchecked { check.without_profiles() } else { check };
     let check = check.with_passwords(minting::passwords(global));
 
-    let orders = args.orders(&check, service, now)?;
-    let last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
+    let mut orders = args.orders(&check, service, now)?;
+    let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
     if !args.unchecked {
         refused::warn(&args.users, args.profile_type, global, now);
     }
-    if let Some(service) = service {
-        service.warn_of_refusals(&orders, &last_days, now);
-    }
+    let blocked = match service {
+        Some(it) => blocked::sort_out(
+            &mut orders,
+            &mut last_days,
+            &it.limits,
+            args.mailing.is_wanted(),
+            now,
+        )?,
+        None => BlockedOrders::default(),
+    };
     let mailing = args.mailing.open(args.csv.as_deref(), &orders, args.language, global)?;
     if args.dry_run {
         last_days::preview(&last_days);
-        return dry_run::show(&orders, args.format, now);
+        return dry_run::show(&orders, args.format, now).and(blocked.conclude());
     }
 
     let minter = args.minter.open(global)?;
@@ -223,14 +233,15 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let mut parts = mint_in_parts(&minter, orders.rows(), batch, now).peekable();
     let dates = match (service, parts.peek()) {
         (Some(service), Some(Ok(part))) if !args.unchecked => {
-            service.check(&part.links, has_permissions)?
+            service.check(&part.links, &blocked, has_permissions)?
         }
         _ => None,
     };
 
+    let parts = Box::new(parts);
     let addresses = match mailing {
-        Some(mailing) => args.mail(mailing, &minter, Box::new(parts), &orders, service)?,
-        None => args.print(Box::new(parts), &orders, batch, service, global).map(|()| None)?,
+        Some(mailing) => args.mail(mailing, &minter, parts, &orders, &blocked, service)?,
+        None => args.print(parts, &orders, &blocked, batch, service, global).map(|()| None)?,
     };
     // A resumed run keeps its earlier links, which have other dates.
     let dates = dates.filter(|_| resumed.is_none() && !args.is_brief());
@@ -238,7 +249,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     if !remarks.is_empty() {
         output::remark(&remarks.join(" "));
     }
-    Ok(())
+    blocked.conclude()
 }
 
 impl MintArgs {
@@ -273,6 +284,7 @@ impl MintArgs {
         &self,
         mut parts: MintedParts<'_>,
         orders: &Orders<'_>,
+        blocked: &BlockedOrders,
         batch: Batch,
         service: Option<&MintService>,
         global: &Global,
@@ -282,7 +294,8 @@ impl MintArgs {
             let minted = sheet_file::write(path, parts, orders.count, &self.design(global)?)?;
             parts = Box::new(iter::once(Ok(minted)));
         }
-        let shown = self.show(parts, orders.count, &orders.other_columns, service.is_some());
+        let shown =
+            self.show(parts, orders.count, &orders.other_columns, blocked, service.is_some());
         let shown = shown.map_err(|failure| with_batch(&failure, batch))?;
 
         if !self.is_brief() && self.format().is_some_and(|format| format != MintFormat::Share) {
@@ -387,6 +400,7 @@ impl MintArgs {
         parts: MintedParts<'_>,
         count: usize,
         other_columns: &[String],
+        blocked: &BlockedOrders,
         are_kept: bool,
     ) -> Result<SentLinks, Failure> {
         let mut is_first = true;
@@ -399,7 +413,7 @@ impl MintArgs {
 
         let mut show = |part: MintedPart| -> Result<(), Failure> {
             if self.is_brief() {
-                output::show(&show::brief(&part.links))?;
+                output::show(&show::brief(&part.links, blocked))?;
             } else if let Some(format) = self.format() {
                 output::show(&show::formatted(&part, format, other_columns, is_first)?)?;
             }
@@ -428,16 +442,16 @@ impl MintArgs {
         minter: &Minter,
         parts: MintedParts<'_>,
         orders: &Orders<'_>,
+        blocked: &BlockedOrders,
         service: Option<&MintService>,
     ) -> Result<Option<String>, Failure> {
         orders.remarks.iter().for_each(|remark| output::remark(remark));
-        let is_blocked = |user: &UserName| service.is_some_and(|service| service.is_blocked(user));
         let Mailed { part, addresses, result } =
-            mailing.send(minter, parts, self.format.is_some(), is_blocked)?;
+            mailing.send(minter, parts, self.format.is_some(), blocked)?;
         let count = part.links.len();
         let parts = Box::new(iter::once(Ok(part)));
-        let mailed =
-            SentLinks { addresses, ..self.show(parts, count, &orders.other_columns, true)? };
+        let shown = self.show(parts, count, &orders.other_columns, blocked, true)?;
+        let mailed = SentLinks { addresses, ..shown };
 
         let recorded = service.map_or(Ok(None), |service| service.record(&mailed));
         result.and(recorded)

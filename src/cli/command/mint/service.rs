@@ -2,7 +2,7 @@
 //!
 //! Links work without the service. Unless an option needs the service, its failure is one remark.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
@@ -10,17 +10,18 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::{counted, shell};
-use jeton_core::token::{Token, UnixSeconds, UserName};
+use jeton_core::token::{NewUserName, Token, UnixSeconds};
 use jeton_ledger::Note;
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::tokens::{LinkRecord, RecordedToken};
+use jeton_service::api::users::UserInfo;
 use jeton_service::mint::Minted;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
-use jeton_service::tables::orders_csv::Orders;
 use jeton_service::texts::humanize::local_time;
 
+use super::blocked::BlockedOrders;
 use crate::cli::terminal::{output, progress};
 use crate::client::recording::Recorder;
 use crate::client::{AdminClient, ClientError, START_HINT};
@@ -34,6 +35,9 @@ const ANSWER_TIME: Duration = Duration::from_secs(10);
 /// Recording more links takes long enough to be interrupted.
 const QUICK_RECORDS_MAX: usize = 1_000;
 
+/// The most names for which the service is asked one by one, which spares it a list of all users.
+const SINGLE_QUESTIONS_MAX: usize = 16;
+
 const DAY_S: u64 = 86_400;
 
 /// A service that has answered.
@@ -43,8 +47,7 @@ pub(super) struct MintService {
     pub(super) is_required: bool,
     /// `false` for jeton 0.2.0 and older, which stores no addresses.
     knows_users: bool,
-    blocked: BTreeSet<UserName>,
-    last_days: BTreeMap<UserName, UnixSeconds>,
+    pub(super) limits: AccessLimits,
 }
 
 /// The links that were shown or mailed.
@@ -88,53 +91,24 @@ impl MintService {
     }
 
     fn new(recorder: Recorder, is_required: bool, limits: Option<AccessLimits>) -> Self {
-        let knows_users = limits.is_some();
-        let AccessLimits { blocked, last_days } = limits.unwrap_or_default();
         Self {
             recorder,
             is_required,
-            knows_users,
-            blocked: blocked.into_iter().collect(),
-            last_days: last_days.into_iter().map(|end| (end.user, end.until)).collect(),
+            knows_users: limits.is_some(),
+            limits: limits.unwrap_or_default(),
         }
     }
 
-    pub(super) fn is_blocked(&self, user: &UserName) -> bool {
-        self.blocked.contains(user)
-    }
-
-    /// Warns of the users whose links will be refused. `new_last_days` replace the stored dates.
-    pub(super) fn warn_of_refusals(
-        &self,
-        orders: &Orders<'_>,
-        new_last_days: &BTreeMap<UserName, UnixSeconds>,
-        now: UnixSeconds,
-    ) {
-        if self.blocked.is_empty() && self.last_days.is_empty() {
-            return;
-        }
-        let mut blocked = BTreeSet::new();
-        let mut ended = BTreeSet::new();
-        for row in orders.rows().flatten() {
-            let user = row.order.user.name();
-            let until = new_last_days.get(user).or_else(|| self.last_days.get(user));
-            if self.is_blocked(user) {
-                blocked.insert(user.to_string());
-            } else if until.is_some_and(|until| *until <= now) {
-                ended.insert(user.to_string());
+    /// Returns the users who may be related to `names`, or all users if there are no names.
+    pub(super) fn users_around(&self, names: &[NewUserName]) -> Vec<UserInfo> {
+        let node = self.recorder.node();
+        if (1..=SINGLE_QUESTIONS_MAX).contains(&names.len()) {
+            let lists = names.iter().map(|name| node.related_users(name.name()));
+            if let Ok(lists) = lists.collect::<Result<Vec<_>, _>>() {
+                return lists.into_iter().flat_map(|list| list.users).collect();
             }
         }
-
-        for (users, state, remedy) in [
-            (blocked, "blocked", "`jeton user unblock NAME` lifts a block"),
-            (ended, "past their last day of access", "--access-until WHEN sets a later day"),
-        ] {
-            if !users.is_empty() {
-                let users = Vec::from_iter(users).join(", ");
-                let cause = format!("jeton refuses the links of users who are {state}: {users}");
-                output::report(&Problem::warning(cause).with_remedy(remedy));
-            }
-        }
+        node.users().map(|list| list.users).unwrap_or_default()
     }
 
     /// Asks what the first of `links` would deliver, and returns a remark on its dates. If the
@@ -142,9 +116,11 @@ impl MintService {
     pub(super) fn check(
         &self,
         links: &[Minted],
+        blocked: &BlockedOrders,
         has_permissions: bool,
     ) -> Result<Option<String>, Failure> {
-        let Some(link) = links.iter().find(|link| !self.is_blocked(&link.claims.user)) else {
+        let is_blocked = |link: &Minted| blocked.blocked_user(&link.claims.user).is_some();
+        let Some(link) = links.iter().find(|link| !is_blocked(link)) else {
             return match links.first() {
                 Some(link) if self.is_required => Err(Failure::say(
                     format!("{} is blocked", link.claims.user),

@@ -9,6 +9,7 @@ use jeton_service::mint::Minted;
 use jeton_service::tables::MintedPart;
 use jeton_service::texts::humanize::local_time;
 
+use super::blocked::BlockedOrders;
 use crate::cli::terminal::format::MintFormat;
 use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
@@ -52,7 +53,7 @@ pub(in crate::cli) fn formatted(
 }
 
 /// Returns two lines for each link: for whom it is and when it expires, and its share link.
-pub(super) fn brief(links: &[Minted]) -> String {
+pub(super) fn brief(links: &[Minted], blocked: &BlockedOrders) -> String {
     let lines = |Minted { kind, claims, links, .. }: &Minted| {
         let kind = if *kind == ProfileKind::default() { String::new() } else { format!("{kind} ") };
         let uses = match claims.uses.count() {
@@ -62,8 +63,13 @@ pub(super) fn brief(links: &[Minted]) -> String {
         };
         let network = claims.network.map(|network| format!(" from {network}")).unwrap_or_default();
         let expiry = local_time::on_paper(claims.expires_at());
+        let state = if blocked.is_refused(&claims.user) {
+            "is refused until the user has access again".to_owned()
+        } else {
+            format!("works {uses}{network}")
+        };
         format!(
-            "The {kind}link for {} works {uses}{network}, and expires on {expiry}:\n{}\n",
+            "The {kind}link for {} {state}, and expires on {expiry}:\n{}\n",
             claims.user, links.share
         )
     };
@@ -123,6 +129,7 @@ mod tests {
 
     use clap::ValueEnum as _;
     use jeton_core::token::{NewUserName, UnixSeconds, UseLimit};
+    use jeton_service::api::access_limits::AccessLimits;
     use jeton_service::mint::Order;
     use jeton_service::mint::order_check::OrderCheck;
     use jeton_service::mint::permission::Permissions;
@@ -186,7 +193,16 @@ mod tests {
             ),
             minted[1].links.share.clone(),
         ];
-        assert_eq!(brief(&minted).lines().collect::<Vec<_>>(), expected);
+        assert_eq!(brief(&minted, &BlockedOrders::default()).lines().collect::<Vec<_>>(), expected);
+
+        let alice = minted[0].claims.user.clone();
+        let limits = AccessLimits { blocked: vec![alice.clone()], last_days: Vec::new() };
+        let blocked =
+            BlockedOrders::find([alice].into_iter(), &limits, &[].into(), UnixSeconds::new(NOW));
+        let text = brief(&minted, &blocked);
+        assert!(
+            text.starts_with("The link for alice is refused until") && text.contains("bob works")
+        );
     }
 
     #[test]

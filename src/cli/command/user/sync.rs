@@ -6,12 +6,13 @@ use clap::ValueHint;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::problem::Problem;
-use jeton_core::text::counted;
+use jeton_core::text::{counted, shell};
 use jeton_core::token::{AdminRole, UserName};
 use jeton_service::api::staff::{
-    KEEP_MAX, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
+    KEEP_MAX, LeavingRow, SparedUser, SparingReason, StaffList, StaffPlan, StaffRefusal,
 };
 use jeton_service::node::config::Config;
+use jeton_service::people::staff::LeavingRows;
 use jeton_service::tables::TableOptions;
 use jeton_service::tables::staff_table::{self, StaffColumns};
 use serde::Serialize;
@@ -23,6 +24,9 @@ use crate::cli::terminal::format::CheckFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 
+/// The most contradictory rows that an error repeats. The plan lists all of them.
+const NAMED_MAX: usize = 10;
+
 const EXAMPLES: &str = "\
 Examples:
   jeton user sync staff.csv                          show the plan
@@ -32,8 +36,9 @@ Examples:
 
 A block revokes the user's devices for good. So jeton refuses a list that names fewer than
 half of the users, that has a nested group, or that has a column which may mark leavers
-in a way that jeton does not know. It does not block a user whom the list has in another
-spelling, with or without a domain, or by a mail address.";
+in a way that jeton does not know. Letter case does not matter. jeton does not block a user
+whose row contradicts itself, or whom the list contains in another spelling, with or without
+a domain, or by an email address.";
 
 /// Block everyone who is not on a list of current staff, or is disabled there
 ///
@@ -81,9 +86,9 @@ pub(super) struct SyncArgs {
     #[arg(long, value_name = "VALUE", requires = "status_column")]
     leaving: Vec<String>,
 
-    /// Column with each person's last day; block those whose day has passed
+    /// Column with each person's last day; block those whose day has passed. Can be repeated
     #[arg(long, value_name = "COLUMN")]
-    leaving_date_column: Option<String>,
+    leaving_date_column: Vec<String>,
 
     /// Column that does not say who has left. Can be repeated
     #[arg(long, value_name = "COLUMN")]
@@ -110,16 +115,33 @@ pub(super) struct SyncArgs {
 struct SyncReport<'a> {
     #[serde(flatten)]
     plan: &'a StaffPlan,
+    /// The row that decided about each user of `block` whom the list marks as having left.
+    leaving_rows: Vec<&'a LeavingRow>,
+    /// The rows that contradict themselves, and whose users therefore keep their access.
+    contradictions: Vec<&'a LeavingRow>,
     /// What `jeton user block` reports for each user who was blocked.
     blocked: Vec<Value>,
 }
 
 pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Result<(), Failure> {
-    let plan: StaffPlan = node.post(AdminRole::Admin, "staff-plans", &args.read_list()?)?;
+    let (list, leaving_rows) = args.read_list()?;
+    let plan: StaffPlan = node.post(AdminRole::Admin, "staff-plans", &list)?;
+    let rows = LeavingRows::new(&leaving_rows);
     if args.format == CheckFormat::Text {
-        output::show(&describe(&plan))?;
+        output::show(&describe(&plan, &rows))?;
     }
-    warn(&plan);
+    warn(&plan, &rows);
+
+    let contradictions = contradictions(&plan, &rows);
+    let marked = || plan.block.iter().filter(|leaver| leaver.disabled);
+    let report = |blocked| {
+        table::to_json(&SyncReport {
+            plan: &plan,
+            leaving_rows: marked().filter_map(|leaver| rows.of(&leaver.user)).collect(),
+            contradictions: contradictions.iter().map(|(_, row)| *row).collect(),
+            blocked,
+        })
+    };
 
     let leavers: Vec<_> = plan.block.iter().map(|leaver| leaver.user.clone()).collect();
     let has_work = !leavers.is_empty() || !plan.unfinished.is_empty();
@@ -127,15 +149,14 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
         let outcome = block_users(&leavers, &plan.unfinished, args.wait, node, config)?;
         output::show(&match args.format {
             CheckFormat::Text => format!("\n{}", outcome.result.text()),
-            CheckFormat::Json => {
-                table::to_json(&SyncReport { plan: &plan, blocked: outcome.to_json() })?
-            }
+            CheckFormat::Json => report(outcome.to_json())?,
         })?;
-        return outcome.result.conclude();
+        outcome.result.conclude()?;
+        return refuse_contradictions(&contradictions);
     }
 
     if args.format == CheckFormat::Json {
-        output::show(&table::to_json(&SyncReport { plan: &plan, blocked: Vec::new() })?)?;
+        output::show(&report(Vec::new())?)?;
     }
     if let Some(refusal) = plan.refusal {
         return Err(explain(refusal, &plan));
@@ -145,11 +166,11 @@ pub(super) fn run(args: &SyncArgs, node: &AdminClient, config: &Config) -> Resul
             "No one was blocked. To block these users and revoke their devices, add --yes.",
         );
     }
-    Ok(())
+    refuse_contradictions(&contradictions)
 }
 
 impl SyncArgs {
-    fn read_list(&self) -> Result<StaffList, Failure> {
+    fn read_list(&self) -> Result<(StaffList, Vec<LeavingRow>), Failure> {
         if self.keep.len() > KEEP_MAX {
             return Err(Failure::say(
                 format!(
@@ -170,23 +191,24 @@ impl SyncArgs {
             status: self.status_column.clone(),
             active: self.active.clone(),
             leaving: self.leaving.clone(),
-            leaving_date: self.leaving_date_column.clone(),
+            leaving_dates: self.leaving_date_column.clone(),
             ignored: self.ignore_column.clone(),
         };
         let table = staff_table::read(&self.file, &options, &columns, SystemClock.now())?;
         table.remarks.iter().for_each(|remark| output::remark(remark));
-        Ok(StaffList {
+        let list = StaffList {
             staff: table.staff,
             disabled: table.disabled,
             addresses: table.addresses,
             keep: self.keep.clone(),
             include_pki: self.include_pki,
             at_most: self.at_most,
-        })
+        };
+        Ok((list, table.leaving_rows))
     }
 }
 
-fn describe(plan: &StaffPlan) -> String {
+fn describe(plan: &StaffPlan, rows: &LeavingRows<'_>) -> String {
     let mut lines = vec![format!(
         "The list names {} of {}. The plan blocks {}.",
         plan.matched,
@@ -194,7 +216,8 @@ fn describe(plan: &StaffPlan) -> String {
         counted(plan.block.len(), "user")
     )];
     for leaver in &plan.block {
-        let reason = if leaver.disabled { "disabled in the list" } else { "not in the list" };
+        let row = rows.of(&leaver.user).filter(|_| leaver.disabled);
+        let reason = row.map_or_else(|| "not in the list".to_owned(), cells);
         let devices = counted(leaver.devices, "device");
         lines.push(format!("  block {}: {reason}; {devices}", leaver.user));
     }
@@ -204,25 +227,76 @@ fn describe(plan: &StaffPlan) -> String {
     for spared in plan.spared.iter().filter(|spared| spared.reason == SparingReason::Kept) {
         lines.push(format!("  keep {}: matches --keep", spared.user));
     }
+    for (user, row) in contradictions(plan, rows) {
+        lines.push(format!("  keep {user}: {}", cells(row)));
+    }
     lines.join("\n") + "\n"
 }
 
-fn warn(plan: &StaffPlan) {
+fn cells(LeavingRow { line, cell, contradicted_by, .. }: &LeavingRow) -> String {
+    match contradicted_by {
+        Some(other) => format!("{cell}, but {other} (line {line})"),
+        None => format!("{cell} (line {line})"),
+    }
+}
+
+/// Returns the users who are spared for a row that contradicts itself, unless `--keep` accepts it.
+fn contradictions<'a>(
+    plan: &'a StaffPlan,
+    rows: &LeavingRows<'a>,
+) -> Vec<(&'a UserName, &'a LeavingRow)> {
+    let spared = plan.spared.iter().filter(|spared| spared.reason != SparingReason::Kept);
+    let found = spared.filter_map(|spared| Some((&spared.user, rows.of(&spared.user)?)));
+    found.filter(|(_, row)| row.contradicted_by.is_some()).collect()
+}
+
+/// Fails if a row contradicts itself, so that a scheduled run is noticed.
+fn refuse_contradictions(found: &[(&UserName, &LeavingRow)]) -> Result<(), Failure> {
+    if found.is_empty() {
+        return Ok(());
+    }
+    let named = || found.iter().take(NAMED_MAX);
+    let mut names: Vec<_> = named().map(|(user, row)| format!("{user}: {}", cells(row))).collect();
+    if found.len() > NAMED_MAX {
+        names.push(format!("and {} more", found.len() - NAMED_MAX));
+    }
+    let keep: Vec<_> = named().map(|(user, _)| shell::option("--keep", user.as_str())).collect();
+    Err(Failure::say(
+        format!(
+            "these users are not blocked, because their rows contradict themselves: {}",
+            names.join("; ")
+        ),
+        format!(
+            "correct the rows, or add `{}` if they stay. If one has left, run `jeton user block \
+             NAME`. --ignore-column COLUMN skips a column that does not matter",
+            keep.join(" ")
+        ),
+    ))
+}
+
+fn warn(plan: &StaffPlan, rows: &LeavingRows<'_>) {
     let by_name = "if they have left, run `jeton user block NAME`";
     for (reason, cause, remedy) in [
         (
             SparingReason::LetterCase,
-            "the list has their names in another letter case or spelling",
+            "the list contains their names in another letter case or spelling",
             by_name,
         ),
-        (SparingReason::ListedTwice, "the list has them both as enabled and as disabled", by_name),
+        (
+            SparingReason::ListedTwice,
+            "the list contains them both as enabled and as disabled",
+            by_name,
+        ),
         (
             SparingReason::PkiOnly,
             "they have only a certificate of the PKI, whose name may differ from their login name",
             "--include-pki blocks them, too",
         ),
     ] {
-        let spared = plan.spared.iter().filter(|spared| spared.reason == reason);
+        let spared = plan.spared.iter().filter(|spared| {
+            spared.reason == reason
+                && rows.of(&spared.user).is_none_or(|row| row.contradicted_by.is_none())
+        });
         let cause = format!("these users keep their access, because {cause}");
         warn_of(&cause, spared.map(with_listed_name), remedy);
     }
@@ -271,5 +345,51 @@ fn explain(refusal: StaffRefusal, plan: &StaffPlan) -> Failure {
             ),
             format!("if all have left, add --at-most {}. No one was blocked", plan.block.len()),
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jeton_service::api::staff::StaffCell;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn shows_the_deciding_cell_and_fails_for_a_contradiction_that_is_not_kept() {
+        let cell =
+            |column: &str, value: &str| StaffCell { column: column.into(), value: value.into() };
+        let row = |user: &str, line, is_away: bool| LeavingRow {
+            user: user.parse().unwrap(),
+            line,
+            cell: cell("Status", "Inactive"),
+            contradicted_by: is_away.then(|| cell("Reason", "On leave")),
+        };
+        let rows =
+            [row("Lars", 2, false), row("Ida", 3, true), row("kim", 4, true), row("x", 5, true)];
+        let rows = LeavingRows::new(&rows);
+        let mut plan: StaffPlan = serde_json::from_value(json!({
+            "users": 4, "matched": 3, "at_most": 3, "refusal": null,
+            "block": [
+                { "user": "gone", "disabled": false, "devices": 0 },
+                { "user": "lars", "disabled": true, "devices": 1 },
+            ],
+            "spared": [{ "user": "kim", "reason": "kept" }, { "user": "ida", "reason": "listed_twice" }],
+            "listed_but_blocked": [], "unused_patterns": [], "warnings": [],
+        }))
+        .unwrap();
+
+        assert_eq!(
+            describe(&plan, &rows),
+            "The list names 3 of 4 users. The plan blocks 2 users.\n  \
+             block gone: not in the list; 0 devices\n  \
+             block lars: `Status` is `Inactive` (line 2); 1 device\n  \
+             keep kim: matches --keep\n  \
+             keep ida: `Status` is `Inactive`, but `Reason` is `On leave` (line 3)\n"
+        );
+        let failure = refuse_contradictions(&contradictions(&plan, &rows)).unwrap_err();
+        assert!(failure.hint().contains("`--keep ida`"), "{failure}");
+        plan.spared.pop();
+        assert!(refuse_contradictions(&contradictions(&plan, &rows)).is_ok());
     }
 }

@@ -30,7 +30,7 @@ pub(super) const EXPORTS: [(&str, &str, AccountState); 13] = [
 
 fn people(text: &str, user_column: Option<&str>) -> Vec<(String, AccountState)> {
     let table = PeopleTable::parse(text.as_bytes(), &options(user_column)).expect(text);
-    table.check(|_, _| Vec::new()).expect(text);
+    table.check(|_| false, |_, _| Vec::new()).expect(text);
     let people = table.people().map(Result::unwrap);
     people.map(|(person, _)| (person.user.to_string(), person.account)).collect()
 }

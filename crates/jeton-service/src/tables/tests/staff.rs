@@ -5,6 +5,7 @@ use jeton_core::token::UserName;
 use super::exports::EXPORTS;
 use super::{NOW, options};
 use crate::api::staff::{QuestionKind, STAFF_MAX, StaffTable};
+use crate::people::staff::LeavingRows;
 use crate::tables::TableOptions;
 use crate::tables::account_state::AccountState;
 use crate::tables::staff_table::{StaffColumns, parse, read_text};
@@ -48,6 +49,10 @@ fn asks_about_each_column_that_may_mark_a_leaver() {
         ("Ty\u{f6}suhde", "Voimassa|Voimassa|P\u{e4}\u{e4}ttynyt", Status),
         ("Dolgozik", "igen|igen|nem", Status),
         ("Enabled,Remark", "True,|True,|True,left in March", Status),
+        ("Hire Status", "Active|Active|Terminated", Status),
+        ("Starter/Leaver", "||Leaver", Status),
+        ("Enabled,Employed", "True,Yes|True,Yes|True,No", Status),
+        ("Enabled,IsCurrentEmployee", "True,1|True,1|True,0", Status),
         ("Termination Date", "||2025-11-30", LeavingDate),
         ("Enabled,accountExpires", "True,0|True,0|True,134089344000000000", LeavingDate),
         ("Vertragsende", "31.12.2030|unbefristet|30.11.2025", LeavingDate),
@@ -77,6 +82,10 @@ fn asks_nothing_about_a_column_that_marks_no_one_who_stays() {
         ("Status,Employment Status", "Active,Full-Time|Active,Part-Time|Inactive,Left", "lars"),
         ("Enabled,End date", "true,|true,2030-01-01|false,2025-11-30", "lars"),
         ("End date,expires", ",7d|2030-01-01,7d|Never,7d", ""),
+        ("Status,Storage Status", "Active,LOW|Active,-|Suspended,-", "lars"),
+        ("Enabled,On leave,Role", "true,Yes,Active|true,No,Intern|false,No,Intern", "lars"),
+        ("Enabled,Voicemail enabled", "true,Yes|true,No|false,No", "lars"),
+        ("Hire date", "2020-01-01||", ""),
         ("Alkanut", "2020-01-01|2021-01-01|2030-01-01", ""),
         ("MFA status,Last login", "Enabled,|Disabled,|Enabled,2026-01-01", ""),
     ] {
@@ -124,7 +133,7 @@ fn takes_only_the_values_that_the_options_name() {
 
 #[test]
 fn a_leaving_date_counts_once_it_has_clearly_passed() {
-    let columns = StaffColumns { leaving_date: Some("2".to_owned()), ..StaffColumns::default() };
+    let columns = StaffColumns { leaving_dates: texts("2"), ..StaffColumns::default() };
     let staff = read(&table("Exit", "|2026-11-25|2026-11-21"), &columns).unwrap();
     assert_eq!(names(&staff.disabled), "lars");
     let error = read(&table("Exit", "|01/12/2026|"), &columns).unwrap_err();
@@ -153,4 +162,232 @@ fn refuses_a_table_that_may_lack_staff_or_is_too_large() {
         let error = read(text, &StaffColumns::default()).unwrap_err();
         assert!(error.contains(cause), "{error}");
     }
+}
+
+/// Parses options of `jeton user sync`, as a shell splits them.
+fn given(options: &str) -> StaffColumns {
+    let mut columns = StaffColumns::default();
+    let word = regex_lite::Regex::new(r"(--[a-z-]+)[ =](?:'([^']*)'|(\S+))").unwrap();
+    for found in word.captures_iter(options) {
+        let value = found.get(2).or_else(|| found.get(3)).unwrap().as_str().to_owned();
+        match &found[1] {
+            "--status-column" => assert_eq!(columns.status.replace(value), None, "{options}"),
+            "--active" => columns.active.push(value),
+            "--leaving" => columns.leaving.push(value),
+            "--leaving-date-column" => columns.leaving_dates.push(value),
+            "--ignore-column" => columns.ignored.push(value),
+            other => panic!("{other}"),
+        }
+    }
+    columns
+}
+
+/// Returns each leaver with the deciding cell, and each contradiction with both cells.
+fn leavers(table: &StaffTable) -> String {
+    let rows = table.leaving_rows.iter().map(|row| {
+        assert!(table.disabled.contains(&row.user));
+        assert_eq!(table.staff.contains(&row.user), row.contradicted_by.is_some());
+        let other = row.contradicted_by.iter().map(|cell| format!(" but {}", cell.column));
+        format!("{}: {}{}", row.user, row.cell.column, other.collect::<String>())
+    });
+    rows.collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn a_row_that_contradicts_itself_is_both_staff_and_disabled() {
+    const NAMED: &str = "--status-column Job --active Active --leaving Gone";
+    let both = format!("{NAMED} --leaving-date-column Exit");
+    for (headings, cells, options, expected) in [
+        (
+            "Status,Employment status",
+            "Active,Full-Time|Inactive,Leave of Absence|Inactive,Terminated",
+            "",
+            "ben: Status but Employment status, lars: Status",
+        ),
+        (
+            "Active,Reason",
+            "Yes,|No,Parental leave|No,Resigned",
+            "",
+            "ben: Active but Reason, lars: Active",
+        ),
+        ("Aktiv,Grund", "ja,|nein,Elternzeit|nein,", "", "ben: Aktiv but Grund, lars: Aktiv"),
+        (
+            "Status,On Leave",
+            "Active,Yes|Inactive,Yes|Inactive,No",
+            "",
+            "ben: Status but On Leave, lars: Status",
+        ),
+        (
+            "Enabled,On leave until",
+            "true,|false,2030-01-01|false,2020-01-01",
+            "",
+            "ben: Enabled but On leave until, lars: Enabled",
+        ),
+        (
+            "Enabled,Leave type",
+            "true,|false,Medical|false,None",
+            "",
+            "ben: Enabled but Leave type, lars: Enabled",
+        ),
+        (
+            "Enabled,Reason",
+            "true,|true,|false,Sick leave",
+            "--ignore-column Reason",
+            "lars: Enabled",
+        ),
+        (
+            "Enabled,Reason",
+            "true,|true,|false,maternity leave - did not return",
+            "",
+            "lars: Enabled",
+        ),
+        ("Enabled,Manager status", "true,|true,|false,On leave", "", "lars: Enabled"),
+        (
+            "Job,Exit",
+            "Active,|Active,2023-04-30|Gone,2025-11-30",
+            &both,
+            "ben: Exit but Job, lars: Job",
+        ),
+        (
+            "Job,Exit",
+            "Active,|Active,2023-04-30|Gone,2025-11-30",
+            NAMED,
+            "ben: Exit but Job, lars: Job",
+        ),
+        ("Job,Exit", "Active,|Active,2030-01-01|Gone,2030-01-01", &both, "lars: Job"),
+        (
+            "Job,Enabled",
+            "Active,true|Active,false|Gone,true",
+            NAMED,
+            "ben: Enabled but Job, lars: Job",
+        ),
+        ("Job,Enabled", ",true|,true|,false", "--status-column Job --active ''", "lars: Enabled"),
+        (
+            "Job",
+            "Active|Active|On leave",
+            "--status-column Job --active Active --leaving 'On leave'",
+            "lars: Job",
+        ),
+        // An account that nobody has disabled yet contradicts nothing.
+        ("Enabled,Exit", "true,|true,|true,2025-11-30", "--leaving-date-column Exit", "lars: Exit"),
+        (
+            "Status,Exit",
+            "Active,|Active,|Active,2025-11-30",
+            "--leaving-date-column Exit",
+            "lars: Exit",
+        ),
+    ] {
+        let text = table(headings, cells);
+        assert_eq!(leavers(&read(&text, &given(options)).expect(&text)), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_second_row_settles_a_contradiction() {
+    let text = "user,enabled,reason\nida,false,Parental leave\nida,true,\n";
+    let staff = read(text, &StaffColumns::default()).unwrap();
+    assert_eq!([names(&staff.staff), names(&staff.disabled)], ["ida", ""]);
+}
+
+#[test]
+fn finds_the_row_of_a_user_in_any_letter_case() {
+    let text = "user,enabled,reason\nann,true,\nLars,false,\nlars,no,\nIda,f,\nIda,f,On leave\n";
+    let staff = read(text, &StaffColumns::default()).unwrap();
+    let rows = LeavingRows::new(&staff.leaving_rows);
+    for (name, line) in [("ann", None), ("Lars", Some(3)), ("lars", Some(4)), ("ida", Some(6))] {
+        assert_eq!(rows.of(&name.parse().unwrap()).map(|row| row.line), line, "{name}");
+    }
+    assert_eq!(staff.leaving_rows[1].cell.to_string(), "`enabled` is `no`");
+}
+
+#[test]
+fn the_options_in_the_hint_answer_the_question() {
+    for (headings, cells, disabled) in [
+        ("Status", "Active|On leave|Voluntarily Terminated", "lars"),
+        ("GenderID,Married,EmploymentStatus", "1,Yes,Active|0,No,Active|0,No,Terminated", "lars"),
+        ("Married,Overtime,ExitDate", "1,No,|0,Yes,|1,No,2025-11-30", "lars"),
+        ("ContractEnd,TerminationDate", ",|2025-06-30,|,2025-11-30", "ben lars"),
+        ("Status,Exit", "Active,|Active,|Terminated,2025-11-30", "lars"),
+        ("Starter/Leaver", "||Leaver", "lars"),
+        ("Terminated", "no||yes", "lars"),
+        ("Enabled,Employed", "True,Yes|True,Yes|True,No", "lars"),
+    ] {
+        let text = table(headings, cells);
+        let hint = parse(text.as_bytes(), &options(None), &given(""), NOW).unwrap_err().hint();
+        let mut offered: Vec<_> = hint.split('`').filter(|part| part.starts_with("--")).collect();
+
+        let ignoring = read(&text, &given(offered.pop().unwrap())).expect(&hint);
+        assert_eq!(names(&ignoring.staff), "anna ben lars", "{hint}");
+        let answered = read(&text, &given(&offered.join(" "))).expect(&hint);
+        assert_eq!(names(&answered.disabled), disabled, "{hint}");
+        assert!(answered.leaving_rows.iter().all(|row| row.contradicted_by.is_none()), "{hint}");
+    }
+}
+
+#[test]
+fn the_hint_does_not_guess_what_an_unknown_value_means() {
+    let text = table("Status", "Active|Deceased|Terminated");
+    let error = read(&text, &given("")).unwrap_err();
+    let expected = "add `--status-column Status --active Active --leaving Terminated` and \
+                    `--active VALUE` or `--leaving VALUE` for `Deceased`";
+    assert!(error.contains(expected), "{error}");
+}
+
+#[test]
+fn after_an_answer_it_asks_only_about_a_word_for_leaving() {
+    const NAMED: &str = "--status-column Job --active A --leaving T";
+    let asked = |headings, cells, answer| {
+        let table = read_text(&table(headings, cells), &options(None), &given(answer), NOW);
+        table.questions.into_iter().map(|one| one.column).collect::<Vec<_>>().join(" ")
+    };
+    for (headings, cells, answer, expected) in [
+        ("Married,Job Status,Exit", "1,A,|0,B,|1,A,2025-01-01", "", "Exit Married Job Status"),
+        ("Married,Job Status,Exit", "1,A,|0,B,|1,A,2025-01-01", "--leaving-date-column Exit", ""),
+        ("Married,Attrition", "1,No|0,No|1,Yes", "--ignore-column Married", "Attrition"),
+        ("Job,Worker Status", "A,1|A,2|T,1", NAMED, ""),
+        ("Job,Remark", "A,|A,resigned|T,", NAMED, "Remark"),
+        ("Job,Remark", "A,|A,|T,resigned", NAMED, ""),
+        ("Job,Remark", "A,resigned|B,|T,", NAMED, "Job"),
+    ] {
+        assert_eq!(asked(headings, cells, answer), expected, "{headings} {cells} {answer}");
+    }
+    let error = read(&table("Job,Remark", "A,|A,resigned|T,"), &given(NAMED)).unwrap_err();
+    assert!(!error.contains("--status-column"), "that option cannot be repeated: {error}");
+}
+
+#[test]
+fn asks_about_the_names_and_the_leavers_at_once() {
+    use QuestionKind::{Domain, Header, Status, User};
+    for (text, expected) in [
+        ("EmpID,Standing\n1,Active\n2,Terminated\n", &[User, Status][..]),
+        ("EmpID,Team\n1,IT\n2,HR\n", &[User]),
+        ("user,Standing\nCORP\\anna,Active\nCORP\\lars,Left\n", &[Domain, Status]),
+        ("dora\nErik\n", &[Header]),
+    ] {
+        let questions = read_text(text, &options(None), &given(""), NOW).questions;
+        assert_eq!(questions.iter().map(|one| one.kind).collect::<Vec<_>>(), expected, "{text}");
+    }
+}
+
+#[test]
+fn only_the_row_of_someone_who_has_left_may_lack_a_name() {
+    const NAMED: &str = "--status-column Status --active Active --leaving Terminated";
+    for (row, answer, expected) in [
+        (",Inactive,", "", Ok("anna")),
+        ("NULL,Inactive,", "", Ok("anna")),
+        (",Terminated,", NAMED, Ok("anna")),
+        (",Terminated,", "", Err("cannot tell whether the column `Status`")),
+        (",Active,", "", Err("line 3, column `Login`: the user name is empty; fill in")),
+        (",Inactive,On leave", "", Err("the user name is empty")),
+        (",Inactive,,ida", "", Err("4 cells")),
+    ] {
+        let text = format!("Login,Status,Reason\nanna,Active,\n{row}\n");
+        match (read(&text, &given(answer)), expected) {
+            (Ok(table), Ok(staff)) => assert_eq!(names(&table.staff), staff),
+            (Err(error), Err(cause)) => assert!(error.contains(cause), "{row}: {error}"),
+            (found, _) => panic!("{row}: {found:?}"),
+        }
+    }
+    let orders = super::orders(b"upn,enabled\n,false\nanna,true\n", None).unwrap();
+    assert_eq!(super::users(&orders), ["anna"]);
 }

@@ -6,16 +6,16 @@ import { $, errorLines, message, showToast, subject, withUnit } from "./dom.js";
 import { swap } from "./lists.js";
 import { INVITATION_HOURS } from "./new_link.js";
 import { reportRevocation } from "./outcome.js";
-import { forgetQuestions, readStaff } from "./staff_table.js";
+import { describeRow, forgetQuestions, readStaff, rowFinder } from "./staff_table.js";
 
 /** The most users that one request blocks. */
 const BLOCKS_MAX = 60;
 
 const SPARED = {
   kept: "Kept, as you asked",
-  letter_case: "Kept, because your list has the name in another letter case or spelling",
-  listed_twice: "Kept, because your list has them both as enabled and as disabled",
-  pki_only: "Kept, because they only have a certificate of your PKI",
+  letter_case: "Kept, because your list contains the name in another letter case or spelling",
+  listed_twice: "Kept, because your list contains them both as enabled and as disabled",
+  pki_only: "Kept, because they only have a certificate from your PKI",
 };
 
 const SKIPPED = {
@@ -25,7 +25,7 @@ const SKIPPED = {
   no_profile: "Skipped, because jeton has no profile for the user",
   no_later_expiry: "Skipped, because a new profile would not last longer",
   not_issuing: "Skipped, because jeton issues no certificates here",
-  no_address: "Skipped, because the user has no mail address",
+  no_address: "Skipped, because the user has no email address",
   reminded: "Skipped, because the user was reminded less than a week ago",
 };
 
@@ -48,7 +48,7 @@ export function compareStaff(button) {
   forgetQuestions();
   $("#staff-names").oninput = forgetQuestions;
   openForm(dialog, button, async (form) => {
-    const { staff, disabled, addresses, remarks } = await readStaff(form);
+    const { staff, disabled, addresses, remarks, leaving_rows: rows } = await readStaff(form);
     const plan = await api("POST", "staff-plans", {
       staff,
       disabled,
@@ -59,27 +59,30 @@ export function compareStaff(button) {
     });
     if (plan.refusal) throw refusalError(plan);
     dialog.close();
-    showStaffPlan(button, plan, remarks);
+    showStaffPlan(button, plan, remarks, rowFinder(rows));
   });
 }
 
 function refusalError(plan) {
   if (plan.refusal === "few_matches") {
     const text = `the list names only ${plan.matched} of ${withUnit(plan.users, "user")}`;
-    return new ApiError(text, "check that the list is complete, and has user names");
+    return new ApiError(text, "check that the list is complete and contains user names");
   }
   const text = `this would block ${withUnit(plan.block.length, "user")}, and the limit is ${plan.at_most}`;
   return new ApiError(text, "check the list, or raise Block at most");
 }
 
-function showStaffPlan(opener, plan, remarks) {
+function showStaffPlan(opener, plan, remarks, rowOf) {
   const users = plan.block.map(({ user }) => user);
+  const withCells = ({ user }) => (rowOf(user) ? `${user} (${describeRow(rowOf(user))})` : user);
+  const isContradictory = ({ user, reason }) => reason !== "kept" && rowOf(user)?.contradicted_by;
   const details = [
-    ...listed("Not on your list", users.filter((_, index) => !plan.block[index].disabled), "problem"),
-    ...listed("Marked as having left", users.filter((_, index) => plan.block[index].disabled), "problem"),
+    ...listed("Not on your list", plan.block.filter(({ disabled }) => !disabled).map(({ user }) => user), "problem"),
+    ...listed("Marked as having left", plan.block.filter(({ disabled }) => disabled).map(withCells), "problem"),
+    ...listed("Kept, because the row contradicts itself", plan.spared.filter(isContradictory).map(withCells)),
     ...listed("Blocked before, but not known to be out", plan.unfinished, "problem"),
     ...remarks.map((remark) => message("p", "soft", remark)),
-    ...byReason(SPARED, plan.spared.map(({ user, reason }) => [user, reason])),
+    ...byReason(SPARED, plan.spared.filter((spared) => !isContradictory(spared)).map(({ user, reason }) => [user, reason])),
     ...listed("On your list, but still blocked", plan.listed_but_blocked),
     ...listed("No user matches", plan.unused_patterns),
     ...listed("Warning", plan.warnings),
@@ -94,7 +97,7 @@ function showStaffPlan(opener, plan, remarks) {
   const action = users.length ? `Block ${withUnit(users.length, "user")}` : `Finish ${withUnit(all.length, "block")}`;
   ask(opener, {
     title: `${action}?`,
-    text: "jeton refuses their links and revokes their devices. Unblocking does not bring the devices back.",
+    text: "jeton refuses their links and revokes their devices. Unblocking does not restore the devices.",
     details,
     action,
     send: () => blockAll(all),
@@ -124,29 +127,29 @@ export async function mailRenewals(button) {
   const skipped = plan.devices.concat(plan.reminders ?? []).filter(obstacle);
   const describe = ({ device, email }) => `${device} to ${email}`;
   const details = [
-    ...listed("To be mailed", renewals.map(describe)),
+    ...listed("To be emailed", renewals.map(describe)),
     ...listed("To be asked to sign in, without a renewal link", reminders.map(describe)),
     ...byReason(SKIPPED, skipped.map((renewal) => [renewal.device, obstacle(renewal)])),
     ...listed("Warning", plan.warnings),
   ];
   const count = renewals.length + reminders.length;
   if (count === 0) {
-    showOutcome(button, "There is nothing to mail", details);
+    showOutcome(button, "There is nothing to email", details);
     return;
   }
 
   const mails = withUnit(count, reminders.length ? "renewal notice" : "renewal link");
   const lifetime = `Each link works once within ${withUnit(INVITATION_HOURS / 24, "day")}. `;
   ask(button, {
-    title: `Mail ${mails}?`,
-    text: `${renewals.length ? lifetime : ""}Keep this page open until the mails are sent.`,
+    title: `Email ${mails}?`,
+    text: `${renewals.length ? lifetime : ""}Keep this page open until the emails are sent.`,
     details,
-    action: "Mail",
+    action: "Send",
     isHarmless: true,
     send: () => mailAll(renewals, reminders),
     report: ({ sent, error }) => {
       const problems = error ? [message("p", "problem", ...errorLines(error))] : [];
-      showOutcome(button, `Mailed ${sent} of ${mails}`, problems);
+      showOutcome(button, `Emailed ${sent} of ${mails}`, problems);
       swap();
     },
   });
@@ -166,7 +169,7 @@ async function mailAll(renewals, reminders) {
       if (!link.mail.sent) {
         // While this link is valid, no renewal would send another one.
         await api("POST", "revocations", { token: link.id, expires_at: link.expires_at });
-        throw new ApiError(`the mail to ${email} failed: ${link.mail.problem}`, link.mail.hint);
+        throw new ApiError(`the email to ${email} failed: ${link.mail.problem}`, link.mail.hint);
       }
       sent += 1;
     }
@@ -182,7 +185,7 @@ async function mailAll(renewals, reminders) {
 
 async function mailReminder(device) {
   const { mail } = await api("POST", "renewals/reminders", { device, send: true });
-  if (!mail.sent) throw new ApiError(`the mail to ${mail.to} failed: ${mail.problem}`, mail.hint);
+  if (!mail.sent) throw new ApiError(`the email to ${mail.to} failed: ${mail.problem}`, mail.hint);
 }
 
 /** Shows where a user who signs in replaces a device, and offers to mail that address. */
@@ -190,7 +193,7 @@ export function remind(button) {
   const { id, shown, email } = subject(button);
   const title = `Renew ${id}`;
   const text = `${shown} replaces this device after signing in. A renewal link would bypass the sign-in provider.`;
-  const details = listed("The address to open on the device", [button.dataset.page]);
+  const details = listed("The URL to open on the device", [button.dataset.page]);
   if (!email || button.dataset.canMail !== "true") {
     showOutcome(button, title, [message("p", "", text), ...details]);
     return;
@@ -199,9 +202,9 @@ export function remind(button) {
     title,
     text,
     details,
-    action: "Mail a reminder",
+    action: "Email a reminder",
     isHarmless: true,
     send: () => mailReminder(id),
-    report: () => showToast(`Mailed a reminder to ${email}.`),
+    report: () => showToast(`Emailed a reminder to ${email}.`),
   });
 }

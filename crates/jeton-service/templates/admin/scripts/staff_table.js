@@ -1,81 +1,111 @@
-// Reads the pasted staff list, and asks about the columns that jeton cannot interpret.
+// Sends the pasted staff list to the reader of `jeton user sync`, and shows its question.
 import { api, ApiError } from "./api.js";
 import { $, $$, message } from "./dom.js";
 
 const questionsBox = () => $("#staff-questions");
 
+/** The value of the choice that no candidate says who has left. */
+const NONE = "none";
+
+/** A function for each question so far, which adds its answer to a request. */
+let answers = [];
+
 export function forgetQuestions() {
+  answers = [];
   questionsBox().replaceChildren();
 }
 
-/** Returns the accounts of the list in `form`. Throws an error if it has new questions. */
+/** Returns the accounts of the list in `form`. Throws an error if the list raises a question. */
 export async function readStaff(form) {
-  const table = form.staff.value;
-  const isTable = /[\t,;|]/.test(table);
-  if (!isTable && !form.domain.checked) {
-    return { staff: table.split("\n").map((name) => name.trim()).filter(Boolean), remarks: [] };
-  }
-
-  const request = { table: isTable ? table : `user\n${table}`, drop_domain: form.domain.checked, ...answers() };
+  const request = { table: form.staff.value, drop_domain: form.domain.checked, leaving_date_columns: [], ignore_columns: [] };
+  for (const answer of answers) answer(request);
   const result = await api("POST", "staff-tables", request);
   if (!result.refusal) return result;
-  for (const question of result.questions) ask(question);
-  throw new ApiError(result.refusal, result.questions.length ? "answer the questions below" : "correct the table");
+
+  const ofType = (...types) => result.questions.filter(({ question_type: type }) => types.includes(type));
+  const hints = [];
+  if (ofType("domain").length) hints.push('if your VPN users have no domain, select "Read anna@example.com and CORP\\anna as anna"');
+  for (const question of ofType("header")) askAboutHeader(question);
+  for (const question of ofType("user")) askAboutUsers(question);
+  askAboutLeavers(ofType("status", "leaving_date"));
+  if (result.questions.length > hints.length) hints.push("answer the question below");
+  throw new ApiError(result.refusal, hints.join(", and ") || "correct the table");
 }
 
-/** Returns the answers as fields of a request. */
-function answers() {
-  const fields = { active: [], leaving: [], ignore_columns: [] };
-  for (const group of questionsBox().children) {
-    const [role, ...values] = $$("select", group);
-    const { column, kind } = group.dataset;
-    if (kind === "user") {
-      fields.user_column = role.value;
-    } else if (role.value === "ignore_columns") {
-      fields.ignore_columns.push(column);
-    } else {
-      fields[role.value] = column;
-      for (const select of values) fields[select.value].push(select.dataset.value);
+function askAboutHeader({ values: [line] }) {
+  const select = choice(questionsBox(), `Is the first line, "${line}", a user?`, [["user", "Yes"], ["header", "No, it is a header"]]);
+  answers.push((request) => Object.assign(request, select.value === "user" ? { no_header: true } : { user_column: line }));
+}
+
+function askAboutUsers({ values }) {
+  const select = choice(questionsBox(), "Which column contains the VPN user names?", values.filter(Boolean).map((name) => [name, name]));
+  answers.push((request) => Object.assign(request, { user_column: select.value }));
+}
+
+/** Asks which of the `candidates` says who has left, and then what its values mean. */
+function askAboutLeavers(candidates) {
+  if (candidates.length === 0) return;
+  const isDate = ({ question_type: type }) => type === "leaving_date";
+  const describe = (candidate) => (isDate(candidate) ? `${candidate.column} (block if the date has passed)` : candidate.column);
+  const options = candidates.map((candidate, index) => [index, describe(candidate)]);
+  const select = choice(questionsBox(), "Which column says who has left?", [...options, [NONE, "None of these"]]);
+  const valuesBox = message("div", "pair", "");
+  valuesBox.hidden = true;
+  questionsBox().append(valuesBox);
+
+  select.onchange = () => {
+    const chosen = candidates[select.value];
+    const values = chosen && !isDate(chosen) ? chosen.values : [];
+    valuesBox.replaceChildren();
+    valuesBox.hidden = values.length === 0;
+    for (const value of values) {
+      const meanings = [["active", "keeps access"], ["leaving", "has left"]];
+      choice(valuesBox, value ? `"${value}"` : "An empty cell", meanings).dataset.value = value;
     }
-  }
-  return fields;
+  };
+
+  answers.push((request) => {
+    const chosen = candidates[select.value];
+    if (!chosen) {
+      request.ignore_columns.push(...candidates.map(({ column }) => column));
+    } else if (isDate(chosen)) {
+      request.leaving_date_columns.push(chosen.column);
+    } else {
+      // A table has one status column, so this choice replaces an earlier one.
+      if (request.status_column) request.ignore_columns.push(request.status_column);
+      Object.assign(request, { status_column: chosen.column, active: [], leaving: [] });
+      for (const meaning of $$("select", valuesBox)) request[meaning.value].push(meaning.dataset.value);
+    }
+  });
 }
 
-/** Adds the fields for a question, unless they are there. */
-function ask({ question_type: kind, column, values }) {
-  const isAsked = ({ dataset }) => dataset.kind === kind && dataset.column === column;
-  if ([...questionsBox().children].some(isAsked)) return;
-  const group = message("div", "stack tight", "");
-  Object.assign(group.dataset, { kind, column });
-  questionsBox().append(group);
+let lastId = 0;
 
-  const label = `The column "${column}"`;
-  const ignore = ["ignore_columns", "does not say who has left"];
-  if (kind === "user") {
-    choice(group, "The column with the VPN's user names", values.filter(Boolean).map((name) => [name, name]));
-  } else if (kind === "leaving_date") {
-    choice(group, label, [["leaving_date_column", "has the last day: block if it has passed"], ignore]);
-  } else {
-    const role = choice(group, label, [["status_column", "says who has left"], ignore]);
-    const meanings = [["active", "keeps access"], ["leaving", "has left"]];
-    const selects = values.map((value) => {
-      const select = choice(group, value ? `"${value}"` : "An empty cell", meanings);
-      select.dataset.value = value;
-      return select;
-    });
-    role.onchange = () => {
-      for (const select of selects) select.disabled = role.value === "ignore_columns";
-    };
-  }
-}
-
-/** Adds a list to `group` in which nothing is chosen. `options` are pairs of a value and a text. */
-function choice(group, text, options) {
-  const id = `staff-answer-${$$("select", questionsBox()).length}`;
+/** Adds a list to `parent` in which nothing is chosen. `options` are pairs of a value and a text. */
+function choice(parent, text, options) {
+  const id = `staff-answer-${++lastId}`;
   const select = Object.assign(document.createElement("select"), { id, required: true });
   select.append(new Option("Choose", ""), ...options.map(([value, label]) => new Option(label, value)));
   const field = message("div", "field", "");
   field.append(Object.assign(document.createElement("label"), { htmlFor: id, textContent: text }), select);
-  group.append(field);
+  parent.append(field);
   return select;
+}
+
+/** Returns a function that finds the row that marks a user as having left. Letter case does not
+ * matter, but the exact spelling comes first, and then a row that contradicts itself. */
+export function rowFinder(rows) {
+  const fold = (name) => name.normalize().toLowerCase();
+  const byName = new Map();
+  for (const row of rows) byName.set(fold(row.user), [...(byName.get(fold(row.user)) ?? []), row]);
+  return (user) => {
+    const rank = (row) => (row.user === user.normalize() ? 0 : 2) + (row.contradicted_by ? 0 : 1);
+    return byName.get(fold(user))?.sort((left, right) => rank(left) - rank(right))[0];
+  };
+}
+
+/** Describes the cells that decide about a row. */
+export function describeRow({ cell, contradicted_by: other }) {
+  const describe = ({ column, value }) => `${column} is ${value ? `"${value}"` : "empty"}`;
+  return other ? `${describe(cell)}, but ${describe(other)}` : describe(cell);
 }

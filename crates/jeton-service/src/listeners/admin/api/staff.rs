@@ -71,6 +71,7 @@ pub(super) async fn table(
 fn accounts(new: NewStaffTable, now: UnixSeconds) -> StaffTable {
     let options = TableOptions {
         user_column: new.user_column,
+        has_no_header: new.no_header,
         drops_domain: new.drop_domain,
         ..TableOptions::default()
     };
@@ -78,7 +79,11 @@ fn accounts(new: NewStaffTable, now: UnixSeconds) -> StaffTable {
         status: new.status_column,
         active: new.active,
         leaving: new.leaving,
-        leaving_date: new.leaving_date_column,
+        leaving_dates: new
+            .leaving_date_column
+            .into_iter()
+            .chain(new.leaving_date_columns)
+            .collect(),
         ignored: new.ignore_columns,
     };
     staff_table::read_text(&new.table, &options, &columns, now)
@@ -88,10 +93,16 @@ pub(super) fn read_table(fields: &mut Fields) -> Result<NewStaffTable, AdminErro
     Ok(NewStaffTable {
         table: fields.required("table")?,
         user_column: fields.optional("user_column")?,
+        no_header: fields.switch("no_header")?,
         status_column: fields.optional("status_column")?,
         active: fields.list_or_empty("active", ANSWERS_MAX, "values")?,
         leaving: fields.list_or_empty("leaving", ANSWERS_MAX, "values")?,
         leaving_date_column: fields.optional("leaving_date_column")?,
+        leaving_date_columns: fields.list_or_empty(
+            "leaving_date_columns",
+            ANSWERS_MAX,
+            "columns",
+        )?,
         ignore_columns: fields.list_or_empty("ignore_columns", ANSWERS_MAX, "columns")?,
         drop_domain: fields.has("drop_domain") && fields.boolean("drop_domain")?,
     })

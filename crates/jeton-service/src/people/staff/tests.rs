@@ -1,0 +1,199 @@
+//! Who is blocked, who is spared, and which plans are refused.
+
+use jeton_ledger::{Command, DownloadRule, RegistryChange};
+
+use super::*;
+use crate::people::tests::{Office, day, user};
+
+fn list(staff: &str, disabled: &str, keep: &str) -> StaffList {
+    let names = |text: &str| text.split_whitespace().map(user).collect();
+    StaffList {
+        staff: names(staff),
+        disabled: names(disabled),
+        keep: names(keep),
+        ..StaffList::default()
+    }
+}
+
+fn fates(plan: &StaffPlan) -> String {
+    let blocked = plan.block.iter().map(|leaver| format!("{}:Block", leaver.user));
+    let spared = plan.spared.iter().map(|spared| match (&spared.listed_as, spared.reason) {
+        (Some(_), SparingReason::LetterCase) => format!("{}:OtherName", spared.user),
+        (_, reason) => format!("{}:{reason:?}", spared.user),
+    });
+    blocked.chain(spared).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn blocks_missing_and_disabled_users_and_spares_each_doubt() {
+    let mut office = Office::new();
+    office.issue("ann", 100);
+    office.link("bob", None);
+    office.pki("old", 100, None);
+    office.issue(UserName::doctor().as_str(), 1);
+
+    for (list, expected) in [
+        (list("ann bob old new", "", ""), ""),
+        (list("ann old", "", ""), "bob:Block"),
+        (list("bob old", "ann", ""), "ann:Block"),
+        (list("bob old", "ann", "a*"), "ann:Kept"),
+        (list("Ann bob old", "", ""), ""),
+        (list("bob old", "ANN", ""), "ann:Block"),
+        (list("Ann bob old", "ann", ""), "ann:ListedTwice"),
+        (list("ann bob old", "ann", ""), "ann:ListedTwice"),
+        (list("ann bob", "", ""), "old:PkiOnly"),
+        (list("ann bob", "old", ""), "old:PkiOnly"),
+        (StaffList { include_pki: true, ..list("ann bob", "", "") }, "old:Block"),
+    ] {
+        let plan = plan(&office.view(), &list);
+        assert_eq!(fates(&plan), expected, "{list:?}");
+        assert_eq!(plan.refusal, None, "{list:?}");
+    }
+}
+
+#[test]
+fn letter_case_decides_only_between_users_who_differ_in_it() {
+    let mut office = Office::new();
+    for name in ["ann", "bob", "lars", "Lars"] {
+        office.issue(name, 100);
+    }
+    for (staff, disabled, expected) in [
+        ("lars", "Lars", "Lars:Block"),
+        ("Lars", "lars", "lars:Block"),
+        ("", "Lars", "Lars:Block lars:LetterCase"),
+        ("", "LARS", "Lars:LetterCase lars:LetterCase"),
+    ] {
+        let list = list(&format!("ann bob {staff}"), disabled, "");
+        assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
+    }
+}
+
+#[test]
+fn expired_invitations_count_toward_no_threshold() {
+    let mut office = Office::new();
+    office.issue("ann", 100);
+    for name in ["a", "b", "c", "d", "e"] {
+        office.link(name, None);
+    }
+    let token = office.link("mailed", None).token;
+    office.register(RegistryChange::LinkMailed { token, to: "m@a.test".parse().unwrap() });
+    assert_eq!(plan(&office.view(), &list("ann", "", "")).refusal, Some(StaffRefusal::FewMatches));
+
+    office.now = day(1);
+    for (list, expected) in [
+        (list("ann", "", ""), "mailed:Block"),
+        (list("ann a mailed", "", ""), ""),
+        (list("ann", "a b c d", ""), "a:Block b:Block c:Block d:Block mailed:Block"),
+    ] {
+        let plan = plan(&office.view(), &list);
+        assert_eq!((&*fates(&plan), plan.refusal), (expected, None), "{list:?}");
+        assert_eq!((plan.users, plan.matched), (1, 1), "{list:?}");
+    }
+}
+
+#[test]
+fn refuses_few_matches_and_many_blocks_without_counting_kept_machines() {
+    use StaffRefusal::{FewMatches, TooManyBlocks};
+    for (users, listed, at_most, expected) in [
+        (10, 7, None, None),
+        (10, 6, None, Some(TooManyBlocks)),
+        (59, 54, None, None),
+        (59, 53, None, Some(TooManyBlocks)),
+        (10, 9, Some(0), Some(TooManyBlocks)),
+        (10, 5, Some(5), None),
+        (11, 5, Some(99), Some(FewMatches)),
+        (3, 1, None, Some(FewMatches)),
+    ] {
+        let mut office = Office::new();
+        for number in 0..users {
+            office.issue(&format!("u{number}"), 100);
+            office.issue(&format!("router-{number}"), 100);
+        }
+        let staff = (0..listed).map(|number| user(&format!("u{number}"))).collect();
+        let plan =
+            plan(&office.view(), &StaffList { staff, at_most, ..list("", "", "router-* x") });
+        assert_eq!(plan.refusal, expected, "{listed} of {users}");
+        assert_eq!(plan.unused_patterns, [user("x")]);
+    }
+}
+
+#[test]
+fn a_binding_is_access_even_without_a_device_from_jeton() {
+    let mut office = Office::new();
+    office.pki("old", 100, None);
+    for name in ["ann", "old", "unbound"] {
+        office.bind(name);
+    }
+    office.register(RegistryChange::UnbindAccount(user("unbound")));
+
+    for (list, expected) in [
+        (list("old", "", ""), "ann:Block"),
+        (list("ann", "", ""), "old:Block"),
+        (list("Ann old", "", ""), ""),
+        (list("old", "Ann", ""), "ann:Block"),
+        (list("ANN old", "Ann", ""), "ann:ListedTwice"),
+    ] {
+        assert_eq!(fates(&plan(&office.view(), &list)), expected, "{list:?}");
+    }
+}
+
+#[test]
+fn spares_the_staff_under_their_other_names() {
+    let mut office = Office::new();
+    for name in ["ann", "bob", "cem", "j\u{f6}rg", "dora@corp.test"] {
+        office.issue(name, 100);
+    }
+    let email = Some("c.kaya@corp.test".parse().unwrap());
+    office.register(RegistryChange::SetEmail { user: user("cem"), email });
+
+    for (staff, disabled, address, expected) in [
+        ("cem j?rg dora@corp.test", "", "x@y.test", "j\u{f6}rg:OtherName"),
+        ("cem j\u{f6}rg dora", "", "x@y.test", "dora@corp.test:OtherName"),
+        ("cem j\u{f6}rg dlund", "", "Dora@corp.test", "dora@corp.test:OtherName"),
+        ("kaya j\u{f6}rg dora@corp.test", "", "c.kaya@corp.test", "cem:OtherName"),
+        ("cem j\u{f6}rg dora@other.test", "", "x@y.test", "dora@corp.test:Block"),
+        ("cem j\u{f6}rg", "dora", "x@y.test", "dora@corp.test:Block"),
+        ("cem-laptop j\u{f6}rg dora@corp.test", "", "x@y.test", "cem:Block"),
+    ] {
+        let list = list(&format!("ann bob {staff}"), disabled, "");
+        let plan = plan(&office.view(), &StaffList { addresses: vec![user(address)], ..list });
+        assert_eq!((&*fates(&plan), plan.refusal), (expected, None), "{staff}");
+    }
+
+    let addresses = list("ann@corp.test bob@corp.test cem@corp.test", "", "");
+    assert_eq!(plan(&office.view(), &addresses).refusal, Some(StaffRefusal::FewMatches));
+}
+
+#[test]
+fn a_revoked_device_does_not_end_the_protection_of_a_router() {
+    let mut office = Office::new();
+    office.pki("branch", 100, None);
+    let test = office.issue("branch", 100);
+    office.now = day(1);
+    assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), "branch:Block");
+    office.apply(Command::EndDownloads(DownloadRule::Token(test.token.nonce)));
+    assert_eq!(fates(&plan(&office.view(), &list("ann", "", ""))), "branch:PkiOnly");
+}
+
+#[test]
+fn a_separate_accent_is_the_same_name() {
+    let mut office = Office::new();
+    office.issue("zoe\u{308}", 100);
+    assert_eq!(fates(&plan(&office.view(), &list("zo\u{eb}", "", ""))), "");
+}
+
+#[test]
+fn a_pattern_matches_the_whole_name() {
+    for (pattern, name, expected) in [
+        ("r*", "r", true),
+        ("r*", "xr", false),
+        ("r", "r1", false),
+        ("r?", "r", false),
+        ("r?", "r\u{fc}", true),
+        ("*ab", "aabab", true),
+        ("*a*b", "xaxbx", false),
+        ("a.b", "axb", false),
+    ] {
+        assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
+    }
+}
