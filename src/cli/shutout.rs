@@ -6,9 +6,8 @@ use std::collections::BTreeSet;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
-use jeton_service::access::decide::verdict::{VerdictFacts, VerdictSubject, decide};
 use jeton_service::api::verdict::{AccessVerdict, VerdictList, VerdictQuery};
-use jeton_service::api::ways_in::{Verdict, WayIn, WayInKind};
+use jeton_service::api::ways_in::{Verdict, WayIn};
 use jeton_service::enforce::pki::{PkiOutcome, PkiTarget};
 use jeton_service::mint::signing::passphrase::Passphrase;
 use jeton_service::node::config::Config;
@@ -17,26 +16,16 @@ use serde_json::{Value, json};
 
 use super::confirmation::WaitArgs;
 use super::terminal::output;
-use crate::client::{self, AdminClient, ClientError};
+use crate::client::{self, AdminClient};
 use crate::setup::local_pki::{self, LocalPki};
-
-const OLDER_NODE: &str = "the service runs an older jeton, which checks less; finish the upgrade";
 
 /// What the service has recorded.
 pub(super) struct RecordedChanges {
     pub(super) query: VerdictQuery,
-    /// One for each verdict that `query` asks for.
-    pub(super) changes: Vec<RecordedChange>,
+    /// The certificates that root is to revoke in the PKI.
+    pub(super) targets: Vec<PkiTarget>,
     /// The positions that the servers have to confirm, in their order.
     pub(super) positions: Vec<u64>,
-}
-
-pub(super) struct RecordedChange {
-    pub(super) subject: VerdictSubject,
-    /// The only user whose certificates root may revoke for it.
-    pub(super) owner: Option<UserName>,
-    /// The ways that were open at first.
-    pub(super) open_ways: Vec<WayIn>,
 }
 
 /// A command that is about to record its change.
@@ -59,12 +48,8 @@ impl<'a> Shutout<'a> {
     }
 
     /// Revokes in the PKI what root may revoke, and waits once for all verdicts.
-    pub(super) fn finish(self, mut recorded: RecordedChanges) -> Result<ShutoutResult, Failure> {
-        let outcome = self.pki.revoke(&pki_targets(&recorded.changes), &Passphrase::none());
-        let revoked: BTreeSet<_> = outcome.revoked.iter().map(|target| target.serial).collect();
-        for change in &mut recorded.changes {
-            change.open_ways.retain(|way| way.serial.is_none_or(|it| !revoked.contains(&it)));
-        }
+    pub(super) fn finish(self, recorded: RecordedChanges) -> Result<ShutoutResult, Failure> {
+        let outcome = self.pki.revoke(&recorded.targets, &Passphrase::none());
         let mut result = recorded.judge(self.node, self.wait)?;
         result.warnings = obstacle_warnings(&outcome);
 
@@ -88,54 +73,25 @@ impl RecordedChanges {
     ) -> Result<ShutoutResult, Failure> {
         let since = self.positions.iter().copied().min();
         let query = VerdictQuery { since, ..self.query.clone() };
-        let list = match client::confirmation::verdicts(node, &query, wait.time()) {
-            Err(ClientError::Refused { status: 404, .. }) => self.at_older_node(node, wait),
-            result => result,
-        };
+        let list = client::confirmation::verdicts(node, &query, wait.time());
         let list = list.map_err(|error| {
             let why = Failure::from(error);
             Failure::say(
-                format!("recorded, but it is not known whether it is in effect: {}", why.reason()),
+                format!(
+                    "the revocation is recorded, but jeton could not check it: {}",
+                    why.reason()
+                ),
                 "`jeton status` lists the VPN servers; it is safe to repeat this command",
             )
         })?;
         Ok(ShutoutResult { list, warnings: Vec::new() })
     }
-
-    /// Decides from what jeton 0.3.0 and earlier can say.
-    fn at_older_node(
-        &self,
-        node: &AdminClient,
-        wait: WaitArgs,
-    ) -> Result<VerdictList, ClientError> {
-        let mut list = VerdictList::default();
-        if let Some((first, last)) = self.positions.iter().min().zip(self.positions.last()) {
-            list.confirmation = client::confirmation::wait(node, *first, *last, wait.time())?;
-        }
-        for RecordedChange { subject, open_ways, .. } in &self.changes {
-            let lasting = open_ways.iter().filter(|way| way.kind != WayInKind::Device);
-            let facts = VerdictFacts {
-                open_ways: lasting.cloned().collect(),
-                confirmation: Some(&list.confirmation),
-                ..VerdictFacts::default()
-            };
-            let mut verdict =
-                decide(subject, VerdictFacts { doubts: vec![OLDER_NODE.into()], ..facts });
-            verdict.tunnels_left.get_or_insert_with(|| OLDER_NODE.to_owned());
-            list.verdicts.push(verdict);
-        }
-        Ok(list)
-    }
 }
 
-fn pki_targets(changes: &[RecordedChange]) -> Vec<PkiTarget> {
-    let mut targets = Vec::new();
-    for RecordedChange { owner, open_ways, .. } in changes {
-        let Some(user) = owner else { continue };
-        let serials: BTreeSet<_> = open_ways.iter().filter_map(|way| way.serial).collect();
-        targets.extend(serials.into_iter().map(|serial| PkiTarget { serial, user: user.clone() }));
-    }
-    targets
+/// Returns the certificates among the `open_ways`. Root revokes them only if they are those of `user`.
+pub(super) fn pki_targets(user: &UserName, open_ways: &[WayIn]) -> Vec<PkiTarget> {
+    let serials: BTreeSet<_> = open_ways.iter().filter_map(|way| way.serial).collect();
+    serials.into_iter().map(|serial| PkiTarget { serial, user: user.clone() }).collect()
 }
 
 pub(super) fn revoked_users(outcome: &PkiOutcome) -> BTreeSet<UserName> {
@@ -205,8 +161,8 @@ impl ShutoutResult {
         };
         self.warnings.iter().for_each(output::report);
         Err(Failure::say(
-            format!("recorded, but {}", way.cause),
-            "the output says how to close each way in. Then repeat this command, which finishes \
+            format!("the revocation is recorded, but {}", way.cause),
+            "the output says how to remove the remaining access. Then repeat this command, which finishes \
              what is left",
         ))
     }
@@ -214,6 +170,8 @@ impl ShutoutResult {
 
 #[cfg(test)]
 mod tests {
+    use jeton_service::api::ways_in::WayInKind;
+
     use super::*;
 
     fn verdict(verdict: Verdict, summary: &str, doubts: &[&str], ways: usize) -> AccessVerdict {
@@ -248,6 +206,9 @@ mod tests {
             "d can connect: cause\n  to close it: remedy\n  still open: cause\n  to close it: \
              remedy\n  not checked: doubt\nb is blocked:\nc is blocked:\n  doubt\na is out.\n"
         );
-        assert_eq!(result.conclude().unwrap_err().reason(), "recorded, but cause");
+        assert_eq!(
+            result.conclude().unwrap_err().reason(),
+            "the revocation is recorded, but cause"
+        );
     }
 }

@@ -23,29 +23,23 @@ pub(crate) fn block(node: &AdminClient, users: &[UserName]) -> Result<Vec<BlockI
         let selection = UserSelection { users: part.to_vec(), wait: 0 };
         blocked.extend(send_blocks(
             || Ok(node.post::<BlockList>(AdminRole::Admin, "blocks", &selection)?.users),
-            || part.iter().map(|user| node.block(user, true)).collect(),
             ELECTION_PAUSE,
         )?);
     }
     Ok(blocked)
 }
 
-/// Sends blocks `together`, and once more after `pause` if the node is unavailable. Sends them
-/// `one_by_one` only to jeton 0.2.0, which lacks the route: there, each request waits for the servers.
+/// Sends blocks `together`, and once more after `pause` if the node is unavailable.
 fn send_blocks<T>(
     together: impl Fn() -> Result<T, ClientError>,
-    one_by_one: impl FnOnce() -> Result<T, ClientError>,
     pause: Duration,
 ) -> Result<T, ClientError> {
-    let mut result = together();
+    let result = together();
     if let Err(ClientError::Refused { status: 503, .. }) = result {
         thread::sleep(pause);
-        result = together();
+        return together();
     }
-    match result {
-        Err(ClientError::Refused { status: 404, .. }) => one_by_one(),
-        result => result,
-    }
+    result
 }
 
 /// Returns the ways in of `users` once none is about to close, or at `deadline`.
@@ -92,12 +86,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blocks_one_by_one_only_at_a_node_that_lacks_the_route() {
+    fn repeats_a_block_once_if_the_node_is_unavailable() {
         for (statuses, expected) in [
             (&[200][..], Some("together")),
-            (&[404], Some("one by one")),
             (&[503, 200], Some("together")),
-            (&[503, 404], Some("one by one")),
             (&[503, 503], None),
             (&[403], None),
         ] {
@@ -110,7 +102,7 @@ mod tests {
                     hint: String::new(),
                 }),
             };
-            let sent = send_blocks(together, || Ok("one by one"), Duration::ZERO);
+            let sent = send_blocks(together, Duration::ZERO);
             assert_eq!(sent.ok(), expected, "{statuses:?}");
             assert_eq!(left.borrow_mut().next(), None, "{statuses:?}");
         }

@@ -39,13 +39,21 @@ const OPENVPN: &Layers = &[
 
 const SERVICE: &Layers = &[
     &[("wake", &[])],
-    &[("digest_cache", &[]), ("names", &[]), ("net", &[]), ("peers", &[]), ("texts", &[])],
+    &[
+        ("digest_cache", &[]),
+        ("error", &[]),
+        ("names", &[]),
+        ("net", &[]),
+        ("peers", &[]),
+        ("texts", &[]),
+    ],
     &[("activity", &[]), ("api", &["activity"])],
     &[("certificates", &[]), ("mint", &[]), ("tables", &["mint"])],
     &[("redeem", &[]), ("mail", &[])],
     &[("people", &[]), ("enforce", &["people"])],
     &[("sign_in", &[])],
-    &[("access", &["service"]), ("service", &["access"])],
+    &[("access", &[])],
+    &[("service", &[])],
     &[("listeners", &[])],
     &[("node", &[])],
     &[("lib", &[])],

@@ -10,7 +10,7 @@
 //! | [`node`] | reads `jeton.toml`; opens, reloads and stops all the rest |
 //! | [`listeners`] | translate HTTP: the public, admin and cluster listener |
 //! | [`service`] | the state of the service, its rules, and its background work |
-//! | [`access`] | blocks users, and decides whether they are out |
+//! | `access` | blocks users, and decides whether they are out |
 //! | [`sign_in`] | signs users and operators in with a company account |
 //! | [`enforce`] | makes revocations take effect at the VPN servers |
 //! | [`people`] | the one view of users and devices |
@@ -39,12 +39,13 @@
 #[cfg(test)]
 extern crate self as jeton_service;
 
-pub mod access;
+pub(crate) mod access;
 pub mod activity;
 pub mod api;
 pub mod certificates;
 pub(crate) mod digest_cache;
 pub mod enforce;
+mod error;
 pub mod listeners;
 pub mod mail;
 pub mod mint;

@@ -17,7 +17,6 @@ use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
 };
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::api::ways_in::WayIn;
 use jeton_service::node::config::ProfilesConfig;
 use serde::Serialize;
 
@@ -25,7 +24,7 @@ use crate::cli::confirmation::WaitArgs;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
-use crate::cli::shutout::{RecordedChange, RecordedChanges, ShutoutResult};
+use crate::cli::shutout::{RecordedChanges, ShutoutResult};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
@@ -192,15 +191,10 @@ fn devices_remark(user: Option<&UserName>) -> String {
 }
 
 fn recorded(done: &[DoneRevocation<'_>]) -> RecordedChanges {
-    let change = |(target, info): &DoneRevocation<'_>| RecordedChange {
-        subject: (*target).into(),
-        owner: None,
-        open_ways: Vec::from_iter(info.unendable.as_deref().map(WayIn::unlisted)),
-    };
     let revocations = done.iter().map(|(target, _)| (*target).clone()).collect();
     RecordedChanges {
         query: VerdictQuery { revocations, ..VerdictQuery::default() },
-        changes: done.iter().map(change).collect(),
+        targets: Vec::new(),
         positions: done
             .iter()
             .flat_map(|(_, info)| [info.since, info.position])

@@ -120,13 +120,16 @@ pub(crate) fn publisher_for_node(config: &Config) -> Option<Publisher> {
 
 fn publisher(config: &Config, user: u32) -> Option<Publisher> {
     let servers = &config.openvpn.config;
-    if servers.is_empty() && config.openvpn.pki.is_none() {
+    // A member without a named server may run one all the same, and its service sees no process.
+    let is_member = config.cluster.listener.is_some() && config.ca_cert().is_some();
+    if servers.is_empty() && config.openvpn.pki.is_none() && !is_member {
         return None;
     }
     let written = config.gate_crl.iter().chain(&config.gate_rules);
     Some(
         Publisher::new(config.file.as_ref()?, servers, user)
             .with_pkis(config.pki_places())
+            .with_ca(config.ca_cert())
             .with_cache_for(written),
     )
 }

@@ -12,6 +12,7 @@ import installers
 from clocks import LIBRARY
 from processes import wait_until
 from sites import TEMPLATE, Done, Process, Site, Word, each, said
+from test_enforce import link
 from test_setup import Installed
 from tiers import long_story
 
@@ -431,7 +432,7 @@ def a_second_server_that_jeton_cannot_read(site: Site) -> None:
     files = ["-in", site.vpn / "gateway.crt", "-inkey", site.vpn / "gateway.key", "-certfile", site.vpn / "ca.crt"]
     said(site.run("openssl", "pkcs12", "-export", "-passout", "pass:", *files, "-out", site.vpn / "all.p12"), 0)
     second = site.write("second.conf", f"{text}port 21195\npkcs12 all.p12\n")
-    server = site.start_vpn("second")
+    site.start_vpn("second")
 
     for change in (second.touch, lambda: second.write_text("config missing.conf\n"), second.unlink):
         change()
@@ -439,8 +440,62 @@ def a_second_server_that_jeton_cannot_read(site: Site) -> None:
         assert answer["verdict"] == "unchecked", answer
         assert any("second.conf" in doubt for doubt in answer["doubts"]), answer
         assert "may trust the same CA" in faults(site, "server-not-named")[0]["cause"]
-    server.stop()
+    site.edit(r"\[openvpn\]", '[openvpn]\nignore = ["server-not-named"]', of=site.config)
+    site.node.stop()
+    site.serve()
     assert_shut_out(site, "nora")
+    assert not faults(site, "server-not-named")
+
+
+def a_standby_that_the_profiles_lead_to(site: Site) -> None:
+    site.add("remote 192.0.2.12 21194", to="client-common.txt")
+    with Site() as far:
+        link(site, far)
+        start(site, "--issue")
+        profile = site.download("nora")
+        site.download("ines")
+        # An address that does not answer is no doubt.
+        assert block(site, "ines", 0)["verdict"] == "out"
+
+        standby = far.start_vpn()
+        site.node.stop()
+        site.serve()
+        assert "192.0.2.12 21194/udp" in block_fails(site, "nora")
+        assert len(faults(site, "server-not-managed")) == 1
+        profile.write_text(re.sub("remote 127.*", "", profile.read_text()))
+        assert is_admitted(site, profile)
+
+        # Her profile still leads there.
+        site.edit("remote 192.0.2.12", "", of="client-common.txt")
+        block_fails(site, "nora")
+        standby.stop()
+        assert block(site, "nora", 0)["verdict"] == "out"
+        assert not faults(site, "server-not-managed")
+
+
+def a_colleague_who_logs_in_with_the_blocked_name(site: Site) -> None:
+    site.add("script-security 2", "auth-user-pass-verify /bin/true via-file")
+    start(site, "--issue")
+    site.download("tom")
+    login = site.write("login", "tom\nsecret\n", 0o600)
+    colleague = site.dial(site.download("ines"), "--auth-user-pass", login)
+    assert block(site, "tom", 0)["verdict"] == "unchecked"
+    assert colleague.passes_ping()
+    run_as_printed(site, faults(site, "blocked-login-in-use")[0]["remedy"])
+    assert block(site, "tom", 0)["verdict"] == "out"
+
+
+def a_management_socket_that_is_gone(site: Site) -> None:
+    start(site, "--issue")
+    assert site.dial(site.download("nora")).is_up
+    assert not faults(site, "management-socket-unusable")
+    (site.dir / "management.sock").unlink()
+    assert faults(site, "management-socket-unusable")
+    assert "nora is still connected" in block_fails(site, "nora")
+
+    site.servers["server"].stop()
+    wait_until("a stopped server", lambda: not faults(site, "management-socket-unusable"))
+    assert block(site, "nora", 0)["verdict"] == "out"
 
 
 def a_repeated_sync_finishes_the_block(site: Site) -> None:
@@ -471,6 +526,9 @@ class WaysIn(unittest.TestCase):
             a_certificate_that_jeton_cannot_know,
             a_second_server,
             a_second_server_that_jeton_cannot_read,
+            a_standby_that_the_profiles_lead_to,
+            a_colleague_who_logs_in_with_the_blocked_name,
+            a_management_socket_that_is_gone,
             a_repeated_sync_finishes_the_block,
         ]
         each(self, {story.__name__: story for story in stories})

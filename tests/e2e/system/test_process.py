@@ -268,7 +268,7 @@ def name_of_the_login(site: Site) -> None:
 
     assert_revocation_works(site, *login("INES"))
     assert site.dial(site.download("ines"), *login("i.keller")).is_up
-    assert "a tunnel under another login may remain" in revoke(site)
+    assert "cannot tell whose these are: `i.keller`" in revoke(site)
 
 
 def pass_through_socket(site: Site) -> None:

@@ -42,6 +42,8 @@ pub struct ServerAdmission {
     pub file: PathBuf,
     /// Whether a process runs with that file, and with no option that jeton has not read.
     pub is_running: bool,
+    /// Whether a process runs with that file, with any options.
+    pub has_process: bool,
     /// Whether the server asks for no certificate at all.
     pub ignores_certificates: bool,
     /// Whether the server checks certificates against a CA.
@@ -63,8 +65,6 @@ pub struct ServerAdmission {
     pub sharing_line: Option<String>,
     /// The line by which a client without a certificate gets a session token.
     pub token_line: Option<String>,
-    /// Whether the running server is older than its configuration.
-    pub needs_restart: bool,
     /// Whether the running server has loaded what this value describes.
     pub restart: Restart,
     pub files: AccessFiles,
@@ -110,8 +110,8 @@ pub fn read_admission(
     let published =
         publication.filter(|_| !geteuid().is_root()).and_then(published::unnamed_servers);
     let named: Vec<_> = loaded.inspections.iter().collect();
-    facts.unnamed =
-        published.unwrap_or_else(|| UnnamedServer::find_all(files, &named, &mut Vec::new()));
+    facts.unnamed = published
+        .unwrap_or_else(|| UnnamedServer::find_all(files, &named, ca_file, &mut Vec::new()));
 
     if let Some((ca, file)) = ca.as_ref().zip(ca_file) {
         let replaced = replaced_certificates(file);
@@ -140,6 +140,7 @@ fn admission(
         name: server.name(),
         file: server.file.clone(),
         is_running: inspection.started_at.is_some() && !inspection.has_other_options,
+        has_process: inspection.started_at.is_some(),
         ignores_certificates: login.ignores_certificates,
         sharing_line: sharing.map(ToString::to_string),
         token_line: tokens.map(ToString::to_string),
@@ -149,7 +150,6 @@ fn admission(
         former_cas: former_crls.map(|crl| former_ca(inspection, crl, &revoked)).collect(),
         foreign_cas: foreign_cas(inspection, pki_ca.as_ref(), own_ca),
         password_line: server.login.certificate_optional.as_ref().map(ToString::to_string),
-        needs_restart: !inspection.restart().is_not_needed(),
         restart: inspection.restart(),
         files: inspection.access.clone(),
         revoked,

@@ -67,7 +67,7 @@ mod users;
 pub(crate) use access_files::AccessFiles;
 pub use access_files::{EasyRsaRecipe, blank_fingerprint};
 pub use addresses::fixed_addresses_in_pool;
-pub use admission::{FormerCa, ServerAdmission, read_admission};
+pub use admission::{Admissions, FormerCa, ServerAdmission, read_admission};
 pub use comparison::check_profile;
 pub use examination::{Examination, Examiner, IssuedTerms, Sampling};
 pub use finding::{FindingName, VpnFinding};

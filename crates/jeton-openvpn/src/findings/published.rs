@@ -96,6 +96,7 @@ pub struct Publisher {
     config: PathBuf,
     path: PathBuf,
     servers: Vec<PathBuf>,
+    ca_file: Option<PathBuf>,
     reader: u32,
     keeps_cache: bool,
     /// The files of the servers.
@@ -115,6 +116,7 @@ impl Publisher {
             config: config.to_owned(),
             path: published_path(config),
             servers: servers.to_vec(),
+            ca_file: None,
             reader,
             keeps_cache: false,
             watch: FileWatch::default(),
@@ -128,6 +130,11 @@ impl Publisher {
     /// Also publishes the certificates of these PKIs.
     pub fn with_pkis(self, pki_places: PkiPlaces) -> Self {
         Self { pki_places, ..self }
+    }
+
+    /// Where no server is named, publishes the running servers that trust jeton's CA in `ca_file`.
+    pub fn with_ca(self, ca_file: Option<&Path>) -> Self {
+        Self { ca_file: ca_file.map(Path::to_owned), ..self }
     }
 
     /// Also creates the service's cache directory whenever it is missing, if the published file or
@@ -188,7 +195,8 @@ impl Publisher {
             servers.push((key(file), inspection));
         }
         let named: Vec<_> = servers.iter().filter_map(|(_, read)| read.as_ref().ok()).collect();
-        let unnamed = UnnamedServer::find_all(&self.servers, &named, &mut stamps);
+        let unnamed =
+            UnnamedServer::find_all(&self.servers, &named, self.ca_file.as_deref(), &mut stamps);
         let publication = Publication { version: VERSION, servers, pkis: pkis.to_vec(), unnamed };
         let text = serde_json::to_vec(&publication)?;
         let is_changed = !self.has(&text);

@@ -1,5 +1,5 @@
-//! The running OpenVPN servers that may trust a CA of the named servers, although no setting names
-//! them.
+//! The running OpenVPN servers that may trust a CA of the named servers or jeton's CA, although no
+//! setting names them.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,8 +10,10 @@ use jeton_core::os::file_version::FileStamp;
 use jeton_core::x509::{Certificate, Crl, PkiSerial};
 use serde::{Deserialize, Serialize};
 
+use super::authority::first_in;
 use super::inspection::ServerInspection;
 use crate::pki::share_a_key;
+use crate::server::process::ProcessId;
 use crate::server::{CrlVerify, OtherProcess, VpnServer};
 
 /// A server for which jeton writes nothing, and at which it closes no tunnel.
@@ -26,36 +28,45 @@ pub struct UnnamedServer {
     /// Whether jeton cannot read which CAs it trusts.
     #[serde(default)]
     pub has_unknown_cas: bool,
+    /// The digest of its process, as a report of that server would have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<String>,
 }
 
 impl UnnamedServer {
     /// Returns the servers beside those with the configuration `files`, of which the `named` ones could
-    /// be read. Adds the files that it reads to `watched`.
+    /// be read. Without such files, jeton's CA in `ca_file` decides which servers matter. Adds the files
+    /// that it reads to `watched`.
     pub(super) fn find_all(
         files: &[PathBuf],
         named: &[&ServerInspection],
+        ca_file: Option<&Path>,
         watched: &mut Vec<FileStamp>,
     ) -> Vec<Self> {
         let known: Vec<_> = named.iter().map(|inspection| &inspection.server).collect();
         let owners = known.iter().filter_map(|server| server.file.metadata().ok());
         let owners: Vec<_> = owners.map(|file| file.uid()).collect();
-        let cas: Vec<_> = named.iter().flat_map(|inspection| trusted_cas(inspection)).collect();
+        let mut cas: Vec<_> = named.iter().flat_map(|inspection| trusted_cas(inspection)).collect();
+        if let Some(file) = ca_file.filter(|_| files.is_empty()) {
+            watched.push(FileStamp::new(file));
+            cas.extend(first_in(file));
+        }
         if cas.is_empty() {
             return Vec::new();
         }
 
         let mut found = Vec::new();
-        for (pid, other) in VpnServer::running_beside(&known, &owners) {
+        for (id, other) in VpnServer::running_beside(&known, &owners) {
             match other {
                 OtherProcess::Server(server) => {
                     let inspection = ServerInspection::read(*server);
                     watched.extend(inspection.stamps.iter().cloned());
-                    found.extend(Self::judge(pid, inspection, &known, &cas));
+                    found.extend(Self::judge(id, inspection, &known, &cas));
                 }
                 // Elsewhere, it is more likely a client whose profile jeton cannot see.
                 OtherProcess::Unreadable(file) if lies_beside(&file, files) => {
                     watched.push(FileStamp::new(&file));
-                    found.push(Self::with_unknown_cas(file, pid));
+                    found.push(Self::with_unknown_cas(file, id));
                 }
                 OtherProcess::Unreadable(_) => {}
             }
@@ -65,24 +76,28 @@ impl UnnamedServer {
 
     /// Returns `None` if the server is known to accept no client of `cas`.
     fn judge(
-        pid: u32,
+        id: ProcessId,
         inspection: ServerInspection,
         named: &[&VpnServer],
         cas: &[Certificate],
     ) -> Option<Self> {
         if inspection.trusted_cas.is_none() {
-            return Some(Self::with_unknown_cas(inspection.server.file, pid));
+            // A tunnel between two sites usually trusts a fingerprint, and no CA.
+            let may_trust = inspection.server.is_multi_client;
+            return may_trust.then(|| Self::with_unknown_cas(inspection.server.file, id));
         }
         accepts_clients_of(&trusted_cas(&inspection), cas).then(|| Self {
             refuses_only: own_revocations(&inspection, named),
             file: inspection.server.file,
-            pid,
+            pid: id.pid,
             has_unknown_cas: false,
+            process: Some(id.digest()),
         })
     }
 
-    const fn with_unknown_cas(file: PathBuf, pid: u32) -> Self {
-        Self { file, pid, refuses_only: None, has_unknown_cas: true }
+    fn with_unknown_cas(file: PathBuf, id: ProcessId) -> Self {
+        let process = Some(id.digest());
+        Self { file, pid: id.pid, refuses_only: None, has_unknown_cas: true, process }
     }
 
     /// Returns what a message calls the server.
@@ -122,7 +137,9 @@ fn own_revocations(
     let is_shared = own_file.is_some() && named.iter().any(|named| crl_file(named) == own_file);
     let has_directory =
         server.crl.as_ref().is_some_and(|line| matches!(line.value, CrlVerify::Directory(_)));
-    if is_shared || has_directory || server.asks_gate() || !inspection.unread.is_empty() {
+    // A point-to-point server may take packets from one address only.
+    let may_refuse_more = has_directory || server.asks_gate() || !server.is_multi_client;
+    if is_shared || may_refuse_more || !inspection.unread.is_empty() {
         return None;
     }
 

@@ -2,13 +2,15 @@
 //!
 //! `configuration` makes a harmless client from the profile. That client does a `handshake` through
 //! a `relay`, which withholds the last packet, on each of the [`routes`] to the servers.
-//! A [`trial`] compares the handshakes of a revoked and of a valid profile.
+//! A [`trial`] compares the handshakes of a revoked and of a valid profile. [`remotes`] finds
+//! the servers on other machines that accept the revoked one.
 
 mod configuration;
 mod control_failure;
 mod handshake;
 mod outcome;
 mod relay;
+pub mod remotes;
 pub mod routes;
 pub mod trial;
 
@@ -16,5 +18,6 @@ pub use configuration::Probe;
 pub use control_failure::{ControlFailure, FailureStage};
 pub use handshake::Handshake;
 pub use outcome::{ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation};
+pub use remotes::RemoteAddress;
 
 pub use handshake::program as openvpn_program;

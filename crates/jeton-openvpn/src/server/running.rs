@@ -9,7 +9,9 @@ use jeton_core::profile::server::syntax::ConfigOption;
 
 use super::known;
 use super::paths::{self, PathMapping};
-use super::process::{FileView, OptionSource, ServerLaunch, ServerProcess, WantedServer};
+use super::process::{
+    FileView, OptionSource, ProcessId, ServerLaunch, ServerProcess, WantedServer,
+};
 use super::read::interpret;
 use super::value::{DirectoryName, VpnServer};
 
@@ -54,18 +56,20 @@ pub(crate) enum OtherProcess {
 }
 
 impl OtherProcess {
+    /// A point-to-point server admits any client of its CA, too, unless it checks the peer's name.
     fn server(server: VpnServer) -> Option<Self> {
-        server.is_multi_client.then(|| Self::Server(Box::new(server)))
+        (server.is_multi_client || server.name_check().is_none())
+            .then(|| Self::Server(Box::new(server)))
     }
 }
 
 impl VpnServer {
-    /// Returns the servers that may run on this machine beside the `known` ones, each with the number
-    /// of its process. Only root and the `administrators` are believed.
+    /// Returns the servers that may run on this machine beside the `known` ones, each with its
+    /// process. Only root and the `administrators` are believed.
     pub(crate) fn running_beside(
         known: &[&Self],
         administrators: &[u32],
-    ) -> Vec<(u32, OtherProcess)> {
+    ) -> Vec<(ProcessId, OtherProcess)> {
         // A plugin may leave a fork of the server behind, which has the same command line.
         let same =
             |file: &Path, process: &ServerProcess| (file.canonicalize().ok(), process.arguments());
@@ -81,7 +85,7 @@ impl VpnServer {
 
         let mut found = Vec::new();
         for (process, source) in processes {
-            let pid = process.id().pid;
+            let id = process.id();
             let other = match source {
                 _ if known_ids.contains(&process.id()) => continue,
                 OptionSource::File(file) if seen.contains(&same(&file, &process)) => continue,
@@ -93,7 +97,7 @@ impl VpnServer {
                     read_command_line(&process, &start).and_then(OtherProcess::server)
                 }
             };
-            found.extend(other.map(|other| (pid, other)));
+            found.extend(other.map(|other| (id, other)));
         }
         found
     }
@@ -128,7 +132,7 @@ fn read_command_line(process: &ServerProcess, start: &StartOptions) -> Option<Vp
     let options = options.collect();
     let mut list = OptionList { options, files: vec![file], directory: start.directory.clone() };
     known::sift(&mut list.options).ok()?;
-    interpret(&list, PathMapping::Same).ok()
+    interpret(&list, PathMapping::Same).ok().filter(|server| server.is_multi_client)
 }
 
 impl ServerProcess {

@@ -1,81 +1,183 @@
-//! Collects this node's facts of a verdict, in the order in which they come true: the files, the
-//! servers' confirmation, and then the tunnels.
+//! Gathers the evidence for verdicts in the order in which it comes true: the servers' confirmation,
+//! their files, and then their tunnels. In a cluster, it adds what the other members find.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::RevocationPosition;
+use jeton_core::token::UserName;
+use jeton_ledger::{NodeId, RevocationPosition, Topic};
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
-use super::access_view::AccessView;
-use super::cases::{Case, Inquiry, Judged};
-use super::net::Sweep;
-use crate::access::decide::node_verdict::NodeVerdict;
-use crate::access::decide::survey::TunnelSurvey;
-use crate::access::decide::verdict::{VerdictFacts, VerdictSubject};
-use crate::api::servers::ServerConfirmation;
-use crate::api::ways_in::{UserAccess, WayIn, WayInKind};
+use super::decide::cases::{AccessEvidence, Case, Judged, complete_all};
+use super::decide::doubt::CommandLines;
+use super::decide::files::{FileEvidence, OtherNames};
+use super::decide::node_verdict::NodeVerdict;
+use super::decide::survey::TunnelSurvey;
+use super::decide::verdict::decide;
+use super::state::Access;
+use crate::api::servers::{ServerConfirmation, WAIT_MAX_S};
+use crate::api::verdict::{AccessVerdict, VerdictList};
+use crate::api::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
+use crate::error::ServiceError;
+use crate::peers::calls::NodeTopic;
 use crate::people::{People, ViewOf, ViewScope};
-use crate::service::{Service, ServiceError};
+use crate::wake;
 
 /// How long a request waits for what is about to close, unless it says otherwise.
 pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(5);
 
-/// How often to look again while root is about to close a way in.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
-
 /// How long the look at the tunnels may take even after the deadline.
-pub(super) const TUNNELS_WITHIN: Duration = Duration::from_secs(3);
+const TUNNELS_WITHIN: Duration = Duration::from_secs(3);
 
-fn is_closing(ways: &[WayIn]) -> bool {
-    ways.iter().any(|way| way.closing)
+/// How long a node may take to answer if it is not to wait, and how long after its wait otherwise.
+/// It then still looks at the tunnels.
+const QUICK_ANSWER: Duration = Duration::from_secs(3);
+const LATE_ANSWER: Duration = Duration::from_secs(8);
+
+/// How long a node that is asked waits for the revocations that the question is about.
+const APPLIED_WITHIN: Duration = Duration::from_secs(2);
+
+/// A request for verdicts.
+struct Inquiry<'a> {
+    judged: &'a [Judged],
+    /// The position from which closed tunnels count.
+    since: Option<u64>,
+    deadline: Instant,
+    /// Whether the servers are asked for their tunnels.
+    may_look: bool,
+    /// The nodes that speak for their own servers.
+    covered: BTreeSet<NodeId>,
+}
+
+impl<'a> Inquiry<'a> {
+    /// Returns a request that looks at no tunnel if `deadline` has passed.
+    fn new(judged: &'a [Judged], since: Option<u64>, deadline: Instant) -> Self {
+        let may_look = Instant::now() < deadline;
+        Self { judged, since, deadline, may_look, covered: BTreeSet::new() }
+    }
+}
+
+/// Asks a node for the verdicts by its own machine.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct VerdictQuestion {
+    judged: Vec<Judged>,
+    /// The last revocation that the sender has applied.
+    position: RevocationPosition,
+    since: Option<u64>,
+    wait_ms: u64,
 }
 
 /// What one node finds, in the order of the request.
 #[derive(Deserialize, Serialize)]
 pub(crate) struct NodeVerdicts {
-    pub(super) verdicts: Vec<NodeVerdict>,
-    /// Whether waiting will close no further way in.
-    pub(super) is_settled: bool,
+    verdicts: Vec<NodeVerdict>,
+    is_settled: bool,
 }
 
-impl Service {
-    /// Returns what this node finds and what all servers have confirmed, once waiting would not
-    /// change that, or soon after the deadline.
-    pub(super) async fn own_verdicts(
+/// The reasons for each subject, in the order of the request.
+pub(super) struct Judgment {
+    pub(super) cases: Vec<Case>,
+    confirmation: ServerConfirmation,
+    /// Whether waiting will close no further way in.
+    is_settled: bool,
+    commands: CommandLines,
+}
+
+impl Judgment {
+    pub(super) fn verdicts(&self) -> Vec<AccessVerdict> {
+        self.cases.iter().map(|case| decide(&case.subject, &case.reasons, &self.commands)).collect()
+    }
+}
+
+impl Access {
+    /// Returns the verdicts once waiting would not change them, or soon after `deadline`. If that has
+    /// passed, no server is asked for its tunnels. Closed tunnels count from the position `since` on.
+    pub(crate) async fn verdicts(
         &self,
-        inquiry: &Inquiry<'_>,
-    ) -> Result<(NodeVerdicts, ServerConfirmation), ServiceError> {
-        let Inquiry { judged, since, deadline, may_look, ref covered } = *inquiry;
-        let users: Vec<_> = judged.iter().filter_map(Judged::user).cloned().collect();
+        judged: &[Judged],
+        since: Option<u64>,
+        deadline: Instant,
+    ) -> Result<VerdictList, ServiceError> {
+        let judgment = self.judge(judged, since, deadline).await?;
+        let verdicts = judgment.verdicts();
+        let Judgment { mut confirmation, is_settled, .. } = judgment;
+        // A fresh list of tunnels outweighs what a server remarked at the revocation.
+        if verdicts.iter().all(|verdict| verdict.tunnels_left.is_none()) {
+            confirmation.servers.iter_mut().for_each(|server| server.tunnels_left = None);
+        }
+        Ok(VerdictList { verdicts, confirmation, is_settled })
+    }
+
+    /// Returns what all nodes find.
+    pub(super) async fn judge(
+        &self,
+        judged: &[Judged],
+        since: Option<u64>,
+        deadline: Instant,
+    ) -> Result<Judgment, ServiceError> {
+        let inquiry = Inquiry::new(judged, since, deadline);
+        let wait = deadline.saturating_duration_since(Instant::now());
+        let question = VerdictQuestion {
+            judged: judged.to_vec(),
+            position: self.state().access().position(),
+            since,
+            wait_ms: u64::try_from(wait.as_millis()).unwrap_or(u64::MAX),
+        };
+        let within = if inquiry.may_look { wait + LATE_ANSWER } else { QUICK_ANSWER };
+        let heard = self.ask_members::<NodeVerdicts>(NodeTopic::Access, &question, within).await;
+        let mut judgment =
+            self.judge_here(&Inquiry { covered: heard.covered(), ..inquiry }).await?;
+
+        let failures: Vec<_> =
+            heard.failures.iter().map(|(node, error)| (node.address.as_str(), *error)).collect();
+        for (number, case) in judgment.cases.iter_mut().enumerate() {
+            let answers = heard.answers.iter();
+            let others: Vec<_> = answers
+                .filter_map(|(node, all)| Some((node.address.as_str(), all.verdicts.get(number)?)))
+                .collect();
+            case.add_nodes(&others, &failures, &judgment.commands);
+        }
+        judgment.is_settled &= heard.answers.iter().all(|(_, all)| all.is_settled);
+        Ok(judgment)
+    }
+
+    /// Judges by this machine alone, and asks no server for its tunnels.
+    pub(super) async fn judge_without_waiting(
+        &self,
+        judged: &[Judged],
+    ) -> Result<(), ServiceError> {
+        self.judge_here(&Inquiry::new(judged, None, Instant::now())).await.map(drop)
+    }
+
+    /// Returns what this node finds, once waiting would not change that, or soon after the deadline.
+    async fn judge_here(&self, inquiry: &Inquiry<'_>) -> Result<Judgment, ServiceError> {
+        let users: Vec<_> = inquiry.judged.iter().filter_map(Judged::user).cloned().collect();
+        // A server that only follows jeton's files has the revocation by then, too.
+        self.confirmation(inquiry).await;
         loop {
-            let (people, unreadable) = self.people_to_judge(judged, &users).await?;
-            let view = self.access_view(&people, users.clone(), covered).await?;
-            let mut cases = self.cases(&view, judged).await;
-            let is_settled = !cases.iter().any(|case| is_closing(&case.facts.open_ways));
-            if !is_settled && Instant::now() < deadline {
-                sleep(LOOK_EVERY).await;
+            let (people, unreadable) = self.people_to_judge(inquiry.judged, &users).await?;
+            let files = self.file_evidence(&people, users.clone(), &inquiry.covered).await?;
+            let mut cases = self.open_cases(inquiry.judged, &files, unreadable.as_ref()).await;
+            let is_closing = cases.iter().any(|case| case.reasons.is_closing());
+            if is_closing && Instant::now() < inquiry.deadline {
+                // Root sends no event when it has revoked in the PKI.
+                sleep(wake::POLL).await;
                 continue;
             }
 
-            for case in
-                cases.iter_mut().filter(|case| matches!(case.subject, VerdictSubject::User(_)))
-            {
-                case.facts.open_ways.extend(unreadable.clone());
-            }
-            let confirmation = self.confirmation_by(since, deadline).await;
-            let mut own = confirmation.clone();
-            own.servers.retain(|server| server.node().is_none_or(|id| !covered.contains(&id)));
-            let look_until = may_look.then(|| deadline.max(Instant::now() + TUNNELS_WITHIN));
-            let verdicts = self.decide_all(&view, cases, &own, look_until).await;
-
-            let is_settled = is_settled && confirmation.is_settled();
+            let confirmation = self.confirmation(inquiry).await;
+            self.complete_cases(&mut cases, &files, &confirmation, inquiry).await;
+            let is_settled = !is_closing && confirmation.is_settled();
             if is_settled {
-                self.note_blocks_in_effect(judged, &verdicts, may_look);
+                self.note_blocks_in_effect(&cases, inquiry.may_look);
             }
-            return Ok((NodeVerdicts { verdicts, is_settled }, confirmation));
+            return Ok(Judgment {
+                cases,
+                confirmation,
+                is_settled,
+                commands: files.facts.commands,
+            });
         }
     }
 
@@ -87,78 +189,82 @@ impl Service {
     ) -> Result<(People, Option<WayIn>), ServiceError> {
         let holders: Vec<_> = judged.iter().filter_map(Judged::holder).cloned().collect();
         let people = if users.is_empty() {
-            self.people_of(ViewScope::Devices, ViewOf::users(&holders)).await
+            self.view(ViewScope::Devices, ViewOf::users(&holders)).await
         } else {
-            self.people_or_all(&holders).await
+            self.view_or_all(&holders).await
         };
         match people {
             Err(ServiceError::Profiles(error)) => {
                 let cause = format!("jeton cannot check the user's other profiles: {error}");
                 let way = WayIn::new(WayInKind::Profile, cause, "run `jeton config check`");
-                Ok((self.people_within(ViewScope::Devices).await?, Some(way)))
+                Ok((self.view(ViewScope::Devices, ViewOf::All).await?, Some(way)))
             }
             result => Ok((result?, None)),
         }
     }
 
-    async fn confirmation_by(&self, since: Option<u64>, deadline: Instant) -> ServerConfirmation {
-        if !self.redeemer.profiles.has_download_keys() {
-            return ServerConfirmation::default();
+    /// Returns what the ledger and the files say about each of `judged`.
+    async fn open_cases(
+        &self,
+        judged: &[Judged],
+        files: &FileEvidence<'_>,
+        unreadable: Option<&WayIn>,
+    ) -> Vec<Case> {
+        let names = OtherNames::new(files.people);
+        let mut cases = Vec::new();
+        for one in judged {
+            let mut case = Case::new(one, files, &names);
+            if let Some(revocation) = one.revocation()
+                && let Some(why) = self.unendable(&revocation).await
+            {
+                case.reasons.open_ways.insert(0, WayIn::unlisted(&why));
+            }
+            if one.user().is_some() {
+                case.reasons.open_ways.extend(unreadable.cloned());
+            }
+            cases.push(case);
         }
-        let last = self.ledger.copy().state.access().last_real_position();
-        let range = (since.map_or(last, RevocationPosition), last);
-        let wait = deadline.saturating_duration_since(Instant::now());
-        self.coordinator.confirmation_within(Some(range), wait).await
+        cases
     }
 
-    async fn decide_all(
-        &self,
-        view: &AccessView<'_>,
-        cases: Vec<Case>,
-        confirmation: &ServerConfirmation,
-        look_until: Option<Instant>,
-    ) -> Vec<NodeVerdict> {
-        let local = &view.facts.servers;
-        let now = self.now();
-        let mut sweep = cases.iter().find_map(|case| case.sweep(now));
-        let needs_lists = cases.iter().any(|case| case.tunnels_of.is_some());
-        let lists = self
-            .tunnels_after_closing(view, sweep.as_mut(), look_until.filter(|_| needs_lists))
-            .await;
-        let owners = self.tunnel_owners(view.people, &lists).await;
-        let survey = TunnelSurvey::new(&owners, &lists);
+    /// Returns the first and the last position of the revocations that the servers have to confirm.
+    fn range(&self, inquiry: &Inquiry<'_>) -> (RevocationPosition, RevocationPosition) {
+        let last = self.state().access().last_real_position();
+        (inquiry.since.map_or(last, RevocationPosition), last)
+    }
 
-        // The servers count the tunnels of all subjects together.
-        let cut: u32 = confirmation.all().map(|server| server.tunnels_cut).sum();
-        let cut = if cases.len() == 1 { cut as usize } else { 0 };
-        let has_servers = !view.is_relayed || confirmation.all().next().is_some();
-        let decide_one = |Case { subject, mut facts, tunnels_of }| {
-            if view.is_relayed {
-                facts.open_ways.retain(|way| way.kind == WayInKind::UnnamedServer);
-                facts.doubts = view.facts.unnamed_doubts().collect();
-                facts.pki_certificate = None;
-            }
-            let mut closed = 0;
-            if let (VerdictSubject::User(_), Some(user)) = (&subject, &tunnels_of) {
-                let revoked_at = self.revoked_at(user).unwrap_or(now);
-                facts.doubts.extend(self.unknown_certificate_doubt(view, &lists, user));
-                let intrusions = self.intrusions.lock();
-                let came_back = intrusions.after_block(user, now);
-                facts.doubts.extend(came_back.map(|intrusion| intrusion.describe(user)));
-                facts.tunnels = survey.checks(user, |_| true);
-                closed = intrusions.closed_since(user, revoked_at);
-            } else if let Some(sweep) = sweep.as_ref().filter(|_| tunnels_of.is_some()) {
-                facts.tunnels = survey.checks(&sweep.user, |tunnel| sweep.covers(tunnel));
-                closed = sweep.closed.len();
-            }
-            let (confirmation, connections_closed) =
-                (has_servers.then_some(confirmation), closed.max(cut));
-            NodeVerdict::new(
-                subject,
-                VerdictFacts { confirmation, local, connections_closed, ..facts },
-            )
+    async fn confirmation(&self, inquiry: &Inquiry<'_>) -> ServerConfirmation {
+        if !self.profiles.has_download_keys() {
+            return ServerConfirmation::default();
+        }
+        let wait = inquiry.deadline.saturating_duration_since(Instant::now());
+        self.coordinator.confirmation_within(Some(self.range(inquiry)), wait).await
+    }
+
+    /// Closes the tunnels that are left, and adds to `cases` what the running servers then show.
+    async fn complete_cases(
+        &self,
+        cases: &mut [Case],
+        files: &FileEvidence<'_>,
+        confirmation: &ServerConfirmation,
+        inquiry: &Inquiry<'_>,
+    ) {
+        let has_remark = confirmation.all().any(|server| server.tunnels_left.is_some());
+        let needs_lists = cases.iter().any(|case| case.needs_lists(has_remark));
+        let (lists, swept) = if inquiry.may_look && needs_lists {
+            let sweeps: Vec<_> = cases.iter().flat_map(Case::sweeps).cloned().collect();
+            let until = inquiry.deadline.max(Instant::now() + TUNNELS_WITHIN);
+            self.disconnect(files, &sweeps, until).await
+        } else {
+            (self.lists_since(std::time::Instant::now(), files), 0)
         };
-        cases.into_iter().map(decide_one).collect()
+
+        let confirmed = (confirmation.clone(), Some(self.range(inquiry).0));
+        let servers = &self.server_evidence(files, confirmed, lists, &inquiry.covered);
+        let owners = self.tunnel_owners(files.people, &servers.lists).await;
+        let survey = &TunnelSurvey::new(&owners, &servers.lists);
+        let intrusions = &self.intrusions.lock();
+        complete_all(cases, &AccessEvidence { files, servers, survey, intrusions }, swept);
     }
 
     /// Returns how `users` can connect besides their devices from jeton, once no way in is about to
@@ -168,23 +274,75 @@ impl Service {
         users: &[UserName],
         deadline: Instant,
     ) -> Result<Vec<UserAccess>, ServiceError> {
+        let judged: Vec<_> = users.iter().cloned().map(Judged::User).collect();
         loop {
-            let people = self.people_around(users).await?;
-            let view = self.access_view(&people, users.to_vec(), &BTreeSet::new()).await?;
-            let judged: Vec<_> = users.iter().map(|user| view.judge(user)).collect();
-            if !judged.iter().any(|one| is_closing(&one.open_ways)) || Instant::now() >= deadline {
-                return Ok(judged);
+            let Judgment { cases, commands, .. } =
+                self.judge(&judged, None, Instant::now()).await?;
+            let all: Vec<_> = cases.into_iter().filter_map(|it| it.other_ways(&commands)).collect();
+            let is_closing = all.iter().flat_map(|access| &access.open_ways).any(|way| way.closing);
+            if !is_closing || Instant::now() >= deadline {
+                return Ok(all);
             }
-            sleep(LOOK_EVERY).await;
+            sleep(wake::POLL).await;
         }
     }
-}
 
-impl Case {
-    /// Returns the tunnels to close for a certificate of the PKI that the servers refuse by `now`.
-    fn sweep(&self, now: UnixSeconds) -> Option<Sweep> {
-        let is_due =
-            matches!(self.subject, VerdictSubject::PkiDevice(_)) && self.facts.open_ways.is_empty();
-        Some(Sweep::new(self.tunnels_of.clone().filter(|_| is_due)?, now))
+    /// Returns the verdict about the device with this `name`, if `user` has such a device.
+    pub(crate) async fn own_device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
+        let deadline = Instant::now() + DEFAULT_WAIT;
+        let Ok(people) = self.view(ViewScope::Devices, ViewOf::users([user])).await else {
+            return Some(Verdict::Unchecked);
+        };
+        let mut devices = people.user(user)?.devices.iter();
+        // A user revokes no certificate of the PKI.
+        let device = devices.find(|one| one.name() == name && one.pki_certificate().is_none())?;
+        let list = self.verdicts(&[Judged::Device(user.clone(), device.id)], None, deadline).await;
+        let verdict = list.ok().and_then(|list| Some(list.verdicts.first()?.verdict));
+        Some(verdict.unwrap_or(Verdict::Unchecked))
+    }
+
+    /// Returns those of the blocked `users` who have a way in, or whose recent block is unchecked.
+    pub(crate) async fn unfinished(
+        &self,
+        users: Vec<UserName>,
+    ) -> Result<Vec<UserName>, ServiceError> {
+        if users.is_empty() {
+            return Ok(users);
+        }
+        let judged: Vec<_> = users.into_iter().map(Judged::User).collect();
+        let cases = self.judge(&judged, None, Instant::now() + TUNNELS_WITHIN).await?.cases;
+        let (state, now) = (self.state(), self.ledger.now());
+        Ok(cases.iter().filter_map(|case| case.unfinished_user(&state, now)).cloned().collect())
+    }
+
+    /// Returns the verdicts by this machine; `None` if it has no VPN server.
+    pub(crate) async fn answer_about_verdicts(
+        &self,
+        question: VerdictQuestion,
+    ) -> Result<Option<NodeVerdicts>, ServiceError> {
+        if !self.has_server().await? {
+            return Ok(None);
+        }
+        let VerdictQuestion { judged, position, since, wait_ms } = question;
+        let wait = Duration::from_millis(wait_ms).min(Duration::from_secs(WAIT_MAX_S.into()));
+        let inquiry = Inquiry::new(&judged, since, Instant::now() + wait);
+        timeout(APPLIED_WITHIN, self.applied(position))
+            .await
+            .map_err(|_| ServiceError::behind())?;
+
+        // A verdict waits for root only once the ledger has the request.
+        self.request_pki_revocations().await?;
+        let Judgment { cases, is_settled, commands, .. } =
+            self.judge_here(&Inquiry { covered: self.member_ids(), ..inquiry }).await?;
+        let verdicts = cases.into_iter().map(|case| NodeVerdict::new(case, &commands)).collect();
+        Ok(Some(NodeVerdicts { verdicts, is_settled }))
+    }
+
+    /// Completes once this node is current, and has applied the revocation at `position`.
+    async fn applied(&self, position: RevocationPosition) {
+        let mut changes = self.ledger.watch(Topic::All);
+        while self.is_stale() || self.state().access().position() < position {
+            wake::changed(&mut changes, wake::POLL).await;
+        }
     }
 }

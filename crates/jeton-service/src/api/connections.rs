@@ -22,6 +22,22 @@ pub struct ConnectionReport {
     /// `None` if the management socket was not asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub socket: Option<SocketState>,
+    /// With `socket`: why the server's own socket is gone. jeton 0.4.0 does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss: Option<SocketLoss>,
+    /// Whether the server lets several clients use one certificate at a time.
+    #[serde(default)]
+    pub has_duplicate_cn: bool,
+}
+
+/// Why the management socket in a server's configuration does not lead to that server.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SocketLoss {
+    /// The socket has worked before, and the server has no process any more.
+    ServerStopped,
+    /// The server runs, but its socket was removed, or another process has taken the path.
+    ServerRuns,
 }
 
 /// A connection that the server has admitted.

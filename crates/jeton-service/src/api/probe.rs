@@ -3,7 +3,7 @@
 
 use jeton_ledger::{RevocationPosition, ServerName};
 use jeton_openvpn::probe::{
-    ControlFailure, ProbeObstacle, ProbeOutcome, ProbeProfiles, ServerLocation,
+    ControlFailure, ProbeObstacle, ProbeOutcome, ProbeProfiles, RemoteAddress, ServerLocation,
 };
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,9 @@ pub struct ServerIdentity {
 pub struct ProbeQuery {
     /// Why the sender can try none.
     pub obstacle: Option<ProbeObstacle>,
+    /// Whether the sender takes jobs with `remotes`. jeton 0.4.0 does not.
+    #[serde(default)]
+    pub tries_remotes: bool,
 }
 
 /// A probe of one server.
@@ -35,6 +38,9 @@ pub struct ProbeJob {
     pub id: u64,
     pub location: ServerLocation,
     pub profiles: ProbeProfiles,
+    /// Makes this a probe of the other addresses in the profiles, of which these have accepted before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remotes: Option<Vec<RemoteAddress>>,
 }
 
 /// The answer to the job with this server and id.
@@ -43,6 +49,12 @@ pub struct ProbeResult {
     pub server: ServerName,
     pub id: u64,
     pub outcome: ProbeOutcome,
+    /// For a job with `remotes`: the addresses that accept the revoked profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepting: Option<Vec<RemoteAddress>>,
+    /// Whether nothing listens on the server's port, and the profiles lead to no other machine.
+    #[serde(default)]
+    pub is_absent: bool,
 }
 
 /// What the node adds to the report of a server.
@@ -55,4 +67,24 @@ pub struct ProbeStatus {
     /// How the server, as it runs now, fails the valid test device.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) control_failure: Option<ControlFailure>,
+    /// As in the last [`ProbeResult`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_absent: bool,
+    #[serde(default, skip_serializing_if = "RemoteStatus::is_empty")]
+    pub(crate) remotes: RemoteStatus,
+}
+
+/// What the probes of the other addresses in the profiles have shown.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct RemoteStatus {
+    /// The addresses at which a server has accepted a revoked test device.
+    pub(crate) accepting: Vec<RemoteAddress>,
+    /// Whether verdicts have to wait for a probe that is under way.
+    pub(crate) is_pending: bool,
+}
+
+impl RemoteStatus {
+    const fn is_empty(&self) -> bool {
+        self.accepting.is_empty() && !self.is_pending
+    }
 }

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use super::revocations::NewRevocation;
 use super::servers::ServerConfirmation;
-use super::ways_in::{UserAccess, Verdict, WayIn, WayInKind};
+use super::ways_in::{UserAccess, Verdict, WayIn};
 
 /// Whether a user, a device, or the devices of a revocation can still connect.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
@@ -28,13 +28,6 @@ pub struct AccessVerdict {
     /// For a user: whether the PKI has a valid certificate; `null` if that is not known.
     #[schema(required = true)]
     pub pki_certificate: Option<bool>,
-}
-
-impl AccessVerdict {
-    /// Returns `true` if the subject itself has a way in, and not only a user with a related name.
-    pub(crate) fn has_own_way(&self) -> bool {
-        self.open_ways.iter().any(|way| way.kind != WayInKind::OtherUser)
-    }
 }
 
 impl UserAccess {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_ledger::SERVERS_MAX;
-use jeton_openvpn::probe::{self, ProbeObstacle, ProbeOutcome, trial};
+use jeton_openvpn::probe::{self, FailureStage, ProbeObstacle, ProbeOutcome, remotes, trial};
 use jeton_openvpn::server::VpnServer;
 use tokio_util::sync::CancellationToken;
 
@@ -49,7 +49,7 @@ impl<S: ProbeSource> Prober<'_, S> {
             let mut threads: Vec<thread::ScopedJoinHandle<'_, ()>> = Vec::new();
             while !stop.is_cancelled() {
                 // The enforcement loops report a node that does not answer.
-                let query = ProbeQuery { obstacle: self.current_obstacle() };
+                let query = ProbeQuery { obstacle: self.current_obstacle(), tries_remotes: true };
                 let jobs = self.source.probe_jobs(query).unwrap_or_default();
 
                 threads.retain(|thread| !thread.is_finished());
@@ -69,19 +69,36 @@ impl<S: ProbeSource> Prober<'_, S> {
     }
 
     fn carry_out(&self, job: &ProbeJob) -> ProbeOutcome {
+        // The node repeats a probe whose result is lost.
+        let finish = |outcome: &ProbeOutcome, accepting, is_absent| {
+            let (server, outcome) = (job.server.clone(), outcome.clone());
+            let _ = self.source.finish_probe(ProbeResult {
+                server,
+                id: job.id,
+                outcome,
+                accepting,
+                is_absent,
+            });
+        };
+        if let Some(have_accepted) = &job.remotes {
+            finish(&ProbeOutcome::Reached, remotes::accepting(&job.profiles, have_accepted), false);
+            return ProbeOutcome::Reached;
+        }
+
         let server = job.location.file.as_deref().and_then(|name| self.read_server(name));
         let mut outcome = trial::run(&job.profiles, &job.location, server.as_ref());
+        let mut is_absent = false;
         if let ProbeOutcome::ControlFailed(_, failure) = &mut outcome {
+            // The file may be a copy of a configuration on a machine that does not answer.
+            is_absent =
+                failure.stage == FailureStage::Absent && remotes::are_all_here(&job.profiles);
             failure.since = server.as_ref().and_then(server_identity::changed_at);
         }
         if matches!(outcome, ProbeOutcome::Accepted(_)) {
             thread::sleep(ACCEPTANCE_DELAY);
         }
 
-        // The node repeats a probe whose result is lost.
-        let result =
-            ProbeResult { server: job.server.clone(), id: job.id, outcome: outcome.clone() };
-        let _ = self.source.finish_probe(result);
+        finish(&outcome, None, is_absent);
 
         // Any other outcome is retried soon, and the server logs each visit to its socket.
         if let (ProbeOutcome::Refused, Some(server)) = (&outcome, &server) {

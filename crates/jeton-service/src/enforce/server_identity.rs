@@ -26,7 +26,7 @@ fn digest(value: &impl Debug) -> String {
 
 /// Returns a digest that identifies the process of `server`, if it runs on this machine.
 pub(super) fn process(server: &VpnServer) -> Option<String> {
-    ServerProcess::find(server).map(|process| digest(&process.id()))
+    ServerProcess::find(server).map(|process| process.id().digest())
 }
 
 /// Returns the identity of the inspected server, which runs as `process`.

@@ -10,12 +10,13 @@ use std::time::{Duration, Instant};
 
 use jeton_core::token::UserName;
 use jeton_ledger::RevocationPosition;
-use jeton_openvpn::management::{ConnectionId, Management, ManagementError, VpnConnection};
+use jeton_openvpn::management::{Management, ManagementError, VpnConnection};
 use jeton_openvpn::server::{TunnelName, TunnelNames, VpnServer};
 
+use crate::api::connections::TunnelKey;
 use crate::api::enforcement::{DesiredState, Disconnection};
 use crate::names::NameIndex;
-use crate::people::connections::{names_a_tunnel, tunnel_lifetime};
+use crate::people::connections::{ConnectionFate, Farewell, TunnelCloser, tunnel_lifetime};
 
 /// How many disconnections a report has.
 const DISCONNECTIONS_MAX: usize = 12;
@@ -25,18 +26,14 @@ const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 const UNNAMED: &str = "a tunnel may remain, because the server lists it without a name";
 
-/// The id and the start of a connection, which identify it across restarts of the server.
-type ConnectionKey = (ConnectionId, u64);
-
 /// The tunnels of one server.
 #[derive(Debug, Default)]
 pub(super) struct Tunnels {
     /// The latest disconnections, the oldest first.
     pub(super) disconnections: Vec<Disconnection>,
-    /// Connections that were closed. The server lists them for five more seconds.
-    closing: BTreeSet<ConnectionKey>,
+    closer: TunnelCloser,
     /// Connections without a name yet. The server may have checked them before its files changed.
-    unnamed: BTreeSet<ConnectionKey>,
+    unnamed: BTreeSet<TunnelKey>,
     /// An unnamed connection is closed if it turns out to have one of these names.
     revoked_since_unnamed: RevokedNames,
     looked_at: Option<Instant>,
@@ -53,10 +50,6 @@ struct RevokedNames {
     logins: NameIndex,
     /// Whether the user of a revoked device is unknown.
     has_unknown: bool,
-}
-
-const fn key(client: &VpnConnection) -> ConnectionKey {
-    (client.id, client.since)
 }
 
 impl RevokedNames {
@@ -78,7 +71,7 @@ impl RevokedNames {
 
         let mut by_login = naming.logins(listed).into_iter().flat_map(|one| self.logins.find(one));
         if (naming.is_exact(listed) && self.users.contains(text))
-            || by_login.any(|found| names_a_tunnel(found.relation))
+            || by_login.any(|found| found.relation.names_a_tunnel())
         {
             return true;
         }
@@ -89,7 +82,8 @@ impl RevokedNames {
 
 impl Tunnels {
     /// Disconnects the revoked devices of the users in `desired`. Call this only once the server's
-    /// files refuse those devices. Returns a remark if a tunnel of unknown owner is left.
+    /// files refuse those devices. Returns a remark if a tunnel is left whose name shows no user. The
+    /// node knows the users, and decides whose that tunnel is if it gets the server's list.
     pub(super) fn disconnect(
         &mut self,
         server: &VpnServer,
@@ -101,12 +95,18 @@ impl Tunnels {
         let mut doubt = None;
         let mut names = RevokedNames::default();
         names.add(desired);
-        let mut revoked = Vec::new();
+        let naming = self.naming;
+        let is_revoked = |client: &VpnConnection| {
+            client.name.as_ref().is_some_and(|name| names.matches(naming, name, suffixes))
+        };
+        let clients =
+            self.closer.close(management, |it| is_revoked(it).then_some(Farewell::Reconnect))?;
+        self.count_closed(&clients, desired.position);
+
         let mut has_unidentified = false;
-        for client in self.clients(management)? {
+        for (client, _) in clients.iter().filter(|(_, fate)| *fate == ConnectionFate::Up) {
             match &client.name {
-                Some(name) if names.matches(self.naming, name, suffixes) => revoked.push(client),
-                Some(_) if !client.is_admitted || self.closing.contains(&key(&client)) => {}
+                Some(_) if !client.is_admitted => {}
                 Some(name) => {
                     doubt = doubt.or_else(|| self.naming.doubt(name));
                     let name = self.naming.split(name).text;
@@ -115,7 +115,7 @@ impl Tunnels {
                 }
                 None if client.is_admitted => doubt = Some(UNNAMED),
                 None => {
-                    self.unnamed.insert(key(&client));
+                    self.unnamed.insert(client.into());
                 }
             }
         }
@@ -126,7 +126,6 @@ impl Tunnels {
         if !self.unnamed.is_empty() {
             self.revoked_since_unnamed.add(desired);
         }
-        self.close(management, &revoked, desired.position)?;
 
         let lifetime = tunnel_lifetime(server, desired.revoked_by);
         Ok(doubt
@@ -162,52 +161,31 @@ impl Tunnels {
         position: RevocationPosition,
         suffixes: &BTreeSet<u32>,
     ) -> Result<(), ManagementError> {
-        let mut revoked = Vec::new();
-        let mut still_unnamed = BTreeSet::new();
-        for client in self.clients(management)? {
-            if !self.unnamed.contains(&key(&client)) {
-                continue;
-            }
-            match &client.name {
-                Some(name) if self.revoked_since_unnamed.matches(self.naming, name, suffixes) => {
-                    revoked.push(client);
-                }
-                None if !client.is_admitted => {
-                    still_unnamed.insert(key(&client));
-                }
-                Some(_) | None => {}
-            }
-        }
+        let revoked = |client: &VpnConnection| {
+            let name = client.name.as_ref().filter(|_| self.unnamed.contains(&client.into()))?;
+            self.revoked_since_unnamed
+                .matches(self.naming, name, suffixes)
+                .then_some(Farewell::Reconnect)
+        };
+        let clients = self.closer.close(management, revoked)?;
+        self.count_closed(&clients, position);
 
-        self.close(management, &revoked, position)?;
-        self.unnamed = still_unnamed;
+        let unnamed = clients.iter().filter(|(it, _)| it.name.is_none() && !it.is_admitted);
+        let unnamed: BTreeSet<_> = unnamed.map(|(client, _)| TunnelKey::from(client)).collect();
+        self.unnamed.retain(|key| unnamed.contains(key));
         Ok(())
     }
 
-    /// Returns the server's clients, and forgets the closed connections that it no longer lists.
-    fn clients(
+    fn count_closed(
         &mut self,
-        management: &mut Management,
-    ) -> Result<Vec<VpnConnection>, ManagementError> {
-        let clients = management.clients()?;
-        let listed: BTreeSet<_> = clients.iter().map(key).collect();
-        self.closing.retain(|connection| listed.contains(connection));
-        Ok(clients)
-    }
-
-    fn close(
-        &mut self,
-        management: &mut Management,
-        clients: &[VpnConnection],
+        clients: &[(VpnConnection, ConnectionFate)],
         position: RevocationPosition,
-    ) -> Result<(), ManagementError> {
-        for client in clients {
-            let is_new = management.disconnect(client.id)? && self.closing.insert(key(client));
-            if is_new && client.is_admitted {
+    ) {
+        for (client, fate) in clients {
+            if client.is_admitted && *fate == ConnectionFate::JustClosed {
                 self.record(Disconnection { position, tunnels: 1, is_partial: false });
             }
         }
-        Ok(())
     }
 
     fn record(&mut self, new: Disconnection) {

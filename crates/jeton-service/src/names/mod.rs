@@ -60,6 +60,11 @@ pub enum NameRelation {
 }
 
 impl NameRelation {
+    /// Returns `true` if a login with this relation to a user stands for that user.
+    pub(crate) const fn names_a_tunnel(self) -> bool {
+        matches!(self, Self::Identical | Self::LetterCase | Self::Domain)
+    }
+
     /// Returns `true` if both names may be one login.
     pub const fn is_same_login(self) -> bool {
         !matches!(self, Self::Suffix | Self::Imitation)

@@ -37,15 +37,24 @@ impl Runner {
         let ordering = with(self.acme.as_ref(), async |acme| Box::pin(acme.keep()).await);
         let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
         let enforcing = Box::pin(self.enforce());
-        let ending_access = Box::pin(self.service.enforce_last_days());
+        let ending_access = Box::pin(service.access.enforce_last_days());
         let noting_invitations = Box::pin(service.keep_invitations());
-        let following_blocks = Box::pin(service.follow_blocks());
+        let following_blocks = Box::pin(service.access.follow_blocks());
         let following_stalls = Box::pin(service.follow_stalls());
-        let watching_intruders = Box::pin(self.service.watch_intruders(&config.ledger.dir));
-        let watching_clients = with(config.gate_status.as_ref(), async |path| {
+        let watching_intruders = Box::pin(service.access.watch_intruders(&config.ledger.dir));
+        let following_members = Box::pin(service.access.follow_members(&config.ledger.dir));
+        let following_names = Box::pin(service.access.follow_common_names(&config.ledger.dir));
+        let following_remotes = Box::pin(service.access.follow_remotes());
+        let watching_clients = with(config.gate_status.as_ref(), async |_| {
             let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
-            gate_status::watch(path, is_plain, &service.activity, &**ledger, &config.ledger.dir)
-                .await;
+            gate_status::watch(
+                &service.people_sources.connections,
+                is_plain,
+                &service.activity,
+                &**ledger,
+                &config.ledger.dir,
+            )
+            .await;
         });
         let wiping = async {
             loop {
@@ -74,6 +83,9 @@ impl Runner {
             ending_access,
             noting_invitations,
             following_blocks,
+            following_members,
+            following_names,
+            following_remotes,
             following_stalls,
             watching_clients,
             watching_intruders,

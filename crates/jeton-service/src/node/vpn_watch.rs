@@ -17,9 +17,10 @@ use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::access::AccessSettings;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
 use crate::people::sources::PeopleSettings;
-use crate::service::{AccessSettings, Service};
+use crate::service::Service;
 
 const LOG_TARGET: &str = "jeton::node::vpn_watch";
 
@@ -202,11 +203,13 @@ fn configure_people(service: &Service, config: &Config, result: &Examination) {
     let dirs = files.map(|file| durable::parent(file).to_owned());
     service.surveys.watch_dirs([config.ledger.dir.clone()].into_iter().chain(dirs).collect());
 
-    service.access_sources.configure(AccessSettings {
+    service.access.machine.configure(AccessSettings {
         config_file: config.file.clone(),
         servers: config.openvpn.config.clone(),
         ca_cert: config.ca_cert().map(ToOwned::to_owned),
         revokes_in_pki: config.openvpn.revoke_in_pki,
+        has_plain_names: config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names),
+        ignore: config.openvpn.ignore.clone(),
     });
 
     let profiles = config.profiles.as_ref();

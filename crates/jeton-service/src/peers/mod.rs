@@ -1,4 +1,5 @@
 //! What this node asks the other nodes, apart from the messages of the ledger.
 
+pub(crate) mod caller;
 pub mod calls;
 pub mod node_files;

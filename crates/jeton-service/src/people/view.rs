@@ -40,7 +40,7 @@ pub struct People {
     pub(crate) unindexed: Vec<UnindexedCertificate>,
     /// Whether each device gets a certificate, so that any user can have a profile.
     pub serves_any_user: bool,
-    pub(super) has_plain_names: bool,
+    pub(crate) has_plain_names: bool,
     /// Sorted by name.
     pub(super) persons: Vec<Person>,
 }

@@ -10,7 +10,7 @@
 //!   health                the one list of problems
 //!   overview              the state of the service on one screen
 //!   node_facts            the state of this node
-//!   membership, loss      the state of all nodes, and what a restore has lost
+//!   membership, loss      the state of all nodes, and the keys that a restore needs
 //!   other_nodes           questions to and from the other nodes
 //!   readings              the values of the metrics
 //! changes
@@ -21,7 +21,6 @@
 //!   user_certificates     counts the certificates of users that expire soon
 //! ```
 
-mod error;
 pub(crate) mod health;
 mod invitations;
 pub(crate) mod link_records;
@@ -39,7 +38,6 @@ mod roster;
 mod state;
 mod user_certificates;
 
-pub(crate) use crate::access::sources::AccessSettings;
-pub(crate) use error::ServiceError;
+pub(crate) use crate::error::ServiceError;
 pub use health::CertificateState;
 pub use state::{ServedCertificate, Service};

@@ -15,12 +15,12 @@ use crate::peers::calls::{NodeAnswers, NodeCallError, NodeCalls, NodeTopic};
 impl Service {
     /// Reaches the other nodes through `nodes` from now on.
     pub(crate) fn reach_nodes(&self, nodes: Arc<dyn NodeCalls>) {
-        self.nodes.get_or_init(|| nodes);
+        self.nodes.reach(nodes);
     }
 
     /// Returns the other members; none if this node has no cluster listener.
     pub(crate) fn other_nodes(&self) -> Vec<PeerAddress> {
-        self.nodes.get().map(|nodes| nodes.members()).unwrap_or_default()
+        self.nodes.members()
     }
 
     /// Asks the node `to`, and waits at most `within`.
@@ -31,10 +31,7 @@ impl Service {
         question: &impl Serialize,
         within: Duration,
     ) -> Result<A, NodeCallError> {
-        let nodes = self.nodes.get().ok_or(NodeCallError::NoAnswer)?;
-        let question = serde_json::to_vec(question).map_err(|_| NodeCallError::NoAnswer)?;
-        let answer = nodes.call(to, topic, question, within).await?;
-        serde_json::from_slice(&answer).map_err(|_| NodeCallError::NoAnswer)
+        self.nodes.ask(to, topic, question, within).await
     }
 
     /// Asks all other members at once, and waits at most `within`.
@@ -69,11 +66,11 @@ impl NodeAnswers for Service {
             }
             NodeTopic::Access => Box::pin(async move {
                 let question = serde_json::from_slice(question).ok()?;
-                serde_json::to_vec(&self.answer_about_access(question).await.ok()?).ok()
+                serde_json::to_vec(&self.access.answer_about_verdicts(question).await.ok()?).ok()
             }),
             NodeTopic::AccessProblems => Box::pin(async move {
                 let about = serde_json::from_slice(question).ok()?;
-                serde_json::to_vec(&self.answer_about_problems(about).await.ok()?).ok()
+                serde_json::to_vec(&self.access.answer_about_problems(about).await.ok()?).ok()
             }),
             NodeTopic::Stalls => {
                 Box::pin(async move { serde_json::to_vec(&self.cluster.stalled_members()).ok() })

@@ -2,15 +2,10 @@
 //!
 //! A question about some users asks for a view of only them, whose cost does not grow with the others.
 
-use std::borrow::Cow;
-use std::sync::Arc;
-
 use jeton_core::token::UserName;
-use tokio::task::spawn_blocking;
 
 use super::Service;
 use super::ServiceError;
-use crate::people::connections::{ServerTunnels, possible_owners};
 use crate::people::{People, ViewOf, ViewScope};
 
 impl Service {
@@ -37,8 +32,7 @@ impl Service {
     /// Does what [`Self::people_around`] does, but returns all users if one of `users` is unknown.
     /// Only a look at all names finds the name that a typo stands for.
     pub(crate) async fn people_or_all(&self, users: &[UserName]) -> Result<People, ServiceError> {
-        let people = self.people_around(users).await?;
-        if users.iter().all(|user| people.knows(user)) { Ok(people) } else { self.people().await }
+        self.access.view_or_all(users).await
     }
 
     /// Asks the servers who is connected, and returns [`Self::people_or_all`] for one user.
@@ -47,32 +41,11 @@ impl Service {
         self.people_or_all(std::slice::from_ref(user)).await
     }
 
-    /// Returns a view that shows whose the tunnels in `lists` are: `people`, if that does.
-    pub(crate) async fn tunnel_owners<'a>(
-        &self,
-        people: &'a People,
-        lists: &[ServerTunnels],
-    ) -> Cow<'a, People> {
-        if people.has_all_users {
-            return Cow::Borrowed(people);
-        }
-        for scope in [people.scope, ViewScope::Devices] {
-            if let Ok(owners) = self.people_of(scope, possible_owners(lists)).await {
-                return Cow::Owned(owners);
-            }
-        }
-        // A view of devices fails only if the node is stopping.
-        Cow::Borrowed(people)
-    }
-
     pub(crate) async fn people_of(
         &self,
         scope: ViewScope,
         of: ViewOf,
     ) -> Result<People, ServiceError> {
-        let sources = Arc::clone(&self.people_sources);
-        let mut people = spawn_blocking(move || sources.view(scope, &of)).await??;
-        people.server_node = self.server_node();
-        Ok(people)
+        self.access.view(scope, of).await
     }
 }

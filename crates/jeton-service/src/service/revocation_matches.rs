@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UnixSeconds, UserName};
+use jeton_core::token::{Nonce, TokenId, TrustedKeys as _, UserName};
 use jeton_ledger::{DownloadRecord, DownloadRule, State, StateFilter, TokenQuery};
 use tokio::task::spawn_blocking;
 
@@ -19,23 +19,6 @@ const CANDIDATES_MAX: usize = 1_000;
 /// Returns the candidate that is nearest to `typed`, if a typo explains the difference.
 fn nearest(typed: &str, candidates: impl Iterator<Item = String>) -> Option<String> {
     candidates.filter_map(|one| Some((typo_distance(typed, &one)?, one))).min().map(|(_, one)| one)
-}
-
-impl NewRevocation {
-    /// Returns the rule for all downloads that it names.
-    pub(crate) fn rule(&self) -> DownloadRule {
-        match self {
-            Self::Token(RevokeToken { token, .. }) => DownloadRule::Token(*token),
-            Self::Batch(RevokeBatch { batch, .. }) => DownloadRule::Batch(*batch),
-            Self::User(RevokeUser { user, .. }) => {
-                DownloadRule::User { user: user.clone(), made_until: UnixSeconds::new(u64::MAX) }
-            }
-            Self::Key(RevokeKey { key, .. }) => DownloadRule::Key(*key),
-            Self::Download(RevokeDownload { download }) => {
-                DownloadRule::Download { token: download.token, number: download.number.get() }
-            }
-        }
-    }
 }
 
 impl Service {

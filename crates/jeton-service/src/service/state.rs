@@ -1,25 +1,23 @@
 //! The parts of the running service.
 
 use std::fmt::Debug;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use jeton_core::token::{KeyId, UnixSeconds};
 use jeton_ledger::{Ledger, Membership};
 use jeton_openvpn::findings::VpnFinding;
-use parking_lot::Mutex;
 
 use super::health::survey::Surveys;
 use super::link_records::LinkRecords;
-use crate::access::decide::intrusions::Intrusions;
-use crate::access::sources::{AccessSources, BlockCursor};
+use crate::access::{Access, AccessParts};
 use crate::activity::Activity;
 use crate::activity::metrics::Metrics;
 use crate::certificates::acme::AcmeStatus;
 use crate::enforce::coordinator::Coordinator;
 use crate::mail::Mailer;
 use crate::mint::Minter;
-use crate::peers::calls::NodeCalls;
+use crate::peers::caller::NodeCaller;
 use crate::peers::node_files::Comparisons;
 use crate::people::sources::PeopleSources;
 use crate::redeem::Redeemer;
@@ -32,8 +30,7 @@ pub struct Service {
     pub redeemer: Arc<Redeemer>,
     pub ledger: Arc<dyn Ledger>,
     pub cluster: Arc<dyn Membership>,
-    /// Empty if this node has no cluster listener.
-    pub(super) nodes: OnceLock<Arc<dyn NodeCalls>>,
+    pub(super) nodes: Arc<NodeCaller>,
     pub activity: Arc<Activity>,
     pub metrics: Arc<Metrics>,
     /// The certificate of the public listener, if it has TLS.
@@ -42,12 +39,7 @@ pub struct Service {
     pub minter: ArcSwapOption<Minter>,
     /// `None` if this node mails no links.
     pub mailer: ArcSwapOption<Mailer>,
-    pub(crate) access_sources: Arc<AccessSources>,
-    /// Held while requests for the PKI are recorded.
-    pub(crate) block_cursor: tokio::sync::Mutex<BlockCursor>,
-    /// The connections of users who must be out.
-    pub(crate) intrusions: Mutex<Intrusions>,
-    pub(crate) started_at: UnixSeconds,
+    pub(crate) access: Access,
     /// How the profiles and the VPN servers of this machine disagree.
     pub findings: ArcSwap<Vec<VpnFinding>>,
     pub(crate) coordinator: Arc<Coordinator>,
@@ -109,20 +101,25 @@ impl Service {
             people: Arc::clone(&people_sources),
             activity: Arc::clone(&activity),
         }));
+        let nodes = Arc::<NodeCaller>::default();
         Self {
-            intrusions: Mutex::default(),
-            block_cursor: BlockCursor::at_start(&ledger.copy().state, ledger.now()).into(),
-            started_at: ledger.now(),
+            access: Access::new(AccessParts {
+                ledger: Arc::clone(&ledger),
+                profiles: Arc::clone(&redeemer.profiles),
+                coordinator: Arc::clone(&coordinator),
+                people: Arc::clone(&people_sources),
+                activity: Arc::clone(&activity),
+                nodes: Arc::clone(&nodes),
+            }),
             redeemer,
             ledger,
             cluster,
-            nodes: OnceLock::new(),
+            nodes,
             activity,
             metrics,
             certificate,
             minter: ArcSwapOption::empty(),
             mailer: ArcSwapOption::empty(),
-            access_sources: Arc::default(),
             findings: ArcSwap::default(),
             coordinator,
             people_sources,

@@ -1,15 +1,12 @@
 //! `jeton device revoke`: revokes one device, from jeton or from the PKI.
 
-use std::collections::BTreeSet;
-
 use jeton_core::failure::Failure;
-use jeton_service::access::decide::verdict::VerdictSubject;
 use jeton_service::api::verdict::VerdictQuery;
 use jeton_service::node::config::Config;
 
 use super::choice::DeviceChoice;
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout};
+use crate::cli::shutout::{RecordedChanges, Shutout, pki_targets};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::output;
 use crate::client::{self, AdminClient};
@@ -51,19 +48,14 @@ pub(super) fn run(
     let recorded = client::blocks::revoke_device(node, args.device.name())?;
 
     // Root must not revoke several certificates on the word of the service.
-    let serials: BTreeSet<_> = recorded.open_ways.iter().filter_map(|way| way.serial).collect();
-    if serials.len() > 1 {
+    let targets = pki_targets(&recorded.user, &recorded.open_ways);
+    if targets.len() > 1 {
         let cause = "the service has named several certificates for one device";
         return Err(Failure::say(cause, "the PKI is unchanged; see the log of the service"));
     }
-    let change = RecordedChange {
-        subject: VerdictSubject::Device(recorded.device.clone()),
-        owner: Some(recorded.user.clone()),
-        open_ways: recorded.open_ways.clone(),
-    };
     let result = shutout.finish(RecordedChanges {
         query: VerdictQuery { device: Some(recorded.device.clone()), ..VerdictQuery::default() },
-        changes: vec![change],
+        targets,
         positions: recorded.since.into_iter().chain(recorded.position).collect(),
     })?;
     let json = result.to_json([&recorded]).pop();

@@ -8,15 +8,13 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::text::shell;
 use jeton_core::token::UserName;
-use jeton_service::access::decide::verdict::{JudgedUser, VerdictSubject};
 use jeton_service::api::users::BlockInfo;
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::api::ways_in::{WayIn, WayInKind};
 use jeton_service::node::config::Config;
 use serde_json::Value;
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout, ShutoutResult};
+use crate::cli::shutout::{RecordedChanges, Shutout, ShutoutResult, pki_targets};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
@@ -115,34 +113,16 @@ pub(super) fn block_users(
     users.extend_from_slice(blocked_before);
 
     // The names come from the command line, because root revokes only certificates with these names.
-    let changes = users.iter().zip(&blocks).map(|(user, info)| change(user, info)).collect();
+    let named = users.iter().zip(&blocks);
+    let targets = named.flat_map(|(user, info)| pki_targets(user, &info.open_ways)).collect();
     let query = VerdictQuery { users, ..VerdictQuery::default() };
-    let result = shutout.finish(RecordedChanges { query, changes, positions })?;
+    let result = shutout.finish(RecordedChanges { query, targets, positions })?;
 
     // A link that is minted in the second of the block would stay revoked after `unblock`.
     while Some(SystemClock.now()) == last_second {
         thread::sleep(Duration::from_millis(20));
     }
     Ok(BlockOutcome { blocks, result })
-}
-
-fn change(user: &UserName, info: &BlockInfo) -> RecordedChange {
-    let mut open_ways = info.open_ways.clone();
-    open_ways.retain(|way| way.kind != WayInKind::OtherUser);
-    // jeton 0.2.0 does not look for ways in.
-    if info.known.is_none() {
-        open_ways.extend(info.unendable.as_deref().map(WayIn::unlisted));
-        if !info.ends_downloads {
-            let cause = "downloaded profiles keep working, and the service runs an older jeton";
-            open_ways.push(WayIn::new(WayInKind::Profile, cause, "finish the upgrade"));
-        }
-    }
-    let judged = JudgedUser {
-        is_known: info.did_you_mean.is_none() && info.known != Some(false),
-        related: Vec::from_iter(info.did_you_mean.clone()),
-        ..JudgedUser::new(user.clone())
-    };
-    RecordedChange { subject: VerdictSubject::User(judged), owner: Some(user.clone()), open_ways }
 }
 
 impl BlockOutcome {

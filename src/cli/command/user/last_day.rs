@@ -2,13 +2,11 @@
 
 use jeton_core::failure::Failure;
 use jeton_core::token::UserName;
-use jeton_service::access::decide::verdict::{JudgedUser, VerdictSubject};
 use jeton_service::api::verdict::VerdictQuery;
-use jeton_service::api::ways_in::UserAccess;
 use jeton_service::node::config::Config;
 
 use crate::cli::confirmation::WaitArgs;
-use crate::cli::shutout::{RecordedChange, RecordedChanges, Shutout};
+use crate::cli::shutout::{RecordedChanges, Shutout, pki_targets};
 use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::{self, AdminClient};
@@ -58,8 +56,8 @@ pub(super) fn run(
     if !users.is_empty() {
         let names = users.iter().map(|access| access.user.clone()).collect();
         let query = VerdictQuery { users: names, ..VerdictQuery::default() };
-        let changes = users.iter().map(change).collect();
-        let result = shutout.finish(RecordedChanges { query, changes, positions })?;
+        let targets = users.iter().flat_map(|it| pki_targets(&it.user, &it.open_ways)).collect();
+        let result = shutout.finish(RecordedChanges { query, targets, positions })?;
         match args.format {
             ChangeFormat::Text => output::show(&result.text())?,
             ChangeFormat::Json => {
@@ -77,10 +75,4 @@ pub(super) fn run(
         "`jeton status` lists the users whose last day needs confirming; to revoke a user's \
          access now, run `jeton user block NAME`",
     ))
-}
-
-fn change(UserAccess { user, open_ways, .. }: &UserAccess) -> RecordedChange {
-    let judged = JudgedUser { is_past_last_day: true, ..JudgedUser::new(user.clone()) };
-    let (owner, open_ways) = (Some(user.clone()), open_ways.clone());
-    RecordedChange { subject: VerdictSubject::User(judged), owner, open_ways }
 }

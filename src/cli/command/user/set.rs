@@ -23,6 +23,7 @@ Examples:
   jeton user set carl --until never
   jeton user set mira --adopt CODE            let her company account sign in as mira
   jeton user set mira --unbind                before she gets another company account
+  jeton user set bob carol --closed-elsewhere after you have disabled their passwords
 
 When the last day ends, jeton revokes the user's devices and refuses the user's links.
 Devices that the user adds from now on get certificates that expire by that day. If you
@@ -35,8 +36,9 @@ code: that account can then add and revoke the user's devices.";
 #[derive(Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("setting").required(true).multiple(true))]
 pub(super) struct UserSetArgs {
-    /// Name of the user
-    user: UserName,
+    /// Name of the user; several names only with --closed-elsewhere
+    #[arg(required = true)]
+    user: Vec<UserName>,
 
     /// When access ends: a day, a time, a span such as 90d or 6mo, or `never`
     #[arg(long, value_name = "WHEN", group = "setting", value_parser = parse_until)]
@@ -87,18 +89,28 @@ pub(super) fn run(args: UserSetArgs, node: &AdminClient) -> Result<(), Failure> 
             args.adopt.map(|code| Some(code.to_string()))
         },
     };
-    let mut changed = node.set_user(&args.user, &new)?;
-    output::show_change(args.format, describe(&new, &changed), &changed)?;
-    if args.unbind {
-        output::remark(&format!(
-            "The user's devices stay valid. To end the user's access: jeton user block {}",
-            shell::operand(args.user.as_str())
+    if args.user.len() > 1 && (new.until.is_some() || new.email.is_some() || new.account.is_some())
+    {
+        return Err(Failure::say(
+            "only --closed-elsewhere accepts several users",
+            "repeat the command for each user; nothing was changed",
         ));
     }
-    if new.until.is_none() {
-        changed.cannot_revoke.clear();
+
+    for user in &args.user {
+        let mut changed = node.set_user(user, &new)?;
+        output::show_change(args.format, describe(&new, &changed), &changed)?;
+        if args.unbind {
+            output::remark(&format!(
+                "The user's devices stay valid. To end the user's access: jeton user block {}",
+                shell::operand(user.as_str())
+            ));
+        }
+        if new.until.is_none() {
+            changed.cannot_revoke.clear();
+        }
+        warnings(&changed).iter().for_each(output::report);
     }
-    warnings(&changed).iter().for_each(output::report);
     Ok(())
 }
 

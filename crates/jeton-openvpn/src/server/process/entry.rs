@@ -6,9 +6,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::input;
+use jeton_core::text::hex;
 use rustix::param::clock_ticks_per_second;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
 /// By how many milliseconds the start of a process may seem earlier than it was: it is counted in
@@ -26,6 +28,13 @@ pub struct ProcessId {
 }
 
 impl ProcessId {
+    /// Returns 16 hexadecimal digits that stand for the process in reports.
+    pub fn digest(self) -> String {
+        let mut digest = hex::lower(&Sha256::digest(format!("{self:?}")));
+        digest.truncate(16);
+        digest
+    }
+
     /// Returns the process, unless it has exited.
     pub fn running(self) -> Option<ServerProcess> {
         ServerProcess::open(self.pid).filter(|process| process.id == self)

@@ -1,13 +1,18 @@
 //! What each server admits, and what a user holds. Pure.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use jeton_core::token::{UnixSeconds, UserName};
-use jeton_ledger::PkiSerial;
+use jeton_ledger::{NodeId, PkiSerial};
 use jeton_openvpn::findings::{ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
 
+use super::doubt::{CommandLines, Doubt, Limitation};
+use crate::api::servers::node_beside;
 use crate::api::ways_in::PkiObstacle;
+use crate::enforce::coordinator::ServerRun;
+use crate::people::People;
 
 /// All that decides about the ways in, and is the same for every user.
 #[derive(Clone, Debug, Default)]
@@ -16,8 +21,8 @@ pub(crate) struct AccessFacts {
     pub(crate) servers: Vec<ServerAdmission>,
     /// The running servers that trust the same CA, and that no setting names.
     pub(crate) unnamed: Vec<UnnamedServer>,
-    /// The servers and PKIs that jeton cannot see, each as a sentence.
-    pub(crate) blind_spots: Vec<String>,
+    /// The servers and PKIs that jeton cannot see.
+    pub(crate) blind_spots: Vec<Doubt>,
     /// Whether jeton has read the index of a PKI, and failed to read none.
     pub(crate) knows_pki: bool,
     /// Whether each download has a certificate or a TLS key that jeton can revoke.
@@ -25,14 +30,56 @@ pub(crate) struct AccessFacts {
     /// The start of the oldest certificate of jeton's present CA.
     pub(crate) ca_since: Option<UnixSeconds>,
     pub(crate) revoking: PkiRevoking,
-    /// The `jeton.toml` for printed commands.
-    pub(crate) config_file: Option<PathBuf>,
+    pub(crate) commands: CommandLines,
+    /// The setting `openvpn.ignore`.
+    pub(crate) ignore: Vec<String>,
 }
 
 impl AccessFacts {
+    /// Returns the server of this machine that reports under `name`.
+    pub(super) fn server(&self, name: &str) -> Option<&ServerAdmission> {
+        self.servers.iter().find(|server| server.name == name)
+    }
+
+    /// Drops the unnamed servers that do not count. `runs` are all servers that report to the ledger.
+    pub(crate) fn sift_unnamed(&mut self, runs: &[ServerRun]) {
+        // A server that provably lacks a revocation stays a way in, whatever is ignored.
+        if Limitation::ServerNotNamed.is_among(&self.ignore) {
+            self.unnamed.retain(|server| server.refuses_only.is_some());
+        }
+        // Without a named server, the process may be that of a server for which another node or
+        // `jeton enforce` reports. If none reports, the verdict says that jeton knows no server.
+        if self.blind_spots.contains(&Doubt::NoServer) {
+            let is_reported = |server: &UnnamedServer| {
+                server.process.is_some() && runs.iter().any(|run| run.process == server.process)
+            };
+            self.unnamed.retain(|server| !runs.is_empty() && !is_reported(server));
+        }
+    }
+
+    /// Takes what `people` shows of the PKIs.
+    pub(crate) fn add_pkis(&mut self, people: &People) {
+        self.assign_pkis(&people.pki_dirs);
+        self.knows_pki = !people.pki_dirs.is_empty() && people.pki_doubts.is_empty();
+        self.blind_spots.extend(people.pki_doubts.iter().cloned().map(Doubt::PkiUnreadable));
+    }
+
+    /// Takes the `names` of the servers on other machines. The nodes in `covered` speak for theirs.
+    pub(crate) fn add_servers_elsewhere(&mut self, names: Vec<String>, covered: &BTreeSet<NodeId>) {
+        for server in names {
+            let node = node_beside(&server);
+            if node.is_some() {
+                self.blind_spots.retain(|doubt| *doubt != Doubt::NoServer);
+            }
+            if node.is_none_or(|node| !covered.contains(&node)) {
+                self.blind_spots.push(Doubt::ServerElsewhere { server });
+            }
+        }
+    }
+
     /// Takes the PKIs whose indexes were read. A single PKI that is near no server was named in the
     /// configuration, and so stands for the only CA of a server without a PKI.
-    pub(crate) fn assign_pkis(&mut self, dirs: &[PathBuf]) {
+    pub(super) fn assign_pkis(&mut self, dirs: &[PathBuf]) {
         let [dir] = dirs else { return };
         if self.servers.iter().any(|server| server.pki.is_some()) {
             return;
@@ -70,6 +117,15 @@ pub(crate) struct Holdings {
     pub(crate) profile: Option<HeldProfile>,
     /// Whether an administrator has said that the user's password no longer works.
     pub(crate) is_password_closed: bool,
+}
+
+impl Holdings {
+    /// Returns `true` if the user has no certificate but those of devices from jeton.
+    pub(super) const fn has_only_devices(&self) -> bool {
+        self.certificates.is_empty()
+            && self.unindexed.is_empty()
+            && matches!(self.profile, None | Some(HeldProfile::Withdrawn))
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -28,7 +28,7 @@ struct WatchedUser {
 }
 
 /// A connection of a user who must be out.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) struct Intrusion {
     server: String,
     began_at: UnixSeconds,

@@ -4,22 +4,21 @@
 //! for something that the user holds, the way is open. Where jeton cannot tell what the user holds,
 //! that is a doubt.
 
-use jeton_core::text::{counted, shell};
-use jeton_core::token::UserName;
+use std::slice;
+
+use jeton_core::text::shell;
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer, blank_fingerprint};
 use jeton_openvpn::pki::UnindexedCertificate;
 
+use super::doubt::{Doubt, NAME_IT};
 use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
-use crate::api::ways_in::{UserAccess, WayIn, WayInKind};
-
-/// The remedy for a running server that no setting names.
-pub(crate) const NAME_IT: &str =
-    "add its file to `config` under [openvpn] in jeton.toml and restart jeton, or stop that server";
+use super::reasons::Reasons;
+use crate::api::ways_in::{WayIn, WayInKind};
 
 impl AccessFacts {
     /// Returns how the user with `holdings` can connect although the user is blocked.
-    pub(crate) fn judge(&self, holdings: &Holdings) -> UserAccess {
+    pub(super) fn judge(&self, holdings: &Holdings) -> Reasons {
         let mut open_ways = self.certificate_ways(holdings, |_| true);
         open_ways.extend(holdings.unindexed.iter().filter_map(|file| self.file_way(file)));
         open_ways.extend(self.profile_way(holdings));
@@ -28,17 +27,22 @@ impl AccessFacts {
         }
         open_ways.extend(self.password_way(holdings));
 
-        let has_valid = holdings.certificates.iter().any(|certificate| !certificate.is_revoked);
-        UserAccess {
+        Reasons {
             open_ways,
             doubts: self.doubts(holdings),
-            pki_certificate: (has_valid || self.knows_pki).then_some(has_valid),
-            ..UserAccess::new(holdings.user.clone())
+            pki_certificate: self.has_valid_certificate(holdings),
+            ..Reasons::default()
         }
     }
 
+    /// Returns whether the PKI has a valid certificate of the user; `None` if that is not known.
+    pub(super) fn has_valid_certificate(&self, holdings: &Holdings) -> Option<bool> {
+        let has_valid = holdings.certificates.iter().any(|certificate| !certificate.is_revoked);
+        (has_valid || self.knows_pki).then_some(has_valid)
+    }
+
     /// Returns the ways in by the certificates whose serial numbers are `wanted`.
-    pub(crate) fn certificate_ways(
+    pub(super) fn certificate_ways(
         &self,
         holdings: &Holdings,
         wanted: impl Fn(PkiSerial) -> bool,
@@ -53,41 +57,22 @@ impl AccessFacts {
     }
 
     /// Returns what jeton cannot check about any certificate, because it does not know a server.
-    pub(crate) fn unnamed_doubts(&self) -> impl Iterator<Item = String> {
-        self.unnamed.iter().map(|server| {
-            format!("jeton neither checks nor disconnects at {}; {NAME_IT}", server.label())
-        })
+    pub(super) fn unnamed_doubts(&self) -> impl Iterator<Item = Doubt> {
+        self.unnamed.iter().map(|server| Doubt::UnnamedServer { label: server.label() })
     }
 
     /// Returns why a server may accept a certificate of the PKI although its CRL lists it.
-    pub(crate) fn pki_doubts(&self) -> impl Iterator<Item = String> {
+    pub(super) fn pki_doubts(&self) -> impl Iterator<Item = Doubt> {
         self.blind_spots.iter().cloned().chain(self.servers.iter().filter_map(restart_doubt))
-    }
-
-    /// Returns why the user may log in with the profile of a colleague.
-    pub(crate) fn shared_profile_doubt(&self, holdings: &Holdings) -> Option<String> {
-        let line = self.servers.iter().find_map(|server| server.sharing_line.as_ref())?;
-        (!holdings.is_password_closed).then(|| {
-            format!(
-                "{} may log in with a profile that several people use, because of {line}; {}",
-                holdings.user,
-                self.password_remedy(&holdings.user)
-            )
-        })
     }
 
     /// Returns the doubt about a user who has connected under a common name that no known certificate
     /// has. Where jeton does not list all certificates anyway, there are other doubts.
-    pub(crate) fn unknown_certificate_doubt(&self, holdings: &Holdings) -> Option<String> {
+    pub(super) fn unknown_certificate_doubt(&self, holdings: &Holdings) -> Option<Doubt> {
         let needs_ca = |server: &ServerAdmission| server.has_ca && server.password_line.is_none();
         let lists_all = self.knows_pki && self.servers.iter().all(needs_ca);
-        (lists_all && holdings.profile.is_none()).then(|| {
-            format!(
-                "{} has connected with a certificate that the PKI does not list; add it to index.txt, \
-                 and repeat the block",
-                holdings.user
-            )
-        })
+        (lists_all && holdings.profile.is_none())
+            .then(|| Doubt::UnknownCertificate { user: holdings.user.clone() })
     }
 
     /// Judges a certificate that the PKI has only as a file. Root revokes no such certificate, so the
@@ -197,26 +182,28 @@ impl AccessFacts {
             ),
             None => return None,
         };
-        Some(WayIn::new(WayInKind::Password, cause, self.password_remedy(user)))
+        Some(WayIn::new(
+            WayInKind::Password,
+            cause,
+            self.commands.password_remedy(slice::from_ref(user)),
+        ))
     }
 
-    fn password_remedy(&self, user: &UserName) -> String {
-        format!(
-            "disable the account where its password is checked, and then run `{}`",
-            self.command("user set --closed-elsewhere", &shell::operand(user.as_str()))
-        )
-    }
-
-    fn doubts(&self, holdings: &Holdings) -> Vec<String> {
+    fn doubts(&self, holdings: &Holdings) -> Vec<Doubt> {
         let mut doubts = self.blind_spots.clone();
         for server in &self.servers {
             doubts.extend(self.server_doubts(server));
         }
         doubts.extend(self.unnamed_doubts());
-        doubts.extend(self.shared_profile_doubt(holdings));
 
-        if matches!(holdings.profile, Some(HeldProfile::Opaque)) && !holdings.is_password_closed {
-            doubts.push(format!("jeton finds no certificate in the profile of {}", holdings.user));
+        let user = &holdings.user;
+        if !holdings.is_password_closed {
+            if let Some(line) = self.servers.iter().find_map(|server| server.sharing_line.clone()) {
+                doubts.push(Doubt::SharedProfile { line, users: vec![user.clone()] });
+            }
+            if matches!(holdings.profile, Some(HeldProfile::Opaque)) {
+                doubts.push(Doubt::OpaqueProfile { user: user.clone() });
+            }
         }
         for device in &holdings.devices {
             // The PKI's index has only the revoked certificates of that CA, not all of them.
@@ -224,11 +211,7 @@ impl AccessFacts {
                 .former_cas()
                 .any(|ca| ca.is_revoked && ca.may_vouch_for(device.serial, device.created_at))
             {
-                doubts.push(format!(
-                    "the device {} dates from a former CA of jeton; if you ever renewed that CA, the \
-                     device is refused only if you have revoked each of the CA's certificates",
-                    device.name
-                ));
+                doubts.push(Doubt::DeviceOfRevokedCa { device: device.name.clone() });
             }
 
             // One server may have lost the CRL of a former CA that another server still has.
@@ -239,56 +222,41 @@ impl AccessFacts {
             if self.ca_since.is_some_and(|since| device.created_at < since)
                 && (self.servers.is_empty() || self.servers.iter().any(knows_no_issuer))
             {
-                doubts.push(format!(
-                    "the device {} is older than jeton's CA, so it may be from a former CA",
-                    device.name
-                ));
+                doubts.push(Doubt::DeviceOlderThanCa { device: device.name.clone() });
             }
         }
         doubts
     }
 
-    fn server_doubts(&self, server: &ServerAdmission) -> Vec<String> {
+    fn server_doubts(&self, server: &ServerAdmission) -> Vec<Doubt> {
         let name = &server.name;
         let mut doubts = Vec::from_iter(restart_doubt(server));
-        if let Some(line) = &server.token_line {
-            doubts.push(format!(
-                "a session token can outlive the password, because of {line}; jeton closes such a \
-                 connection when it sees it"
-            ));
+        if let Some(line) = server.token_line.clone() {
+            doubts.push(Doubt::SessionTokens { line });
         }
-        if server.files.unverified_fingerprints > 0 {
-            let count = counted(server.files.unverified_fingerprints, "fingerprint");
-            doubts.push(format!("{name} has {count} whose certificate jeton cannot find"));
+        if let count @ 1.. = server.files.unverified_fingerprints {
+            doubts.push(Doubt::UnknownFingerprints { server: name.clone(), count });
         }
         if !server.has_ca {
             return doubts;
         }
 
         for ca in &server.foreign_cas {
-            doubts.push(format!("{name} trusts the CA {ca}, whose certificates jeton cannot list"));
+            doubts.push(Doubt::OtherCa { server: name.clone(), ca: ca.clone() });
         }
         for ca in server.former_cas.iter().filter(|ca| !ca.is_revoked) {
-            doubts.push(format!(
-                "{name} still trusts jeton's former CA {:?}, of which jeton may not know every device",
-                ca.name
-            ));
+            doubts.push(Doubt::FormerCa { server: name.clone(), ca: ca.name.clone() });
         }
         if server.pki.is_some() && !self.knows_pki {
-            doubts.push(format!("jeton cannot list the certificates in the PKI of {name}"));
+            doubts.push(Doubt::PkiNotListed { server: name.clone() });
         }
         doubts
     }
 }
 
-fn restart_doubt(server: &ServerAdmission) -> Option<String> {
-    server.needs_restart.then(|| {
-        format!(
-            "{} has changed since the server started, so the server may admit more than the file \
-             says until it is restarted",
-            server.name
-        )
-    })
+fn restart_doubt(server: &ServerAdmission) -> Option<Doubt> {
+    let (change, is_certain) = (server.restart.describe()?, server.restart.leaves_doubt(true));
+    Some(Doubt::NotRestarted { server: server.name.clone(), change, is_certain })
 }
 
 /// Returns the way in at a `server` that lacks the revocation of a `wanted` certificate.
@@ -336,6 +304,3 @@ fn fingerprint_ways(server: &ServerAdmission, holdings: &Holdings) -> Vec<WayIn>
 fn names(servers: &[&ServerAdmission]) -> String {
     servers.iter().map(|server| server.name.as_str()).collect::<Vec<_>>().join(" and ")
 }
-
-#[cfg(test)]
-mod tests;

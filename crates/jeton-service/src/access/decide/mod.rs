@@ -1,24 +1,42 @@
-//! The ways in of a user: everything with which the user can still connect after a block.
+//! Every decision about access. All files here are pure.
 //!
 //! ```text
-//! facts     what each server admits, and what a user holds
-//! judge     the open ways in and the doubts that follow from these facts
-//! remedy    the commands that revoke a certificate of the PKI
+//! the evidence
+//!   facts          what each server admits, and what a user holds
+//!   files          those facts together with the users and the ledger
+//!   servers        what the running servers have confirmed, and which of them are stopped
+//!   owners         who owns a tunnel
+//!   survey         all tunnels with their owners, and which of them to close
+//!   intrusions     the connections that blocked users have made
+//!   members        which other nodes may have a VPN server
+//! the reasons
+//!   doubt, wording what jeton could not check, and the sentences for it
+//!   reasons        why a subject is not out
+//!   judge, remedy  the reasons that follow from the files, and the commands that remove them
+//!   cases          all reasons that one node finds for a subject
+//! the results
+//!   verdict        `out`, `unchecked` or `open`
+//!   node_verdict   one verdict from those of several nodes
+//!   problems       the same reasons as problems, for `jeton status`
+//!   due            the last days, the PKI revocations and the checks that are due
 //! ```
-//!
-//! Devices from jeton's present CA are not judged here: each server confirms that it refuses them.
 
-mod facts;
-pub(crate) mod intrusions;
+pub(crate) mod cases;
+pub(crate) mod doubt;
+pub(super) mod due;
+pub(super) mod facts;
+pub(super) mod files;
+pub(super) mod intrusions;
 mod judge;
-pub(crate) mod node_verdict;
+pub(super) mod members;
+pub(super) mod node_verdict;
+pub(crate) mod owners;
+pub(super) mod problems;
+pub(super) mod reasons;
 mod remedy;
+pub(super) mod servers;
 pub(crate) mod survey;
 #[cfg(test)]
 mod tests;
-pub mod verdict;
-
-pub(crate) use facts::{
-    AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
-};
-pub(crate) use judge::NAME_IT;
+pub(super) mod verdict;
+mod wording;

@@ -12,14 +12,6 @@ use crate::api::ways_in::{WayIn, WayInKind};
 const ALLOW_ONCE: &str = "JETON_OPENVPN_REVOKE_IN_PKI=true";
 
 impl AccessFacts {
-    /// Returns a command line of jeton for this machine.
-    pub(crate) fn command(&self, subcommand: &str, operands: &str) -> String {
-        match &self.config_file {
-            Some(file) => format!("jeton {subcommand} --config {} {operands}", shell::path(file)),
-            None => format!("jeton {subcommand} {operands}"),
-        }
-    }
-
     /// Returns how to put a certificate into the index as revoked. The block then signs the CRL, or
     /// prints the command for that.
     pub(super) fn index_remedy(&self, unindexed: &UnindexedCertificate) -> String {
@@ -32,7 +24,7 @@ impl AccessFacts {
              \"$(date -u +%y%m%d%H%M%SZ)\" {} >> {} && {}`",
             shell::word(user.as_str()),
             shell::path(&unindexed.pki.join("index.txt")),
-            self.command("user block", &shell::operand(user.as_str()))
+            self.commands.for_users("user block", [user])
         )
     }
 
@@ -45,7 +37,7 @@ impl AccessFacts {
         admitting: &[&ServerAdmission],
     ) -> WayIn {
         let serial = certificate.serial;
-        let revoke = self.command("device revoke", &serial.to_string());
+        let revoke = self.commands.line("device revoke", &serial.to_string());
         let easy_rsa = easy_rsa_command(holdings, certificate, admitting);
         let prerequisite = admitting.iter().find_map(|server| server.crl_prerequisite.as_ref());
 
@@ -64,7 +56,7 @@ impl AccessFacts {
                     cause = format!("{cause}: {}", obstacle.cause);
                 }
                 match obstacle.map(|obstacle| obstacle.needs_approval) {
-                    Some(true) => self.command("enforce approve", "--yes"),
+                    Some(true) => self.commands.line("enforce approve", "--yes"),
                     Some(false) => easy_rsa.unwrap_or(revoke),
                     None => revoke,
                 }

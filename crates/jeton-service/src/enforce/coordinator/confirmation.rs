@@ -197,6 +197,9 @@ fn judge(
         ServerVerdict::Confirmed => ServerInfo { proof: Proof::Handshake, ..confirmed(name) },
     };
 
+    if info.state == ServerState::Confirmed && facts.probe.is_some_and(|it| it.remotes.is_pending) {
+        info.is_settled = false;
+    }
     info.reported_at = Some(report.at);
     info.tunnels_left = facts.tunnels_left;
     for disconnection in facts.disconnections.iter().filter(|entry| entry.position >= first) {

@@ -12,10 +12,12 @@
 //! probing        the jobs of the prober, and their results
 //! probe_profiles making and revoking the test devices
 //! probe_schedule when a server is probed
+//! remote_schedule when the other addresses in the profiles are probed
 //! probe_records  what is kept in memory of the probes
 //! control_history how a server has answered the valid test device
 //! verdict        what a report and a handshake say together
 //! confirmation   what is in effect at each server
+//! runs           what the reports say of processes and of other addresses
 //! problems       what the reports add to the list of problems
 //! ```
 
@@ -29,7 +31,9 @@ mod probe_records;
 mod probe_schedule;
 mod probing;
 mod problems;
+mod remote_schedule;
 mod reports;
+mod runs;
 mod state;
 mod verdict;
 
@@ -37,4 +41,5 @@ pub(crate) use desired::StateScope;
 pub(crate) use error::EnforcementError;
 pub(crate) use probing::ProberKind;
 pub(crate) use problems::{FailingServer, ServerStanding};
+pub(crate) use runs::ServerRun;
 pub(crate) use state::Coordinator;

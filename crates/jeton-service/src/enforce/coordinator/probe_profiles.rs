@@ -7,7 +7,7 @@ use jeton_core::profile::{Download, DownloadName, Profile, UseNumber};
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::{KeyId, Nonce, ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{AccessChange, StateVersion};
-use jeton_openvpn::probe::ProbeProfiles;
+use jeton_openvpn::probe::{ProbeProfiles, remotes};
 use zeroize::Zeroizing;
 
 use super::state::Coordinator;
@@ -27,6 +27,11 @@ struct BaseProfile {
 }
 
 impl Coordinator {
+    /// Returns a text that changes with the `remote` lines of the test devices.
+    pub(super) fn remote_lines(&self) -> Option<String> {
+        Some(remotes::summary(self.base_profile().ok()?.profile.text()))
+    }
+
     /// Returns a probe that has only the control, or why there is none.
     pub(super) fn control_profile(&self) -> Result<ProbeProfiles, String> {
         let base = self.base_profile()?;

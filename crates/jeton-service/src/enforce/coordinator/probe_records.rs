@@ -9,8 +9,9 @@ use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ProbeProfiles};
 
 use super::control_history::ControlHistory;
 use super::probe_schedule::{ProbeSchedule, ProbeSubject};
+use super::remote_schedule::RemoteSchedule;
 use crate::api::enforcement::ServerFacts;
-use crate::api::probe::ProbeStatus;
+use crate::api::probe::{ProbeStatus, RemoteStatus};
 
 /// After how long without a query the prober of `jeton enforce` counts as stopped.
 const PROBER_GONE_AFTER: Duration = Duration::from_secs(3);
@@ -19,6 +20,7 @@ const PROBER_GONE_AFTER: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub(super) struct ProbeRecords {
     pub(super) servers: BTreeMap<ServerName, ProbedServer>,
+    pub(super) remotes: RemoteSchedule,
     /// Why no server is probed.
     pub(super) obstacle: Option<ProbeObstacle>,
     /// When `jeton enforce` last asked for probes.
@@ -40,6 +42,8 @@ pub(super) struct ProbedServer {
     pub(super) facts: ServerFacts,
     pub(super) schedule: ProbeSchedule,
     pub(super) controls: ControlHistory,
+    /// Whether the last probe has found that the server does not run.
+    pub(super) is_absent: bool,
     pub(super) prepared: Option<PreparedProbe>,
 }
 
@@ -60,14 +64,22 @@ impl ProbedServer {
     }
 
     /// Returns what to add to the server's report.
-    pub(super) fn status(&self, obstacle: Option<ProbeObstacle>, state: &State) -> ProbeStatus {
+    pub(super) fn status(
+        &self,
+        obstacle: Option<ProbeObstacle>,
+        remotes: RemoteStatus,
+        state: &State,
+    ) -> ProbeStatus {
         match obstacle {
             Some(obstacle) => ProbeStatus {
                 outcome: Some(ProbeOutcome::Impossible(obstacle)),
+                remotes,
                 ..ProbeStatus::default()
             },
             None => ProbeStatus {
                 control_failure: self.controls.failure(self.facts.identity.as_ref()).cloned(),
+                is_absent: self.is_absent,
+                remotes,
                 ..self.schedule.status(&self.subject(state.access().last_real_position()))
             },
         }

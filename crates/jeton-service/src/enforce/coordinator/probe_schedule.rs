@@ -191,7 +191,7 @@ impl ProbeSchedule {
         ProbeStatus {
             outcome: self.last.as_ref().map(|last| last.outcome.clone()),
             pending_from: self.pending_from(subject),
-            control_failure: None,
+            ..ProbeStatus::default()
         }
     }
 

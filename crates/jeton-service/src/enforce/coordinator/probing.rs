@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use jeton_core::os::random;
 use jeton_ledger::{RevocationPosition, ServerName, State};
-use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ServerLocation};
+use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome, ServerLocation, remotes};
 use jeton_openvpn::server::ServerFault;
 
 use super::confirmation::{SILENT_AFTER_S, parse_facts};
@@ -73,6 +73,9 @@ impl Coordinator {
         if records.obstacle.is_none() {
             self.prepare_probes(&mut records, state.access().last_real_position()).await;
             jobs = self.start_probes(&mut records, &state);
+            if query.tries_remotes {
+                jobs.extend(remotes_job(&mut records, &jobs));
+            }
         }
         self.publish_probes(&mut records).await?;
         Ok(jobs)
@@ -81,6 +84,9 @@ impl Coordinator {
     /// Takes the result of a job.
     pub(crate) async fn finish_probe(&self, result: ProbeResult) -> Result<(), EnforcementError> {
         let mut records = self.probes.lock().await;
+        if records.remotes.finish(result.id, result.accepting, Instant::now()) {
+            return self.publish_probes(&mut records).await;
+        }
         let Some(server) = records.servers.get_mut(&result.server) else { return Ok(()) };
 
         if let ProbeOutcome::Accepted(address) = &result.outcome {
@@ -92,6 +98,7 @@ impl Coordinator {
         }
         let finished = server.schedule.finish(result.id, result.outcome.clone(), Instant::now());
         if let Some(subject) = finished {
+            server.is_absent = result.is_absent;
             server.controls.note(subject.identity, &result.outcome, self.ledger.now());
         }
         self.publish_probes(&mut records).await
@@ -104,6 +111,18 @@ impl Coordinator {
             if server.controls.forget_failures() {
                 server.schedule.repeat(Instant::now());
             }
+        }
+        self.publish_probes(&mut records).await
+    }
+
+    /// Has the other addresses in the profiles probed if they have changed, or if that is due. If such
+    /// servers `are_ignored`, jeton does not contact them.
+    pub(crate) async fn follow_remotes(&self, are_ignored: bool) -> Result<(), EnforcementError> {
+        let mut records = self.probes.lock().await;
+        let lines = if self.profiles.has_download_keys() { self.remote_lines() } else { None };
+        let (Some(lines), now) = (lines, Instant::now()) else { return Ok(()) };
+        if records.remotes.follow(&lines, are_ignored, now) {
+            records.servers.values_mut().for_each(|server| server.schedule.repeat(now));
         }
         self.publish_probes(&mut records).await
     }
@@ -173,6 +192,7 @@ impl Coordinator {
                     id,
                     location,
                     profiles: probe.profiles,
+                    remotes: None,
                 });
             }
         }
@@ -197,8 +217,9 @@ impl Coordinator {
     /// Stores each server's report again if its probes have a new status.
     async fn publish_probes(&self, records: &mut ProbeRecords) -> Result<(), EnforcementError> {
         let state = self.ledger.copy().state;
+        let remotes = records.remotes.status(Instant::now());
         for (name, server) in &mut records.servers {
-            let probe = Some(server.status(records.obstacle, &state));
+            let probe = Some(server.status(records.obstacle, remotes.clone(), &state));
             // Another status in the ledger means that the server has reported to another node since.
             if probe != server.facts.probe
                 && let Some(report) = state.servers().get(name)
@@ -212,6 +233,16 @@ impl Coordinator {
         }
         Ok(())
     }
+}
+
+/// Returns the probe of the other addresses in the profiles, if it is due. It has the test devices of
+/// one of the `jobs`.
+fn remotes_job(records: &mut ProbeRecords, jobs: &[ProbeJob]) -> Option<ProbeJob> {
+    let job = jobs.iter().find(|job| job.profiles.revoked.is_some())?;
+    let id = u64::from_be_bytes(random::bytes().ok()?);
+    let lines = remotes::summary(&job.profiles.control);
+    let have_accepted = records.remotes.start(id, lines, Instant::now())?;
+    Some(ProbeJob { id, remotes: Some(have_accepted), ..job.clone() })
 }
 
 fn can_be_probed(server: &ProbedServer) -> bool {

@@ -9,6 +9,7 @@ use jeton_ledger::{
     ServerReport, State,
 };
 
+use super::confirmation::parse_facts;
 use super::error::{EnforcementError, INSTANCES_MAX};
 use super::machines::{machine_and_file, servers_on_machine};
 use super::state::Coordinator;
@@ -45,12 +46,15 @@ impl Coordinator {
             }
         }
 
-        let obstacle = records.obstacle;
+        if let Some(stored) = state.servers().get(&server).and_then(parse_facts) {
+            records.remotes.restore(stored.probe.unwrap_or_default().remotes);
+        }
+        let (obstacle, remotes) = (records.obstacle, records.remotes.status(Instant::now()));
         let probed = records.servers.entry(server.clone()).or_default();
         probed.reported_at = Some(Instant::now());
         probed.address = machine.map(|(_, address)| address);
         probed.facts.clone_from(&report.facts);
-        probed.facts.probe = Some(probed.status(obstacle, &state));
+        probed.facts.probe = Some(probed.status(obstacle, remotes, &state));
         self.write_report(server, report.position, self.ledger.now(), &probed.facts).await?;
 
         // jeton 0.2.0 sends no identity, and understands no answer.

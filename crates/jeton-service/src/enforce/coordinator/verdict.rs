@@ -112,7 +112,7 @@ mod tests {
                 probe: Some(ProbeStatus {
                     outcome: Some(outcome),
                     pending_from,
-                    control_failure: None,
+                    ..ProbeStatus::default()
                 }),
                 ..ServerFacts::default()
             };

@@ -9,8 +9,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use jeton_core::token::UserName;
-use jeton_openvpn::management::{Management, ManagementError};
+use jeton_openvpn::management::{Management, ManagementError, VpnConnection};
 use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer};
+
+use crate::people::connections::{Farewell, TunnelCloser};
 
 /// How long to wait for a busy management socket, and for clients that are in their handshake.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -47,16 +49,11 @@ fn disconnect(server: &VpnServer, names: &BTreeSet<&str>) -> Result<(), Manageme
 
 /// Returns how many clients are in their handshake. The server may have checked them with the old CRL.
 fn disconnect_once(server: &VpnServer, names: &BTreeSet<&str>) -> Result<usize, ManagementError> {
-    let mut management = Management::open(server)?;
-    let clients = management.clients()?;
     let naming = TunnelNames::new(server);
-    for client in &clients {
-        if let Some(listed) = &client.name
-            && naming.is_exact(listed)
-            && names.contains(naming.split(listed).text)
-        {
-            management.disconnect(client.id)?;
-        }
-    }
-    Ok(clients.iter().filter(|client| client.name.is_none() && !client.is_admitted).count())
+    let revoked = |client: &VpnConnection| {
+        let listed = client.name.as_deref().filter(|listed| naming.is_exact(listed))?;
+        names.contains(naming.split(listed).text).then_some(Farewell::Reconnect)
+    };
+    let clients = TunnelCloser::default().close(&mut Management::open(server)?, revoked)?;
+    Ok(clients.iter().filter(|(client, _)| client.name.is_none() && !client.is_admitted).count())
 }

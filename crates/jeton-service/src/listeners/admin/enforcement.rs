@@ -65,7 +65,7 @@ async fn pki_requests(
         return Err(EnforcementError::Issuing(IssuingError::Stale).into());
     }
     let query = read(payload, input::LIST_MAX).await?;
-    Ok(Json(listener.service.access_sources.answer(
+    Ok(Json(listener.service.access.machine.answer(
         query,
         &listener.service.ledger.copy().state,
         listener.service.now(),

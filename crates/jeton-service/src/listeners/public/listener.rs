@@ -97,7 +97,7 @@ impl PublicListener {
 
     /// Returns the verdict about the device with this `name`, if it is one of `user`.
     pub(super) async fn device_verdict(&self, user: &UserName, name: &str) -> Option<Verdict> {
-        self.service.as_ref()?.own_device_verdict(user, name).await
+        self.service.as_ref()?.access.own_device_verdict(user, name).await
     }
 
     /// Returns what answers `route`, if `[sign_in]` gives the listener that route. Where only

@@ -7,6 +7,7 @@ use jeton_openvpn::server::{ManagementChoice, ManagementSettings};
 
 use super::document::Settings;
 use super::setting::{FromSetting, Raw, list};
+use crate::access::Limitation;
 
 /// The most instances of OpenVPN on one machine.
 const SERVERS_MAX: usize = 64;
@@ -16,7 +17,7 @@ const SERVERS_MAX: usize = 64;
 pub struct OpenVpnConfig {
     /// The configuration of each instance.
     pub config: Vec<PathBuf>,
-    /// The names of the findings that are not reported.
+    /// The names of the findings that are not reported, and of the doubts that verdicts accept.
     pub ignore: Vec<String>,
     /// The PKI of the clients, if jeton does not find it beside a server.
     pub pki: Option<PathBuf>,
@@ -98,11 +99,15 @@ struct FindingNames(Vec<String>);
 impl FromSetting for FindingNames {
     fn from_setting(raw: &Raw<'_>) -> Result<Self, String> {
         let names: Vec<String> = list(raw, "port-differs")?;
-        let Some(unknown) = names.iter().find(|name| FindingName::parse(name).is_none()) else {
+        let findings = FindingName::ALL.iter().map(|name| name.as_str());
+        let known: Vec<_> = findings.chain(Limitation::ALL.map(Limitation::as_str)).collect();
+        let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else {
             return Ok(Self(names));
         };
-        let known = FindingName::ALL.iter().map(|name| name.as_str());
-        let near = known.min_by_key(|name| strsim::levenshtein(name, unknown)).unwrap_or_default();
+        let near = known
+            .into_iter()
+            .min_by_key(|name| strsim::levenshtein(name, unknown))
+            .unwrap_or_default();
         Err(format!(
             "contains {unknown:?}, which is not the name of a finding: did you mean \"{near}\"?"
         ))

@@ -4,7 +4,6 @@
 //! use of its management socket. So the socket is asked when an administrator looks at a list, and
 //! otherwise once a minute, if there is no status file.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::thread;
@@ -13,15 +12,16 @@ use std::time::{Duration, Instant};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_core::os::input;
-use jeton_openvpn::management::{Management, ManagementError};
+use jeton_openvpn::management::{Management, ManagementError, VpnConnection};
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer, admitted_clients};
 use tokio_util::sync::CancellationToken;
 
+use super::closer::{ConnectionFate, Farewell, TunnelCloser};
 use super::obstacle::explain;
 use super::table::CURRENT_FOR;
 use crate::api::connections::{
-    Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel, TunnelKey,
+    Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel, TunnelKey,
 };
 use crate::api::enforcement::RevokedBy;
 
@@ -51,8 +51,9 @@ pub struct ConnectionReporter {
     /// When to ask the management socket next, unless the status file changes before.
     ask_at: Instant,
     has_socket_worked: bool,
-    /// The tunnels that were closed, and that the server still lists.
-    closed: BTreeSet<TunnelKey>,
+    /// Why the socket did not lead to the server when it was last asked.
+    loss: Option<SocketLoss>,
+    closer: TunnelCloser,
 }
 
 impl ConnectionReporter {
@@ -77,7 +78,8 @@ impl ConnectionReporter {
             status_stamp: None,
             ask_at: Instant::now() + ASK_EVERY,
             has_socket_worked: false,
-            closed: BTreeSet::new(),
+            loss: None,
+            closer: TunnelCloser::default(),
         }
     }
 
@@ -118,7 +120,8 @@ impl ConnectionReporter {
     fn report(&mut self, orders: Option<&[Closing]>) -> ConnectionReport {
         self.follow_configuration();
         let mut tunnels = self.read_changed_status();
-        if tunnels.is_some() {
+        // A socket that was lost is asked again, so that its problem ends with a restart.
+        if tunnels.is_some() && self.loss.is_none() {
             self.ask_at = Instant::now() + 2 * ASK_EVERY;
         }
         let mut socket = None;
@@ -145,7 +148,18 @@ impl ConnectionReporter {
             up.filter_map(|tunnel| tunnel.name.clone()).collect()
         });
         let (server, is_answer) = (self.name.clone(), orders.is_some());
-        ConnectionReport { server, clients, is_answer, tunnels, naming, socket }
+        let has_duplicate_cn = self.server.as_ref().is_some_and(|it| it.duplicate_cn.is_some());
+        let loss = self.loss;
+        ConnectionReport {
+            server,
+            clients,
+            is_answer,
+            tunnels,
+            naming,
+            socket,
+            loss,
+            has_duplicate_cn,
+        }
     }
 
     fn follow_configuration(&mut self) {
@@ -186,7 +200,8 @@ impl ConnectionReporter {
             let why = "a tunnel may remain, because jeton has not read the server's configuration";
             return Err(SocketState::Unusable(why.to_owned()));
         };
-        let error = match list_and_close(server, orders, &mut self.closed) {
+        self.loss = None;
+        let error = match list_and_close(server, orders, &mut self.closer) {
             Ok(tunnels) => {
                 self.has_socket_worked = true;
                 return Ok(tunnels);
@@ -199,7 +214,11 @@ impl ConnectionReporter {
         let is_silent = matches!(error, ManagementError::NotRunning);
         let is_running = !is_silent || ServerProcess::find(server).is_some();
         if self.has_socket_worked && !is_running {
+            self.loss = Some(SocketLoss::ServerStopped);
             return Ok(Vec::new());
+        }
+        if is_running && (is_silent || matches!(error, ManagementError::OtherServer)) {
+            self.loss = Some(SocketLoss::ServerRuns);
         }
         let checks_certificates = !server.login.ignores_certificates && !server.asks_gate();
         let revoked_by =
@@ -216,36 +235,29 @@ impl ConnectionReporter {
     }
 }
 
-/// Closes the tunnels in `orders`, adds them to `closed`, and returns all tunnels.
+/// Closes the tunnels in `orders`, and returns all tunnels.
 fn list_and_close(
     server: &VpnServer,
     orders: &[Closing],
-    closed: &mut BTreeSet<TunnelKey>,
+    closer: &mut TunnelCloser,
 ) -> Result<Vec<Tunnel>, ManagementError> {
-    let mut socket = Management::open(server)?;
+    let ordered = |client: &VpnConnection| {
+        let order = orders.iter().find(|order| order.tunnel == client.into())?;
+        Some(if order.is_final { Farewell::Stop } else { Farewell::Reconnect })
+    };
+    let clients = closer.close(&mut Management::open(server)?, ordered)?;
     let mut tunnels = Vec::new();
-    let mut listed = BTreeSet::new();
-    for client in socket.clients()?.into_iter().filter(|client| client.is_admitted) {
-        let key = TunnelKey { id: client.id.number(), since: client.since };
-        if let Some(order) = orders.iter().find(|order| order.tunnel == key) {
-            if order.is_final {
-                socket.halt(client.id)?;
-            } else {
-                socket.disconnect(client.id)?;
-            }
-            closed.insert(key);
-        }
-        listed.insert(key);
+    for (client, fate) in clients.into_iter().filter(|(client, _)| client.is_admitted) {
+        let key = TunnelKey::from(&client);
         tunnels.push(Tunnel {
             name: client.name,
             login: client.login,
             since: Some(key.since),
             id: Some(key.id),
-            is_closed: closed.contains(&key),
+            is_closed: fate != ConnectionFate::Up,
             details: client.details,
         });
     }
-    closed.retain(|key| listed.contains(key));
     Ok(tunnels)
 }
 

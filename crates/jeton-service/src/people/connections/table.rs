@@ -11,7 +11,9 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::api::connections::{Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel};
+use crate::api::connections::{
+    Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel,
+};
 use crate::people::ClientNames;
 use crate::wake;
 
@@ -63,6 +65,8 @@ struct ReportingServer {
     naming: TunnelNames,
     /// What the management socket last did, and when.
     socket: Option<(SocketState, Instant)>,
+    loss: Option<SocketLoss>,
+    has_duplicate_cn: bool,
 }
 
 /// What is known of the tunnels of one server.
@@ -73,6 +77,8 @@ pub(crate) struct ServerTunnels {
     /// `None` without a current list.
     pub(crate) tunnels: Option<Arc<[Tunnel]>>,
     pub(crate) socket: Option<SocketState>,
+    pub(crate) loss: Option<SocketLoss>,
+    pub(crate) has_duplicate_cn: bool,
 }
 
 impl ReportingServer {
@@ -84,6 +90,8 @@ impl ReportingServer {
             tunnels: None,
             naming: TunnelNames::default(),
             socket: None,
+            loss: None,
+            has_duplicate_cn: false,
         }
     }
 
@@ -132,9 +140,10 @@ impl ConnectionTable {
             arrived.send_replace(());
         }
         server.naming = report.naming;
+        server.has_duplicate_cn = report.has_duplicate_cn;
         server.is_wanted &= !report.is_answer || !server.orders.is_empty();
         if let Some(socket) = report.socket {
-            server.socket = Some((socket, heard_at));
+            (server.socket, server.loss) = (Some((socket, heard_at)), report.loss);
         }
 
         if let Some(tunnels) = tunnels {
@@ -195,6 +204,8 @@ impl ConnectionTable {
                     naming: server.naming,
                     tunnels: server.current_tunnels().cloned(),
                     socket: socket.map(|(state, _)| state.clone()),
+                    loss: server.loss,
+                    has_duplicate_cn: server.has_duplicate_cn,
                 });
             }
         }

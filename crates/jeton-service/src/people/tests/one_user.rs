@@ -6,9 +6,10 @@ use jeton_openvpn::pki::RenewedRoot;
 use jeton_openvpn::server::TunnelNames;
 
 use super::office::{Office, day, user};
-use crate::access::decide::survey::TunnelSurvey;
+use crate::access::decide::owners::possible_owners;
+use crate::access::decide::survey::{TunnelScope, TunnelSurvey};
 use crate::api::connections::Tunnel;
-use crate::people::connections::{ServerTunnels, possible_owners};
+use crate::people::connections::ServerTunnels;
 use crate::people::{People, ViewOf, ViewScope};
 
 /// The users of [`STEPS`], and names that no user has.
@@ -149,8 +150,11 @@ fn a_view_of_the_possible_owners_attributes_each_tunnel_as_the_view_of_all_does(
             let lists = [ServerTunnels { naming, tunnels, ..ServerTunnels::default() }];
             let judged = |people: &People| {
                 let survey = TunnelSurvey::new(people, &lists);
-                let left = NAMES.map(|name| survey.checks(&user(name), |_| true).remove(0).left);
-                (survey.intruders().len(), left)
+                let claims = NAMES.map(|name| {
+                    let claimed = survey.claimed(&TunnelScope::all_of(user(name)));
+                    claimed.first().map(|(_, claim)| format!("{claim:?}"))
+                });
+                (survey.intruders().len(), claims)
             };
             let owners = office.view_of(ViewScope::Everything, &possible_owners(&lists));
             assert_eq!(judged(&owners), judged(&all), "{lists:?}");

@@ -80,6 +80,8 @@ mod tests {
         assert_eq!(names(self_signed()), [(Some("links-certificate-self-signed"), false)]);
         let unissued = CertificateState { order_failure: text(), ..self_signed() };
         assert_eq!(names(unissued), [(Some(OVERDUE), false)]);
+        let expiring = CertificateState { fault: text(), ..Default::default() };
+        assert_eq!(names(expiring), [(Some(OVERDUE), false)]);
         let expired = CertificateState { fault: text(), is_refused: true, ..Default::default() };
         assert_eq!(names(expired), [(Some(CertificateState::REFUSED), true)]);
     }

@@ -22,6 +22,8 @@ mod stalls;
 pub(super) mod survey;
 mod surveying;
 mod test_device;
+#[cfg(test)]
+mod tests;
 
 use jeton_core::problem::{Problem, Topic};
 use jeton_ledger::MemberList;

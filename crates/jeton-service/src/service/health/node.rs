@@ -235,6 +235,66 @@ mod tests {
     }
 
     #[test]
+    fn a_member_is_a_problem_only_beyond_each_limit() {
+        for (lag, offset, is_by_leader, expected) in [
+            (1_000, -60, true, None),
+            (1_001, 61, true, Some("node-behind")),
+            (0, 61, true, Some(CLOCK_WRONG)),
+            (0, -61, true, Some(CLOCK_WRONG)),
+            (1_001, 61, false, None),
+        ] {
+            let mut members = three();
+            (members[1].lag, members[1].clock_offset) = (Some(lag), Some(offset));
+            let problems = ledger_problems(&status(0, Some(1)), &list(members, is_by_leader));
+            assert!(problems.iter().all(Problem::is_fault));
+            assert_eq!(
+                Vec::from_iter(problems.iter().map(|it| it.name.unwrap())),
+                expected.as_slice()
+            );
+        }
+    }
+
+    #[test]
+    fn each_reason_for_not_being_ready_is_one_problem() {
+        let (full, clock) = (DiskFault::Full, ClockFault::Uptime(90));
+        for (ready, disk, clock_fault, name, remedy) in [
+            (Ok(()), Some(full), None, DISK_FAULT, full.remedy()),
+            (Err(Unready::Disk(full)), Some(full), None, DISK_FAULT, full.remedy()),
+            (Err(Unready::Disk(full)), None, None, DISK_FAULT, full.remedy()),
+            (Err(Unready::Doubtful), None, None, "node-refused", "on another node"),
+            (Err(Unready::Clock(clock)), None, Some(clock), CLOCK_WRONG, "trust-clock"),
+            (status(11, None).ready, None, None, NO_MAJORITY, START_VOTERS),
+        ] {
+            let status = LedgerStatus { ready, disk, clock_fault, ..status(0, Some(1)) };
+            let problems = ledger_problems(&status, &list(three(), true));
+            assert_eq!(Vec::from_iter(problems.iter().map(|it| it.name)), [Some(name)]);
+            assert!(problems[0].remedy.as_ref().unwrap().contains(remedy), "{problems:?}");
+        }
+    }
+
+    #[test]
+    fn only_voters_count_toward_an_even_number() {
+        use MemberRole::{Learner, Voter};
+        for (roles, is_even) in [
+            (&[][..], false),
+            (&[Voter, Learner], false),
+            (&[Voter, Voter, Learner], true),
+            (&[Voter; 4], true),
+        ] {
+            let members = roles.iter().zip(1..).map(|(role, number)| member(number, *role));
+            assert_eq!(voters(&list(members, true)).is_some(), is_even, "{roles:?}");
+        }
+    }
+
+    #[test]
+    fn a_ledger_is_set_back_once_it_has_adopted_a_revocation() {
+        assert_eq!(set_back(Loss::default()), None);
+        let loss = Loss { adopted: 2, adopted_at: Some(UnixSeconds::new(9)), ..Loss::default() };
+        let problem = set_back(loss).unwrap();
+        assert!(problem.is_fault() && problem.cause.contains("recovered 2 revocations"));
+    }
+
+    #[test]
     fn lost_lines_of_the_audit_log_are_an_alarm_for_an_hour() {
         let at = UnixSeconds::new;
         let loss = AuditLoss { lines: 3, last_at: at(1_790_000_000), fault: Some(DiskFault::Full) };

@@ -8,14 +8,17 @@ use std::time::Duration;
 
 use jeton_core::problem::Problem;
 use jeton_core::token::UserName;
+use jeton_ledger::Topic;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::disks;
 use super::survey::Survey;
+use crate::access::Limitation;
+use crate::people::People;
 use crate::people::findings::check_people;
-use crate::people::{People, ViewOf, ViewScope};
-use crate::service::{Service, ServiceError};
+use crate::service::Service;
+use crate::wake;
 
 /// The bounds of the pause between two surveys in the background.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
@@ -33,21 +36,29 @@ impl Service {
     ) -> Survey {
         let people_findings =
             Some(check_people(people, &self.people_sources.settings.load().ignore));
-        let faults = self.access_faults(people).await;
+        let faults = self.access.problems(people).await;
         Survey { people_findings, provider_error, ..self.survey(people, faults).await }
     }
 
-    /// Repeats the survey in the background. Never returns.
+    /// Repeats the survey in the background after each change. Never returns.
     pub(crate) async fn keep_surveying(&self) {
+        let mut changes = self.ledger.watch(Topic::Access);
+        let mut lists = self.people_sources.connections.watch();
+        let mut files = self.access.machine.watch();
         let mut took_before = Duration::ZERO;
         loop {
+            // The node's own look at the users, on which a survey builds, comes first.
             sleep(PAUSE_MIN).await;
+            changes.mark_unchanged();
+            lists.mark_unchanged();
+            files.mark_unchanged();
+
             let begun = Instant::now();
-            // A survey closes the tunnels of blocked users, and a stale node may be wrong about them.
+            // A node that is cut off may not know that a user was unblocked.
             if self.ledger.status().staleness.is_stale() {
                 self.surveys.latest.store(Arc::default());
-            } else if let Ok(people) = self.people_to_survey().await {
-                let faults = self.unasked_access_faults(&people).await;
+            } else if let Ok(people) = self.access.people_with_problems().await {
+                let faults = self.access.unasked_problems(&people).await;
                 self.surveys.latest.store(Arc::new(self.survey(&people, faults).await));
             }
 
@@ -56,13 +67,21 @@ impl Service {
             let pause = (took.min(took_before) * PAUSE_FACTOR).min(PAUSE_MAX);
             sleep(pause.saturating_sub(PAUSE_MIN)).await;
             took_before = took;
+
+            tokio::select! {
+                _ = wake::changed(&mut changes, wake::SLOW_RECHECK) => {}
+                () = wake::next(&mut lists) => {}
+                () = wake::next(&mut files) => {}
+                () = self.disks_changed() => {}
+            }
         }
     }
 
-    /// Returns a new view of the users who may have faults, by the node's last look at all users.
-    async fn people_to_survey(&self) -> Result<People, ServiceError> {
-        let of = ViewOf::users(&self.people_sources.summary.load().may_have_faults);
-        self.people_of(ViewScope::Devices, of).await
+    /// Completes when a disk has become full, or has room again. No event tells that.
+    async fn disks_changed(&self) {
+        while self.full_disks().await == self.surveys.latest.load().full_disks {
+            sleep(wake::RECHECK).await;
+        }
     }
 
     async fn survey(&self, people: &People, faults: Vec<(Option<UserName>, Problem)>) -> Survey {
@@ -70,12 +89,17 @@ impl Service {
 
         let mut user_problems: Vec<_> = faults.into_iter().map(|(_, fault)| fault).collect();
         let remedy = "check `pki` in [openvpn], and run `jeton config grant` as root";
-        for doubt in &people.pki_doubts {
-            user_problems.push(Problem::warning(doubt).named("pki-unreadable").with_remedy(remedy));
+        let unreadable = Limitation::PkiUnreadable;
+        if !unreadable.is_among(&self.people_sources.settings.load().ignore) {
+            let warning =
+                |doubt| Problem::warning(doubt).named(unreadable.as_str()).with_remedy(remedy);
+            user_problems.extend(people.pki_doubts.iter().map(warning));
         }
+        Survey { user_problems, full_disks: self.full_disks().await, ..Survey::default() }
+    }
 
+    async fn full_disks(&self) -> Vec<Problem> {
         let dirs = self.surveys.written_dirs.load_full();
-        let full_disks = spawn_blocking(move || disks::full_disks(&dirs)).await.unwrap_or_default();
-        Survey { user_problems, full_disks, ..Survey::default() }
+        spawn_blocking(move || disks::full_disks(&dirs)).await.unwrap_or_default()
     }
 }

@@ -9,6 +9,7 @@ use jeton_openvpn::probe::{ControlFailure, FailureStage};
 use jeton_openvpn::server::TunnelNames;
 
 use super::survey::DeviceConnections;
+use crate::api::connections::Tunnel;
 use crate::enforce::coordinator::FailingServer;
 use crate::people::{Device, People, Person};
 use crate::service::Service;
@@ -42,27 +43,32 @@ impl Service {
     /// Remembers when a device from jeton last began a connection at each server.
     pub(super) async fn note_device_connections(&self, people: &People) {
         let lists = self.people_sources.connections.tunnels(None);
-        let people = &*self.tunnel_owners(people, &lists).await;
+        let people = &*self.access.tunnel_owners(people, &lists).await;
         for list in lists {
-            let mut found = DeviceConnections::default();
-            for tunnel in list.tunnels.as_deref().unwrap_or_default() {
-                let devices = devices_named(people, tunnel.name.as_deref().unwrap_or_default());
-                // A status file of version 1 has no start, so a listed device counts as new.
-                let started_at = Some(tunnel.since.map_or(people.now, UnixSeconds::new));
-                if devices.iter().any(|device| device.is_from_jeton()) {
-                    found.possible = found.possible.max(started_at);
-                    if devices.iter().all(|device| device.is_from_jeton()) {
-                        found.certain = found.certain.max(started_at);
-                    }
-                }
-            }
-
+            let found = device_connections(people, list.tunnels.as_deref().unwrap_or_default());
             let mut known = self.surveys.device_connections.lock();
             let latest = known.entry(list.server).or_default();
             latest.possible = latest.possible.max(found.possible);
             latest.certain = latest.certain.max(found.certain);
         }
     }
+}
+
+/// Returns when the latest of the `tunnels` began that a device from jeton has, or may have.
+fn device_connections(people: &People, tunnels: &[Tunnel]) -> DeviceConnections {
+    let mut found = DeviceConnections::default();
+    for tunnel in tunnels {
+        let devices = devices_named(people, tunnel.name.as_deref().unwrap_or_default());
+        // A status file of version 1 has no start, so a listed device counts as new.
+        let started_at = Some(tunnel.since.map_or(people.now, UnixSeconds::new));
+        if devices.iter().any(|device| device.is_from_jeton()) {
+            found.possible = found.possible.max(started_at);
+            if devices.iter().all(|device| device.is_from_jeton()) {
+                found.certain = found.certain.max(started_at);
+            }
+        }
+    }
+    found
 }
 
 /// Returns the working devices that a server may list under this `name`.
@@ -122,6 +128,30 @@ mod tests {
     use Level::{Fault, Warning};
 
     use super::*;
+    use crate::people::tests::{Office, day, user};
+
+    #[test]
+    fn a_tunnel_shows_a_device_from_jeton_unless_the_pki_has_its_name_too() {
+        let mut office = Office::new();
+        let own = office.issue("mira", 100).common_name(&user("mira"));
+        office.pki("mira", 100, None);
+        office.issue("noor", 100);
+        office.pki("olga", 100, None);
+        let (people, at) = (office.view(), Some(UnixSeconds::new(7)));
+        // When a certain and a possible device has connected.
+        for (name, since, expected) in [
+            (own.as_str(), Some(7), [at, at]),
+            (&own, None, [Some(day(0)); 2]),
+            ("noor", Some(7), [at, at]),
+            ("mira", Some(7), [None, at]),
+            ("mira.4f3c2a10", Some(7), [None, None]),
+            ("olga", Some(7), [None, None]),
+        ] {
+            let tunnel = |since| Tunnel { name: Some(name.to_owned()), since, ..Tunnel::default() };
+            let found = device_connections(&people, &[tunnel(since), tunnel(Some(3))]);
+            assert_eq!([found.certain, found.possible], expected, "{name}");
+        }
+    }
 
     #[test]
     fn a_refusal_is_a_fault_unless_a_real_device_or_a_limit_speaks_against_it() {
@@ -137,7 +167,11 @@ mod tests {
             (Dropped, None, None, None, Some(Fault)),
             (Dropped, Some(100), None, Some(3), Some(Fault)),
             (Dropped, Some(100), None, Some(90), Some(Warning)),
+            (Dropped, Some(100), None, Some(41), Some(Fault)),
+            (Dropped, Some(100), None, Some(42), Some(Warning)),
             (Silent, Some(100), None, None, Some(Warning)),
+            (Silent, None, None, None, Some(Fault)),
+            (FailureStage::Distrusted, Some(10), None, None, Some(Fault)),
             (Absent, None, Some(101), None, Some(Warning)),
         ] {
             let since = Some(UnixSeconds::new(100));

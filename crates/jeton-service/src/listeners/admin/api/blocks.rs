@@ -12,7 +12,7 @@ use super::error_responses::BodyErrors;
 use super::fields::Fields;
 use super::users::user_in_path;
 use super::ways_in::read_selection;
-use crate::access::verdicts::DEFAULT_WAIT;
+use crate::access::DEFAULT_WAIT;
 use crate::api::users::{BlockInfo, BlockList, NewBlock};
 use crate::api::ways_in::UserSelection;
 use crate::listeners::admin::error::AdminError;
@@ -55,7 +55,7 @@ pub(super) async fn set(
         node.ledger.change_access(AccessChange::Unblock(user)).await
     };
     listener.change(operator, what, unblock).await?;
-    listener.service.forget_intrusions(&info.user);
+    listener.service.access.forget_intrusions(&info.user);
     Ok(Json(info))
 }
 
@@ -86,12 +86,12 @@ async fn block_all(
     deadline: Instant,
 ) -> Result<Vec<BlockInfo>, AdminError> {
     let mut blocks = Vec::new();
-    for block in listener.service.prepare_blocks(users).await {
+    for block in listener.service.access.prepare_blocks(users).await {
         let what = format!("blocked user {}", block.user());
         let operator = operator.clone().about(block.user());
         let record = |node: Changeable| async move { block.record(&*node.ledger).await };
         blocks.push(listener.change(operator, what, record).await?);
     }
-    listener.service.judge_blocks(&mut blocks, deadline).await?;
+    listener.service.access.judge_blocks(&mut blocks, deadline).await?;
     Ok(blocks)
 }

@@ -60,7 +60,7 @@ pub(super) async fn revoke(
     if new.ends_downloads() {
         listener.service.note_keys().await?;
     }
-    let unendable = listener.service.unendable(&new).await;
+    let unendable = listener.service.access.unendable(&new).await;
     let now = listener.service.now();
     let what = match listener.service.device_of(&new) {
         Some(name) => format!("revoked the device {name}"),

@@ -40,7 +40,7 @@ pub(super) async fn plan(
 
     let people = listener.service.people().await?;
     let mut plan = web::block(move || staff::plan(&people, &list)).await?;
-    plan.unfinished = listener.service.unfinished(plan.unfinished).await?;
+    plan.unfinished = listener.service.access.unfinished(plan.unfinished).await?;
     Ok(Json(plan))
 }
 

@@ -159,7 +159,7 @@ fn changed(
     let ending_early = before.into_iter().flat_map(|person| person.left_behind_by(until));
     let devices = before.into_iter().flat_map(|person| person.working_devices());
     let outlasting = devices.filter(|device| until.is_some_and(|until| until < device.expires_at));
-    let revokes_in_pki = listener.service.access_sources.revokes_in_pki();
+    let revokes_in_pki = listener.service.access.machine.revokes_in_pki();
     let (revocable, others): (Vec<_>, Vec<_>) =
         outlasting.partition(|device| revokes_in_pki || device.source() == DeviceSource::Jeton);
     let namesakes = names.namesakes(user.as_str()).cloned().collect();

@@ -11,9 +11,7 @@ use tokio::time::Instant;
 use super::body::RequestBody;
 use super::error_responses::AccessErrors;
 use super::fields::Fields;
-use crate::access::cases::Judged;
-use crate::access::changes;
-use crate::access::verdicts::DEFAULT_WAIT;
+use crate::access::{self, DEFAULT_WAIT, Judged};
 use crate::api::revocations::NewRevocation;
 use crate::api::servers::WAIT_MAX_S;
 use crate::api::verdict::{VerdictList, VerdictQuery};
@@ -53,7 +51,7 @@ pub(super) async fn list(
 ) -> Result<Json<UserAccessList>, AdminError> {
     listener.enter(&request, AdminRole::Viewer)?;
     let (users, deadline) = Fields::from_body(&request, &body)?.read(read_selection)?;
-    Ok(Json(UserAccessList { users: listener.service.ways_in(&users, deadline).await? }))
+    Ok(Json(UserAccessList { users: listener.service.access.ways_in(&users, deadline).await? }))
 }
 
 /// Judge whether users or devices are out
@@ -82,7 +80,7 @@ pub(super) async fn verdicts(
         judged.push(Judged::Device(device.user.clone(), device.id));
     }
     judged.extend(query.revocations.into_iter().map(Judged::Revocation));
-    Ok(Json(listener.service.verdicts(&judged, query.since, deadline).await?))
+    Ok(Json(listener.service.access.verdicts(&judged, query.since, deadline).await?))
 }
 
 fn read_query(fields: &mut Fields) -> Result<(VerdictQuery, Instant), AdminError> {
@@ -137,10 +135,10 @@ pub(super) async fn revoke_device(
 
     let since = listener.service.coordinator.next_position();
     let revoke =
-        |node: Changeable| async move { changes::revoke_device(&*node.ledger, revoked).await };
+        |node: Changeable| async move { access::revoke_device(&*node.ledger, revoked).await };
     let what = format!("revoked the device {}", device.name());
     listener.change(operator.about(&device.user), what, revoke).await?;
-    Ok(Json(listener.service.judge_revoked_device(device, since, deadline).await?))
+    Ok(Json(listener.service.access.judge_revoked_device(device, since, deadline).await?))
 }
 
 /// Confirm last days of access that the clock has jumped past
@@ -164,10 +162,12 @@ pub(super) async fn confirm_last_days(
     let people = listener.service.people_around(&users).await?;
     let since = listener.service.coordinator.next_position();
     for user in &users {
-        let Some(change) = listener.service.prepare_last_day(&people, user) else { continue };
+        let Some(change) = listener.service.access.prepare_last_day(&people, user) else {
+            continue;
+        };
         let confirm = |node: Changeable| async move { node.ledger.register(vec![change]).await };
         let what = format!("confirmed the last day of {user}");
         listener.change(operator.clone().about(user), what, confirm).await?;
     }
-    Ok(Json(listener.service.judge_last_days(users, since, deadline).await?))
+    Ok(Json(listener.service.access.judge_last_days(users, since, deadline).await?))
 }

@@ -59,7 +59,7 @@ pub(super) async fn show(
     let people = listener.service.person_live(&name).await?;
     let person = people.find_user(&name).map_err(AdminError::from)?;
 
-    let faults = listener.service.faults_of(&people, person).await;
+    let faults = listener.service.access.problems_of(&people, person).await;
     let mut rows = UserRow::load(&listener, &people, &[person], &faults, &frame).await;
     let faults = faults.into_iter().map(|(_, fault)| ProblemRow::from(fault));
 

@@ -88,7 +88,7 @@ pub(super) async fn show(
     let matching = counted(users.len(), "user");
     let users = listing.arrange(&COLUMNS, users);
 
-    let faults = listener.service.access_faults(&people).await;
+    let faults = listener.service.access.problems(&people).await;
     let page = UsersPage {
         rows: UserRow::load(&listener, &people, &users, &faults, &frame).await,
         matching,

@@ -10,13 +10,14 @@ use jeton_ledger::{
 };
 use tokio::time::Instant;
 
-use super::access_view::{OtherNames, pki_certificates};
-use super::cases::Judged;
+use crate::access::decide::cases::Judged;
+use crate::access::decide::files::{OtherNames, pki_certificates};
+use crate::access::state::Access;
 use crate::api::revocations::NewRevocation;
 use crate::api::users::BlockInfo;
 use crate::api::ways_in::{DeviceRevocation, LastDayConfirmation, UserAccess};
+use crate::error::ServiceError;
 use crate::people::{Device, People};
-use crate::service::{Service, ServiceError};
 
 /// A block that is not recorded yet.
 pub(crate) struct PreparedBlock {
@@ -64,12 +65,12 @@ pub(crate) async fn revoke_device(
     }
 }
 
-impl Service {
+impl Access {
     /// Prepares the blocks of `users`. It does so even if the profiles cannot be read.
     pub(crate) async fn prepare_blocks(&self, users: &[UserName]) -> Vec<PreparedBlock> {
-        let people = self.people_or_all(users).await.ok();
-        let state = self.ledger.copy().state;
-        let at = self.now();
+        let people = self.view_or_all(users).await.ok();
+        let state = self.state();
+        let at = self.ledger.now();
         let names = people.as_ref().map(OtherNames::new);
 
         let mut blocks = Vec::new();
@@ -79,7 +80,7 @@ impl Service {
             let revocation = NewRevocation::user(user.clone()).with_downloads();
             let info = BlockInfo {
                 blocked: true,
-                ends_downloads: self.redeemer.profiles.has_download_keys(),
+                ends_downloads: self.profiles.has_download_keys(),
                 certificates: own
                     .filter(|one| one.ended_at.is_none() && at < one.not_after)
                     .count(),
@@ -111,14 +112,17 @@ impl Service {
         let position = self.recorded_position();
         let users: Vec<_> = blocks.iter().map(|info| Judged::User(info.user.clone())).collect();
         let since = blocks.first().and_then(|info| info.since);
-        let (list, names) = self.verdicts_and_names(&users, since, deadline).await?;
+        let judgment = self.judge(&users, since, deadline).await?;
 
-        for ((info, judged), at_nodes) in blocks.iter_mut().zip(list.verdicts).zip(names) {
-            if info.did_you_mean.is_none() && info.known == Some(false) {
-                info.did_you_mean = at_nodes.iter().find_map(|it| it.related.first()).cloned();
-            }
-            if at_nodes.iter().any(|it| it.is_known) {
-                (info.known, info.did_you_mean) = (Some(true), None);
+        let judged = judgment.cases.iter().zip(judgment.verdicts());
+        for (info, (case, judged)) in blocks.iter_mut().zip(judged) {
+            // Another node may know the name, or the user who was meant.
+            match case.subject.user() {
+                Some(user) if user.is_known => (info.known, info.did_you_mean) = (Some(true), None),
+                Some(user) if info.known == Some(false) => {
+                    info.did_you_mean = user.related.first().cloned();
+                }
+                Some(_) | None => {}
             }
             (info.verdict, info.summary) = (Some(judged.verdict), Some(judged.summary));
             (info.open_ways, info.doubts) = (judged.open_ways, judged.doubts);
@@ -154,7 +158,7 @@ impl Service {
     }
 
     fn last_day(&self, user: &UserName) -> Option<LastDay> {
-        self.ledger.copy().state.registry().user(user)?.last_day
+        self.state().registry().user(user)?.last_day
     }
 
     /// Returns the change that confirms the last day of `user`, if that waits for a confirmation.

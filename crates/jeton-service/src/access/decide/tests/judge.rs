@@ -4,11 +4,14 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::server::Restart;
 
-use crate::access::decide::{
+use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::facts::{
     AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
 };
-use crate::api::ways_in::{PkiObstacle, UserAccess, WayInKind};
+use crate::access::decide::reasons::Reasons;
+use crate::api::ways_in::{PkiObstacle, WayInKind};
 
 /// When mira's device was created.
 const CREATED_AT: u64 = 1_000;
@@ -76,12 +79,12 @@ fn former_ca(used_until: u64, is_revoked: bool, revoked: &[u8]) -> FormerCa {
     }
 }
 
-fn kinds(access: &UserAccess) -> Vec<WayInKind> {
+fn kinds(access: &Reasons) -> Vec<WayInKind> {
     access.open_ways.iter().map(|way| way.kind).collect()
 }
 
-fn has_doubt(access: &UserAccess, words: &str) -> bool {
-    access.doubts.iter().any(|doubt| doubt.contains(words))
+fn has_doubt(access: &Reasons, words: &str) -> bool {
+    access.doubts.iter().any(|doubt| doubt.text(&CommandLines::default()).contains(words))
 }
 
 #[test]
@@ -263,19 +266,23 @@ fn a_fingerprint_is_the_users_by_its_owner_or_by_the_profile() {
 
 #[test]
 fn doubts_what_it_cannot_see_at_a_server() {
-    let restart: fn(&mut AccessFacts) = |facts| facts.servers[1].needs_restart = true;
+    let restart: fn(&mut AccessFacts) = |facts| facts.servers[1].restart = Restart::Unknown;
     for (change, words, needs_ca) in [
         (restart, "until it is restarted", false),
         (|facts| facts.servers[1].files.unverified_fingerprints = 1, "1 fingerprint", false),
         (|facts| facts.servers[1].token_line = Some("b:9".to_owned()), "session token", false),
-        (|facts| facts.blind_spots.push("unreadable".to_owned()), "unreadable", false),
+        (
+            |facts| facts.blind_spots.push(Doubt::ServerUnreadable("unreadable".to_owned())),
+            "unreadable",
+            false,
+        ),
         (|facts| facts.servers[1].foreign_cas.push("X".to_owned()), "trusts the CA X", true),
         (|facts| facts.knows_pki = false, "in the PKI of b", true),
     ] {
         for has_ca in [true, false] {
             let first = ServerAdmission { pki: None, ..server("a", "", &[]) };
             let mut facts = facts([first, ServerAdmission { has_ca, ..server("b", "/b", &[]) }]);
-            assert_eq!(facts.judge(&mira()).doubts, [""; 0]);
+            assert_eq!(facts.judge(&mira()).doubts, []);
 
             change(&mut facts);
             let access = facts.judge(&mira());
@@ -382,8 +389,8 @@ fn a_server_without_a_setting_is_open_only_for_a_wanted_certificate_that_it_admi
 fn doubts_a_crl_only_for_a_blind_spot_or_a_server_that_needs_a_restart() {
     let mut facts = facts([server("a", "/a", &[])]);
     assert_eq!(facts.pki_doubts().count(), 0);
-    facts.servers[0].needs_restart = true;
-    facts.blind_spots.push("unreadable".to_owned());
+    facts.servers[0].restart = Restart::Unknown;
+    facts.blind_spots.push(Doubt::ServerUnreadable("unreadable".to_owned()));
     assert_eq!(facts.pki_doubts().count(), 2);
 }
 

@@ -8,10 +8,13 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
 use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::server::Restart;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::*;
+use crate::access::decide::facts::{
+    AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings, PkiRevoking,
+};
 use crate::api::ways_in::{PkiObstacle, WayInKind};
 
 const CA_REPLACED_AT: UnixSeconds = UnixSeconds::new(1_000_000);
@@ -105,7 +108,7 @@ impl Site {
             pki: (!has(Trait::OnlyFingerprints)).then(pki_dir),
             revoked: withdrawn(Origin::Pki),
             password_line: has(Trait::CertificateOptional).then(|| "line 9".to_owned()),
-            needs_restart: has(Trait::NotRestarted),
+            restart: if has(Trait::NotRestarted) { Restart::Unknown } else { Restart::NotNeeded },
             ..ServerAdmission::default()
         };
         if has(Trait::TrustsForeignCa) {

@@ -2,28 +2,44 @@
 
 use std::time::Duration;
 
-use jeton_core::token::{AdminRole, UnixSeconds, UserName};
-use jeton_ledger::{LastDay, LastDayState, RegistryChange};
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{LastDay, LastDayState, RegistryChange, Topic};
 use tokio::time::sleep;
 
-use super::access_view::pki_certificates;
-use crate::activity::{Event, EventKind};
-use crate::service::{Service, ServiceError};
+use crate::access::decide::due::{due_last_days, pending_last_days};
+use crate::access::decide::files::pki_certificates;
+use crate::access::state::Access;
+use crate::error::ServiceError;
+use crate::people::{ViewOf, ViewScope};
+use crate::wake;
 
 const LOG_TARGET: &str = "jeton::admin::access::last_day";
-
-const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// How long to pause if the ledger has not followed. Its time may be behind this node's clock.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
-impl Service {
+impl Access {
     /// Acts on each last day of access when it comes. Never returns.
     pub(crate) async fn enforce_last_days(&self) {
+        let mut changes = self.ledger.watch(Topic::Access);
         loop {
-            sleep(LOOK_EVERY).await;
-            let due = self.due_last_days();
-            if due.is_empty() || self.ledger.status().ready.is_err() {
+            let (state, time) = (self.state(), self.ledger.time());
+            let due = due_last_days(&state, time.earliest);
+            if due.is_empty() {
+                let pause = match pending_last_days(&state).map(|(_, until)| until).min() {
+                    // No event says when the ledger begins to trust the clock by itself.
+                    Some(until) if until <= time.latest => RETRY_AFTER,
+                    Some(until) => wake::pause_until(until, time.latest),
+                    None => Duration::MAX,
+                };
+                drop(state);
+                wake::changed(&mut changes, pause).await;
+                continue;
+            }
+
+            drop(state);
+            if self.ledger.status().ready.is_err() {
+                sleep(wake::POLL).await;
                 continue;
             }
             if let Err(error) = self.enforce_due(&due).await {
@@ -32,25 +48,16 @@ impl Service {
                     %error, "cannot act on a last day of access yet"
                 );
             }
-            if self.due_last_days() == due {
+            if due_last_days(&self.state(), self.ledger.time().earliest) == due {
                 sleep(RETRY_AFTER).await;
             }
         }
     }
 
-    fn due_last_days(&self) -> Vec<(UserName, UnixSeconds)> {
-        let now = self.ledger.time().earliest;
-        let state = self.ledger.copy().state;
-        let days = state.registry().last_days();
-        days.filter(|(_, day)| day.state == LastDayState::Pending && day.until <= now)
-            .map(|(user, day)| (user.clone(), day.until))
-            .collect()
-    }
-
     async fn enforce_due(&self, due: &[(UserName, UnixSeconds)]) -> Result<(), ServiceError> {
         // Profiles that cannot be read must not keep jeton's own devices working.
-        let users: Vec<_> = due.iter().map(|(user, _)| user.clone()).collect();
-        let people = self.people_around(&users).await.ok();
+        let of = ViewOf::users(due.iter().map(|(user, _)| user));
+        let people = self.view(ViewScope::Everything, of).await.ok();
         let changes = due.iter().map(|(user, until)| RegistryChange::EnforceLastDay {
             user: user.clone(),
             until: *until,
@@ -59,7 +66,7 @@ impl Service {
         });
         self.ledger.register(changes.collect()).await?;
 
-        let state = self.ledger.copy().state;
+        let state = self.state();
         for (user, until) in due {
             let day = state.registry().user(user).and_then(|settings| settings.last_day);
             if day == Some(LastDay { until: *until, state: LastDayState::Enforced }) {
@@ -70,13 +77,5 @@ impl Service {
             }
         }
         Ok(())
-    }
-
-    pub(super) fn record_own_action(&self, user: &UserName, did: String) {
-        let Ok(operator) = UserName::new("jeton") else { return };
-        let role = AdminRole::Admin;
-        tracing::info!(target: "jeton::audit", operator = ?operator.as_str(), %role, did);
-        let kind = EventKind::Operation { operator, role, user: Some(user.clone()), did };
-        self.activity.record(Event::new(self.now(), None, kind));
     }
 }

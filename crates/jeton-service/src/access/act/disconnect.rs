@@ -1,0 +1,194 @@
+//! Closes each connection of a user who must be out, however that user got in, and remembers those
+//! that began while the block was in effect.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use jeton_core::token::UserName;
+use jeton_ledger::{RevocationPosition, Topic};
+use tokio::time::{Instant, sleep};
+
+use crate::access::decide::cases::{Case, Judged};
+use crate::access::decide::due::{in_effect_since, is_alert, shut_out_users};
+use crate::access::decide::files::FileEvidence;
+use crate::access::decide::intrusions::Intrusions;
+use crate::access::decide::owners::possible_owners;
+use crate::access::decide::servers::may_still_answer;
+use crate::access::decide::survey::{TunnelScope, TunnelSurvey};
+use crate::access::state::{Access, NoteFile};
+use crate::api::connections::Closing;
+use crate::people::ViewScope;
+use crate::people::connections::ServerTunnels;
+use crate::wake;
+
+/// The bounds of the pause after a round. Within them, it is this many times as long as the round.
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+const PAUSE_MAX: Duration = Duration::from_secs(15);
+const PAUSE_FACTOR: u32 = 20;
+
+/// How often the servers are asked for their lists during an alert, and how often a block is then
+/// judged until it is in effect.
+const ASK_EVERY: Duration = Duration::from_secs(4);
+const JUDGE_IN_ALERT_EVERY: Duration = Duration::from_secs(1);
+
+/// How often to judge a block that has left a way open, outside of an alert.
+const JUDGE_EVERY: Duration = Duration::from_secs(30);
+
+/// How long a server gets to list its tunnels. A socket that is held takes a second to say so.
+const LIST_WITHIN: Duration = Duration::from_secs(2);
+
+/// How long to wait before a server is asked again: after an order to close, and after no answer.
+const ASK_AFTER_CLOSING: Duration = Duration::from_millis(20);
+const ASK_AFTER_SILENCE: Duration = Duration::from_millis(200);
+
+/// What the watch of intruders remembers between its rounds.
+#[derive(Default)]
+struct IntruderWatch {
+    asked_at: Option<Instant>,
+    judged_at: Option<Instant>,
+    /// The version of the lists and the position of the revocations that were last looked at.
+    seen: Option<(u64, RevocationPosition)>,
+}
+
+/// Returns `true` and restarts the period if `every` has passed since `last`.
+fn is_due(last: &mut Option<Instant>, every: Duration) -> bool {
+    let is_due = last.is_none_or(|at| at.elapsed() >= every);
+    if is_due {
+        *last = Some(Instant::now());
+    }
+    is_due
+}
+
+impl Access {
+    /// Watches the connections of the users who must be out. Those that are errors are kept in the
+    /// ledger's directory `dir`, which others cannot read. Never returns.
+    pub(crate) async fn watch_intruders(&self, dir: &Path) {
+        let empty = Intrusions::default().save(self.ledger.now());
+        let mut file = NoteFile::open(dir.join("intrusions"), &empty);
+        self.intrusions.lock().restore(&file.saved);
+
+        let mut changes = self.ledger.watch(Topic::Access);
+        let mut lists = self.people.connections.watch();
+        let mut watch = IntruderWatch::default();
+        loop {
+            let (took, next_round) = self.look_for_intruders(&mut watch).await;
+            let current = self.intrusions.lock().save(self.ledger.now());
+            file.save(current).await;
+
+            sleep((took * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+            tokio::select! {
+                _ = wake::changed(&mut changes, next_round) => {}
+                () = wake::next(&mut lists) => {}
+            }
+        }
+    }
+
+    /// Makes one round. Returns how long it has worked, and how long to wait for an event.
+    async fn look_for_intruders(&self, watch: &mut IntruderWatch) -> (Duration, Duration) {
+        let connections = &self.people.connections;
+        if self.is_stale() {
+            return (Duration::ZERO, wake::RECHECK);
+        }
+        let state = self.state();
+        let mut users = shut_out_users(&state);
+        self.intrusions.lock().retain(|user| users.contains(user));
+        if users.is_empty() || connections.tunnels(None).is_empty() {
+            return (Duration::ZERO, Duration::MAX);
+        }
+        let is_alert = is_alert(&state, &self.intrusions.lock(), self.ledger.now());
+        if is_alert && is_due(&mut watch.asked_at, ASK_EVERY) {
+            connections.refresh().await;
+        }
+
+        let began = Instant::now();
+        let judge_every = if is_alert { JUDGE_IN_ALERT_EVERY } else { JUDGE_EVERY };
+        users.retain(|user| !self.intrusions.lock().is_in_effect(user));
+        let is_waiting = !users.is_empty();
+        if is_waiting && is_due(&mut watch.judged_at, judge_every) {
+            let waiting: Vec<_> = users.into_iter().map(Judged::User).collect();
+            // A verdict notes the blocks that are in effect. After an error, the next round does.
+            let _ = self.judge_without_waiting(&waiting).await;
+        }
+
+        let version = Some((connections.version(), self.state().access().position()));
+        let lists = connections.tunnels(None);
+        let mut closing = 0;
+        if watch.seen != version
+            && let Ok(owners) = self.view(ViewScope::Devices, possible_owners(&lists)).await
+        {
+            watch.seen = version;
+            closing = self.close_tunnels(&TunnelSurvey::new(&owners, &lists), &[]);
+        }
+        let took = began.elapsed();
+        if closing > 0 {
+            connections.refresh().await;
+        }
+        (took, if is_alert || is_waiting { judge_every } else { Duration::MAX })
+    }
+
+    /// Forgets the connections of `user`, who has access again.
+    pub(crate) fn forget_intrusions(&self, user: &UserName) {
+        self.intrusions.lock().retain(|other| other != user);
+    }
+
+    /// Notes the users among `cases` who can make no new connection. Unless jeton `has_looked`, a
+    /// connection that it has not seen yet may be from just before.
+    pub(in crate::access) fn note_blocks_in_effect(&self, cases: &[Case], has_looked: bool) {
+        let state = self.state();
+        let now = self.ledger.now().plus(u64::from(!has_looked));
+        let mut intrusions = self.intrusions.lock();
+        let shut_out = cases.iter().filter(|case| !case.reasons.can_connect());
+        for user in shut_out.filter_map(|case| case.subject.user()) {
+            let since = in_effect_since(&state, &user.name, self.started_at, now);
+            intrusions.note_in_effect(&user.name, since);
+        }
+    }
+
+    /// Has the servers close the tunnels of intruders and those in `sweeps`. Returns their lists
+    /// after that, or at `until`, and how many tunnels in `sweeps` were closed.
+    pub(in crate::access) async fn disconnect(
+        &self,
+        files: &FileEvidence<'_>,
+        sweeps: &[TunnelScope],
+        until: Instant,
+    ) -> (Vec<ServerTunnels>, usize) {
+        let mut swept = BTreeSet::new();
+        loop {
+            let asked_at = std::time::Instant::now();
+            self.people.connections.refresh_within(LIST_WITHIN).await;
+            let lists = self.lists_since(asked_at, files);
+            let owners = self.tunnel_owners(files.people, &lists).await;
+            let survey = TunnelSurvey::new(&owners, &lists);
+            swept.extend(survey.closed_by(sweeps));
+
+            let is_closing = self.close_tunnels(&survey, sweeps) > 0;
+            let is_done = !is_closing && !may_still_answer(&lists, &files.facts.servers);
+            if is_done || Instant::now() >= until {
+                return (lists, swept.len());
+            }
+            sleep(if is_closing { ASK_AFTER_CLOSING } else { ASK_AFTER_SILENCE }).await;
+        }
+    }
+
+    /// Notes the tunnels of intruders, and orders the closing of these and of those in `sweeps`.
+    /// Returns how many of them a further list can show as closed.
+    fn close_tunnels(&self, survey: &TunnelSurvey<'_>, sweeps: &[TunnelScope]) -> usize {
+        for (person, found) in survey.intruders() {
+            let (user, server) = (&person.name, &found.list.server);
+            if self.intrusions.lock().note(user, server, found.tunnel, self.ledger.now()) {
+                let did = format!("found {user} connected to {server} after the block");
+                self.record_own_action(user, did);
+            }
+        }
+
+        let to_close = survey.to_close(sweeps);
+        for &(found, is_final) in &to_close {
+            // A list from a status file has no numbers. The next list is from the socket.
+            if let Some(tunnel) = found.tunnel.key() {
+                self.people.connections.close(&found.list.server, Closing { tunnel, is_final });
+            }
+        }
+        to_close.len()
+    }
+}

@@ -1,0 +1,70 @@
+//! Completes a block or a last day that another node has recorded.
+//!
+//! That node cannot name the user's certificates in a PKI that it does not see. So each node follows
+//! the revocations in the ledger, and records the requests for the PKIs on its own machine. Root then
+//! treats them as it treats all requests of the service, within its daily limit.
+
+use std::time::Duration;
+
+use jeton_ledger::{AccessChange, StateVersion, Topic};
+use tokio::time::sleep;
+
+use crate::access::decide::due::{request, shut_out_since, unrequested};
+use crate::access::state::Access;
+use crate::error::ServiceError;
+use crate::people::{ViewOf, ViewScope};
+use crate::wake;
+
+const LOG_TARGET: &str = "jeton::admin::access::last_day";
+
+/// How long to pause after the ledger has refused, and while it is not ready.
+const RETRY_AFTER: Duration = Duration::from_secs(3);
+const UNREADY_PAUSE: Duration = Duration::from_millis(500);
+
+impl Access {
+    /// Follows the blocks and last days of the other nodes. Never returns.
+    pub(crate) async fn follow_blocks(&self) {
+        let mut changes = self.ledger.watch(Topic::Access);
+        loop {
+            if self.nodes.members().is_empty() {
+                wake::next(&mut changes).await;
+            } else if self.ledger.status().ready.is_err() {
+                sleep(UNREADY_PAUSE).await;
+            } else if let Err(error) = self.request_pki_revocations().await {
+                tracing::warn!(
+                    target: LOG_TARGET,
+                    %error, "cannot record yet which certificates of the PKI are to be revoked"
+                );
+                sleep(RETRY_AFTER).await;
+            } else {
+                wake::next(&mut changes).await;
+            }
+        }
+    }
+
+    /// Records the missing requests for the users who were shut out since the last call.
+    pub(in crate::access) async fn request_pki_revocations(&self) -> Result<(), ServiceError> {
+        let mut cursor = self.block_cursor.lock().await;
+        let state = self.state();
+        let position = state.access().position();
+        if cursor.position == position || state.version() < StateVersion::REGISTRY {
+            return Ok(());
+        }
+
+        let users = shut_out_since(&state, &cursor);
+        if !users.is_empty() {
+            let of = ViewOf::users(users.iter().map(|(user, _)| user));
+            let people = self.view(ViewScope::Devices, of).await?;
+            let certificates = unrequested(&people, &users, &cursor);
+            if !certificates.is_empty() {
+                // A node that lags must not revoke for a block that was lifted since.
+                self.ledger.change_access(AccessChange::Barrier).await?;
+                let state = self.state();
+                let requests = certificates.into_iter().filter_map(|one| request(&state, one));
+                self.ledger.register(requests.collect()).await?;
+            }
+        }
+        cursor.position = position;
+        Ok(())
+    }
+}

@@ -1,0 +1,384 @@
+//! What jeton could not check, and what an administrator can do about it. Pure.
+//!
+//! A [`Doubt`] becomes a sentence only for output. Each sentence contains its answer: a command, or
+//! the name of a [`Limitation`] for `openvpn.ignore`.
+
+use std::path::PathBuf;
+
+use jeton_core::text::{counted, shell};
+use jeton_core::token::UserName;
+use serde::{Deserialize, Serialize};
+
+use super::intrusions::Intrusion;
+
+/// The most names that one sentence lists.
+const NAMES_MAX: usize = 8;
+
+/// The remedy for a running server that no setting names.
+pub(super) const NAME_IT: &str = "add its file to `config` under [openvpn] in jeton.toml and restart \
+                                  jeton (on a node without that section, run `jeton setup`), or stop \
+                                  that server";
+
+/// A permanent cause of doubts, which `openvpn.ignore` can accept.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum Limitation {
+    ServerNotNamed,
+    ServerNotManaged,
+    ServerElsewhere,
+    ServerNotTested,
+    OtherCa,
+    FormerCa,
+    UnknownFingerprint,
+    SessionTokens,
+    PkiUnreadable,
+    SocketUnusable,
+    UnknownTunnelOwner,
+}
+
+impl Limitation {
+    pub(crate) const ALL: [Self; 11] = [
+        Self::ServerNotNamed,
+        Self::ServerNotManaged,
+        Self::ServerElsewhere,
+        Self::ServerNotTested,
+        Self::OtherCa,
+        Self::FormerCa,
+        Self::UnknownFingerprint,
+        Self::SessionTokens,
+        Self::PkiUnreadable,
+        Self::SocketUnusable,
+        Self::UnknownTunnelOwner,
+    ];
+
+    /// Returns the word for `openvpn.ignore`, which never changes.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::ServerNotNamed => "server-not-named",
+            Self::ServerNotManaged => "server-not-managed",
+            Self::ServerElsewhere => "server-elsewhere",
+            Self::ServerNotTested => "server-not-tested",
+            Self::OtherCa => "other-ca-trusted",
+            Self::FormerCa => "former-ca-trusted",
+            Self::UnknownFingerprint => "fingerprint-unknown",
+            Self::SessionTokens => "session-tokens",
+            Self::PkiUnreadable => "pki-unreadable",
+            Self::SocketUnusable => "management-socket-unusable",
+            Self::UnknownTunnelOwner => "tunnel-owner-unknown",
+        }
+    }
+
+    /// Returns `true` if `words` contains the name of this limitation.
+    pub(crate) fn is_among(self, words: &[String]) -> bool {
+        words.iter().any(|word| word == self.as_str())
+    }
+
+    /// Adds to `text` how to accept this limitation.
+    pub(crate) fn offer(self, text: &str) -> String {
+        format!("{text}; to accept this, add \"{}\" to `openvpn.ignore`", self.as_str())
+    }
+}
+
+/// Writes command lines of jeton that work on this machine as printed.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CommandLines {
+    pub(crate) config_file: Option<PathBuf>,
+}
+
+impl CommandLines {
+    pub(super) fn line(&self, subcommand: &str, operands: &str) -> String {
+        match &self.config_file {
+            Some(file) => format!("jeton {subcommand} --config {} {operands}", shell::path(file)),
+            None => format!("jeton {subcommand} {operands}"),
+        }
+    }
+
+    pub(super) fn for_users<'a>(
+        &self,
+        subcommand: &str,
+        users: impl IntoIterator<Item = &'a UserName>,
+    ) -> String {
+        let names: Vec<_> = users.into_iter().map(UserName::as_str).collect();
+        let end_of_options =
+            names.iter().any(|name| name.starts_with('-')).then(|| "--".to_owned());
+        let words: Vec<_> =
+            end_of_options.into_iter().chain(names.into_iter().map(shell::word)).collect();
+        self.line(subcommand, &words.join(" "))
+    }
+
+    /// Returns the remedy for the passwords of `users`.
+    pub(super) fn password_remedy(&self, users: &[UserName]) -> String {
+        let which = if users.len() == 1 { "the" } else { "each" };
+        format!(
+            "disable {which} account where its password is checked, and then run `{}`",
+            self.for_users("user set --closed-elsewhere", users)
+        )
+    }
+
+    /// Returns the remedy for a blocked name that another person may have now.
+    pub(super) fn unblock_remedy(&self, user: &UserName) -> String {
+        format!(
+            "if the name {user} belongs to a new person, run `{}`",
+            self.for_users("user unblock", [user])
+        )
+    }
+}
+
+/// A reason for the verdict `unchecked`.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(crate) enum Doubt {
+    NoServer,
+    /// The finding about a server whose files jeton cannot read.
+    ServerUnreadable(String),
+    /// Why the index of a PKI cannot be read, or may be out of date.
+    PkiUnreadable(String),
+    PkiNotListed {
+        server: String,
+    },
+    ServerElsewhere {
+        server: String,
+    },
+    UnnamedServer {
+        label: String,
+    },
+    /// `change` says what the process may not have loaded.
+    NotRestarted {
+        server: String,
+        change: String,
+        is_certain: bool,
+    },
+    SessionTokens {
+        line: String,
+    },
+    UnknownFingerprints {
+        server: String,
+        count: usize,
+    },
+    OtherCa {
+        server: String,
+        ca: String,
+    },
+    FormerCa {
+        server: String,
+        ca: String,
+    },
+    DeviceOfRevokedCa {
+        device: String,
+    },
+    DeviceOlderThanCa {
+        device: String,
+    },
+    /// The `line` lets several people use one profile, each with a password.
+    SharedProfile {
+        line: String,
+        users: Vec<UserName>,
+    },
+    OpaqueProfile {
+        user: UserName,
+    },
+    UnknownCertificate {
+        user: UserName,
+    },
+
+    NoProcess {
+        server: String,
+    },
+    /// The server's files contain the revocation, but no probe has confirmed it.
+    NotTested {
+        server: String,
+        reason: String,
+        is_unfinished: bool,
+    },
+    /// The server lacks jeton's own revocations, although its CRL lists the subject.
+    NotConfirmed {
+        cause: String,
+        remedy: String,
+    },
+    RemotesPending,
+
+    SocketUnusable {
+        server: String,
+        why: String,
+    },
+    NoList {
+        server: String,
+    },
+    /// What a server has said at the revocation, which counts if there is no list of its tunnels.
+    ServerRemark {
+        server: String,
+        remark: String,
+    },
+    /// The names of tunnels that may be anyone's; `None` for a tunnel without a name.
+    UnknownTunnels {
+        server: String,
+        names: Vec<Option<String>>,
+    },
+    MayBeConnected {
+        server: String,
+        user: UserName,
+    },
+    /// A tunnel has the certificate of `holder`, who has access, and the blocked `user` as its login.
+    BlockedLogin {
+        server: String,
+        user: UserName,
+        holder: UserName,
+        device: Option<String>,
+    },
+    CameBack {
+        user: UserName,
+        intrusion: Intrusion,
+    },
+
+    /// `is_certain` is `false` if a node that has not answered may know the name.
+    UnknownName {
+        user: UserName,
+        near: Vec<UserName>,
+        is_certain: bool,
+    },
+    SimilarNames {
+        user: UserName,
+        related: Vec<UserName>,
+    },
+    NodeUnasked {
+        node: String,
+        is_too_old: bool,
+    },
+    /// A doubt of another node, which has put it into words.
+    AtNode {
+        node: String,
+        text: String,
+        source: DoubtSource,
+    },
+}
+
+/// The kind of evidence that a doubt lacks.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum DoubtSource {
+    Files,
+    Tunnels,
+    #[default]
+    #[serde(other)]
+    Other,
+}
+
+impl Doubt {
+    pub(crate) const fn source(&self) -> DoubtSource {
+        match self {
+            Self::NoServer
+            | Self::ServerUnreadable(_)
+            | Self::PkiUnreadable(_)
+            | Self::PkiNotListed { .. }
+            | Self::ServerElsewhere { .. }
+            | Self::UnnamedServer { .. }
+            | Self::NotRestarted { .. }
+            | Self::SessionTokens { .. }
+            | Self::UnknownFingerprints { .. }
+            | Self::OtherCa { .. }
+            | Self::FormerCa { .. }
+            | Self::DeviceOfRevokedCa { .. }
+            | Self::DeviceOlderThanCa { .. }
+            | Self::SharedProfile { .. }
+            | Self::OpaqueProfile { .. }
+            | Self::UnknownCertificate { .. }
+            | Self::NodeUnasked { .. } => DoubtSource::Files,
+            Self::SocketUnusable { .. }
+            | Self::NoList { .. }
+            | Self::ServerRemark { .. }
+            | Self::UnknownTunnels { .. }
+            | Self::MayBeConnected { .. }
+            | Self::BlockedLogin { .. } => DoubtSource::Tunnels,
+            Self::NoProcess { .. }
+            | Self::NotTested { .. }
+            | Self::NotConfirmed { .. }
+            | Self::RemotesPending
+            | Self::CameBack { .. }
+            | Self::UnknownName { .. }
+            | Self::SimilarNames { .. } => DoubtSource::Other,
+            Self::AtNode { source, .. } => *source,
+        }
+    }
+
+    /// Returns the name under which `openvpn.ignore` accepts the doubt. A doubt without one passes
+    /// by itself, or a command answers it.
+    pub(super) const fn limitation(&self) -> Option<Limitation> {
+        Some(match self {
+            Self::PkiUnreadable(_) | Self::PkiNotListed { .. } => Limitation::PkiUnreadable,
+            Self::ServerElsewhere { .. } => Limitation::ServerElsewhere,
+            Self::UnnamedServer { .. } => Limitation::ServerNotNamed,
+            Self::SessionTokens { .. } => Limitation::SessionTokens,
+            Self::UnknownFingerprints { .. } => Limitation::UnknownFingerprint,
+            Self::OtherCa { .. } => Limitation::OtherCa,
+            Self::FormerCa { .. }
+            | Self::DeviceOfRevokedCa { .. }
+            | Self::DeviceOlderThanCa { .. } => Limitation::FormerCa,
+            Self::NoProcess { .. } | Self::NotTested { is_unfinished: false, .. } => {
+                Limitation::ServerNotTested
+            }
+            Self::SocketUnusable { .. } => Limitation::SocketUnusable,
+            Self::UnknownTunnels { .. } => Limitation::UnknownTunnelOwner,
+            Self::NoServer
+            | Self::ServerUnreadable(_)
+            | Self::NotRestarted { .. }
+            | Self::SharedProfile { .. }
+            | Self::OpaqueProfile { .. }
+            | Self::UnknownCertificate { .. }
+            | Self::NotTested { is_unfinished: true, .. }
+            | Self::NotConfirmed { .. }
+            | Self::RemotesPending
+            | Self::NoList { .. }
+            | Self::ServerRemark { .. }
+            | Self::MayBeConnected { .. }
+            | Self::BlockedLogin { .. }
+            | Self::CameBack { .. }
+            | Self::UnknownName { .. }
+            | Self::SimilarNames { .. }
+            | Self::NodeUnasked { .. }
+            | Self::AtNode { .. } => return None,
+        })
+    }
+
+    /// Returns `true` if the setting `openvpn.ignore`, which lists `ignore`, accepts the doubt.
+    pub(super) fn is_ignored(&self, ignore: &[String]) -> bool {
+        self.limitation().is_some_and(|limitation| limitation.is_among(ignore))
+    }
+}
+
+/// Returns the sentence about a tunnel that has `holder`'s certificate and `user`'s login, and its
+/// remedy.
+pub(super) fn blocked_login(
+    (server, user, holder): (&str, &UserName, &UserName),
+    device: Option<&str>,
+    commands: &CommandLines,
+) -> (String, String) {
+    let cause = format!(
+        "{holder} is connected to {server} with the login of {user}, who must be out; jeton leaves \
+         that tunnel up, because {holder} has access"
+    );
+    let device = device.map_or_else(|| "DEVICE".to_owned(), shell::operand);
+    let remedy = format!(
+        "if {user} is using a device of {holder}, run `{}`; if the login belongs to {holder}, run \
+         `{}`",
+        commands.line("device revoke", &device),
+        commands.for_users("user unblock", [user])
+    );
+    (cause, remedy)
+}
+
+/// Returns `text`, which is about the machine of the node with this `address`.
+pub(super) fn at_node(address: &str, text: &str) -> String {
+    format!("at the node {address}: {text}")
+}
+
+/// Joins the first names of `users`, and counts the rest.
+pub(super) fn listed(users: &[UserName], conjunction: &str) -> String {
+    let mut names: Vec<_> = first(users).iter().map(UserName::to_string).collect();
+    if users.len() > NAMES_MAX {
+        names.push(counted(users.len() - NAMES_MAX, "other user"));
+    }
+    names.join(conjunction)
+}
+
+/// Returns as many of `users` as one sentence lists.
+pub(super) fn first(users: &[UserName]) -> &[UserName] {
+    users.get(..NAMES_MAX).unwrap_or(users)
+}

@@ -1,0 +1,170 @@
+//! The users and the ledger, together with what the servers' files admit. Pure.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use jeton_core::token::{UnixSeconds, UserName};
+use jeton_ledger::{DeviceId, DownloadRecord, PkiDevice, PkiSerial, State};
+
+use super::doubt::Doubt;
+use super::facts::{AccessFacts, HeldCertificate, HeldDevice, HeldProfile, Holdings};
+use super::verdict::JudgedUser;
+use crate::api::ways_in::WayIn;
+use crate::names::NameIndex;
+use crate::people::connections::ServerTunnels;
+use crate::people::{ClientNames, Device, People};
+
+/// For how many seconds a block counts as recent, so that its doubts are shown.
+const RECENT_S: u64 = 86_400;
+
+/// The evidence that needs no answer of a running server.
+pub(crate) struct FileEvidence<'a> {
+    pub(crate) people: &'a People,
+    pub(crate) state: State,
+    pub(crate) facts: AccessFacts,
+    /// Whether this machine has no VPN server, and another node speaks for one. What this node
+    /// concludes from the lack of a server then does not count.
+    pub(crate) is_relayed: bool,
+    /// The profiles of the users who were asked for.
+    pub(crate) profiles: BTreeMap<UserName, HeldProfile>,
+    pub(crate) clients: Arc<ClientNames>,
+    /// When `profiles.common_name` stopped being the user's name, if this node has seen that.
+    pub(crate) plain_names_until: Option<UnixSeconds>,
+}
+
+impl FileEvidence<'_> {
+    /// Returns how the revoked device `id` of `user` can still connect.
+    pub(super) fn device_ways(&self, user: &UserName, id: DeviceId) -> Vec<WayIn> {
+        self.facts.certificate_ways(&self.holdings(user), |held| Some(held) == serial(id))
+    }
+
+    /// Returns how the revoked devices with these `records` can still connect.
+    pub(super) fn download_ways(&self, records: &[&DownloadRecord]) -> Vec<WayIn> {
+        let Some(first) = records.first() else { return Vec::new() };
+        let held = |record: &&DownloadRecord| {
+            let serial = serial(DeviceId::Jeton(record.id))?;
+            Some(HeldDevice { name: record.common_name(), serial, created_at: record.made_at })
+        };
+        let devices = records.iter().filter_map(held).collect();
+        let holdings = Holdings { devices, certificates: Vec::new(), ..self.holdings(&first.user) };
+        self.facts.certificate_ways(&holdings, |_| true)
+    }
+
+    /// Returns a doubt if a server has listed `user` as the common name of a certificate that jeton
+    /// does not know. `lists` show how the servers name their tunnels.
+    pub(super) fn unknown_certificate_doubt(
+        &self,
+        user: &UserName,
+        lists: &[ServerTunnels],
+    ) -> Option<Doubt> {
+        let name = user.as_str();
+        let was_listed = self.clients.last_listed.contains_key(name);
+        let is_common_name = lists.iter().all(|list| list.naming.is_exact(name));
+        let is_known = self.people.has_plain_certificate(user) || self.has_plain_device(user);
+        if !was_listed || !is_common_name || is_known {
+            return None;
+        }
+        self.facts.unknown_certificate_doubt(&self.holdings(user))
+    }
+
+    /// Returns `true` if a device from jeton may have the name of `user` as its common name.
+    pub(super) fn has_plain_device(&self, user: &UserName) -> bool {
+        let devices = self.people.user(user).into_iter().flat_map(|person| &person.devices);
+        let mut created = devices.filter_map(|device| device.created_at);
+        self.people.has_plain_names || created.any(|at| Some(at) <= self.plain_names_until)
+    }
+
+    pub(super) fn holdings(&self, user: &UserName) -> Holdings {
+        let person = self.people.user(user);
+        let unindexed = self.people.unindexed.iter().filter(|it| it.certificate.user == *user);
+        let mut holdings = Holdings {
+            unindexed: unindexed.cloned().collect(),
+            user: user.clone(),
+            devices: Vec::new(),
+            certificates: Vec::new(),
+            profile: self.profiles.get(user).cloned(),
+            is_password_closed: person.is_some_and(|person| person.settings.closed_elsewhere),
+        };
+
+        for device in unexpired_devices(self.people, user) {
+            let Some(serial) = serial(device.id) else { continue };
+            if let Some(created_at) = device.created_at {
+                holdings.devices.push(HeldDevice { name: device.name(), serial, created_at });
+                continue;
+            }
+            holdings.certificates.push(HeldCertificate {
+                serial,
+                pki: device.pki_dir.as_deref().map(ToOwned::to_owned),
+                is_revoked: device.revoked_at.is_some(),
+                is_requested: device.revocation_request.is_some(),
+            });
+        }
+        holdings
+    }
+}
+
+/// Returns `true` if devices of `user` were revoked within the last day.
+pub(super) fn is_recently_revoked(state: &State, user: &UserName, now: UnixSeconds) -> bool {
+    state.access().revoked_at(user).is_some_and(|at| now < at.plus(RECENT_S))
+}
+
+fn serial(id: DeviceId) -> Option<PkiSerial> {
+    match id {
+        DeviceId::Jeton(download) => PkiSerial::from_bytes(&download.serial()),
+        DeviceId::Pki(serial) => Some(serial),
+    }
+}
+
+pub(super) fn unexpired_devices<'a>(people: &'a People, user: &UserName) -> Vec<&'a Device> {
+    let devices = people.user(user).into_iter().flat_map(|person| &person.devices);
+    devices.filter(|device| people.now < device.expires_at).collect()
+}
+
+/// Returns the certificates of `user` for which a revocation in the PKI is recorded. Revoked
+/// certificates are among them, because their revocation may not have reached the CRL.
+pub(crate) fn pki_certificates(people: &People, user: &UserName) -> Vec<PkiDevice> {
+    unexpired_devices(people, user).into_iter().filter_map(Device::pki_certificate).collect()
+}
+
+/// Finds the other users who may be the same person as a blocked user.
+pub(crate) struct OtherNames<'a> {
+    people: &'a People,
+    index: OnceLock<NameIndex>,
+}
+
+impl<'a> OtherNames<'a> {
+    pub(crate) const fn new(people: &'a People) -> Self {
+        Self { people, index: OnceLock::new() }
+    }
+
+    pub(crate) fn judged_user(&self, user: &UserName) -> JudgedUser {
+        let index = self.index.get_or_init(|| {
+            let users = self.people.users().map(|it| (&it.name, it.settings.email.as_ref()));
+            let files = self.people.unindexed.iter().map(|it| (&it.certificate.user, None));
+            NameIndex::new(users.chain(files))
+        });
+        let related = index.related(user.as_str()).into_iter().map(|other| other.user);
+        let person = self.people.user(user);
+        let mut judged = JudgedUser {
+            is_past_last_day: person.is_some_and(|it| it.must_be_out() && !it.is_blocked),
+            is_known: self.people.knows(user),
+            related: related.filter(|other| self.can_connect(other)).cloned().collect(),
+            ..JudgedUser::new(user.clone())
+        };
+        if !judged.is_known {
+            judged.near = index.near(user.as_str()).into_iter().cloned().collect();
+        }
+        judged
+    }
+
+    fn can_connect(&self, user: &UserName) -> bool {
+        let has_file = self.people.has_unindexed_file(user);
+        let Some(person) = self.people.user(user) else { return has_file };
+        let can_download = self.people.has_own_profile(person)
+            || person.is_bound()
+            || person.live_links().next().is_some();
+        person.working_devices().next().is_some()
+            || has_file
+            || (can_download && person.has_access(self.people.now))
+    }
+}

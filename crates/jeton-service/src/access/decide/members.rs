@@ -1,0 +1,85 @@
+//! Which other members of the cluster may have a VPN server on their machines. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jeton_ledger::NodeId;
+
+/// Whether each member had a VPN server when it last answered.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub(crate) struct MemberReports(BTreeMap<NodeId, bool>);
+
+impl MemberReports {
+    pub(crate) fn note(&mut self, member: NodeId, has_server: bool) {
+        self.0.insert(member, has_server);
+    }
+
+    /// Forgets the nodes that are no longer among the `members`.
+    pub(crate) fn retain(&mut self, members: &BTreeSet<NodeId>) {
+        self.0.retain(|node, _| members.contains(node));
+    }
+
+    pub(crate) fn has_answered(&self, member: NodeId) -> bool {
+        self.0.contains_key(&member)
+    }
+
+    /// Returns `true` if a verdict is incomplete without `member`. A server has reported to the
+    /// ledger from the machine of each node in `reporting`.
+    pub(crate) fn is_needed(&self, member: NodeId, reporting: &BTreeSet<NodeId>) -> bool {
+        reporting.contains(&member) || self.0.get(&member) != Some(&false)
+    }
+
+    /// Returns the ids of the members without a server, one on each line, for [`Self::restore`].
+    pub(crate) fn save(&self) -> String {
+        let without_server = self.0.iter().filter(|(_, has_server)| !**has_server);
+        without_server.map(|(node, _)| format!("{node}\n")).collect()
+    }
+
+    /// Adds the reports that were `saved`, unless a newer one is known. Skips damaged lines.
+    pub(crate) fn restore(&mut self, saved: &str) {
+        for node in saved.lines().filter_map(|line| line.parse().ok()) {
+            self.0.entry(node).or_insert(false);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_member_that_has_reported_no_server_may_be_missing() {
+        let member = NodeId(2);
+        for (last_report, is_in_ledger, is_needed) in [
+            (Some(false), false, false),
+            (Some(false), true, true),
+            (Some(true), false, true),
+            (None, false, true),
+        ] {
+            let mut reports = MemberReports::default();
+            reports.note(NodeId(3), false);
+            last_report.into_iter().for_each(|has_server| reports.note(member, has_server));
+            let reporting = BTreeSet::from([if is_in_ledger { member } else { NodeId(3) }]);
+            assert_eq!(reports.is_needed(member, &reporting), is_needed, "{last_report:?}");
+            assert_eq!(reports.has_answered(member), last_report.is_some());
+        }
+    }
+
+    #[test]
+    fn saves_the_members_without_a_server() {
+        let mut reports = MemberReports::default();
+        for (node, has_server) in [(1, false), (2, false), (2, true), (3, false)] {
+            reports.note(NodeId(node), has_server);
+        }
+        reports.retain(&[NodeId(1), NodeId(2)].into());
+        assert_eq!(reports.save(), "0000000000000001\n");
+    }
+
+    #[test]
+    fn a_saved_report_replaces_no_newer_one() {
+        let mut reports = MemberReports::default();
+        reports.note(NodeId(2), true);
+        reports.restore("0000000000000001\ndamaged\n0000000000000002\n");
+        let is_needed = [1, 2].map(|node| reports.is_needed(NodeId(node), &BTreeSet::new()));
+        assert_eq!(is_needed, [false, true]);
+    }
+}

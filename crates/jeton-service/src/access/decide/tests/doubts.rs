@@ -1,0 +1,79 @@
+//! Each doubt has an answer.
+
+use super::scene::SERVER;
+use crate::access::decide::doubt::DoubtSource::{Files, Other, Tunnels};
+use crate::access::decide::doubt::{CommandLines, Doubt, Limitation, listed};
+use crate::people::tests::user;
+
+#[test]
+fn a_permanent_doubt_is_accepted_by_its_own_name_only() {
+    let server = || SERVER.to_owned();
+    let text = String::new;
+    let not_tested =
+        |is_unfinished| Doubt::NotTested { server: server(), reason: text(), is_unfinished };
+    for (doubt, name, source) in [
+        (Doubt::UnnamedServer { label: text() }, "server-not-named", Files),
+        (Doubt::ServerElsewhere { server: server() }, "server-elsewhere", Files),
+        (Doubt::OtherCa { server: server(), ca: text() }, "other-ca-trusted", Files),
+        (Doubt::FormerCa { server: server(), ca: text() }, "former-ca-trusted", Files),
+        (Doubt::DeviceOfRevokedCa { device: text() }, "former-ca-trusted", Files),
+        (Doubt::DeviceOlderThanCa { device: text() }, "former-ca-trusted", Files),
+        (Doubt::UnknownFingerprints { server: server(), count: 1 }, "fingerprint-unknown", Files),
+        (Doubt::SessionTokens { line: text() }, "session-tokens", Files),
+        (Doubt::PkiUnreadable(text()), "pki-unreadable", Files),
+        (Doubt::PkiNotListed { server: server() }, "pki-unreadable", Files),
+        (Doubt::NoProcess { server: server() }, "server-not-tested", Other),
+        (not_tested(false), "server-not-tested", Other),
+        (
+            Doubt::SocketUnusable { server: server(), why: text() },
+            "management-socket-unusable",
+            Tunnels,
+        ),
+        (
+            Doubt::UnknownTunnels { server: server(), names: vec![None] },
+            "tunnel-owner-unknown",
+            Tunnels,
+        ),
+        (not_tested(true), "", Other),
+        (Doubt::NoServer, "", Files),
+        (Doubt::ServerUnreadable(text()), "", Files),
+        (Doubt::SharedProfile { line: text(), users: vec![user("mira")] }, "", Files),
+        (Doubt::UnknownCertificate { user: user("mira") }, "", Files),
+        (Doubt::NodeUnasked { node: text(), is_too_old: false }, "", Files),
+        (Doubt::NoList { server: server() }, "", Tunnels),
+        (Doubt::MayBeConnected { server: server(), user: user("mira") }, "", Tunnels),
+    ] {
+        for word in Limitation::ALL.map(Limitation::as_str) {
+            assert_eq!(doubt.is_ignored(&[word.to_owned()]), word == name, "{doubt:?} {word}");
+        }
+        let offer = format!("add \"{name}\" to `openvpn.ignore`");
+        assert_eq!(doubt.text(&CommandLines::default()).ends_with(&offer), !name.is_empty());
+        assert_eq!(doubt.source(), source, "{doubt:?}");
+    }
+}
+
+#[test]
+fn a_printed_command_works_for_any_names() {
+    let here = CommandLines { config_file: Some("/etc/my jeton.toml".into()) };
+    for (commands, names, expected) in [
+        (&CommandLines::default(), ["a", "b c"], "jeton user block a 'b c'"),
+        (&here, ["a", "-b"], "jeton user block --config '/etc/my jeton.toml' -- a -b"),
+    ] {
+        assert_eq!(commands.for_users("user block", &names.map(user)), expected);
+    }
+}
+
+#[test]
+fn a_sentence_names_the_first_users_and_tunnels_and_counts_the_rest() {
+    let users = ["a", "b", "c", "d", "e", "f", "g", "h", "i"].map(user);
+    assert_eq!(listed(&users[..8], " "), "a b c d e f g h");
+    assert_eq!(listed(&users, " "), "a b c d e f g h 1 other user");
+
+    let names = [Some("a"), Some("a"), None, Some("b")].map(|name| name.map(str::to_owned));
+    for (count, words) in [(3, "`a`, one without a name;"), (4, "`a`, one without a name, 1 more;")]
+    {
+        let doubt =
+            Doubt::UnknownTunnels { server: SERVER.to_owned(), names: names[..count].to_vec() };
+        assert!(doubt.text(&CommandLines::default()).contains(words), "{doubt:?}");
+    }
+}

@@ -1,0 +1,165 @@
+//! Turns a doubt into a sentence. Pure.
+
+use std::slice;
+
+use jeton_core::text::counted;
+use jeton_core::text::plain_text::one_line;
+use jeton_core::token::UserName;
+
+use super::doubt::{CommandLines, Doubt, NAME_IT, at_node, blocked_login, first, listed};
+
+const NO_SERVER: &str = "jeton knows no VPN server to check; name its configuration as `config` \
+                         under [openvpn], or see `jeton enforce --help`";
+
+/// The most tunnels of one server that a sentence names.
+const TUNNELS_MAX: usize = 3;
+
+impl Doubt {
+    /// Returns the sentence for people, which includes what to do.
+    pub(crate) fn text(&self, commands: &CommandLines) -> String {
+        let text = self.statement(commands);
+        match self.limitation() {
+            Some(limitation) => limitation.offer(&text),
+            None => text,
+        }
+    }
+
+    #[expect(clippy::too_many_lines, reason = "it is a table with one sentence for each doubt")]
+    fn statement(&self, commands: &CommandLines) -> String {
+        match self {
+            Self::NoServer => NO_SERVER.to_owned(),
+            Self::ServerUnreadable(text) | Self::PkiUnreadable(text) => text.clone(),
+            Self::PkiNotListed { server } => {
+                format!("jeton cannot list the certificates in the PKI of {server}")
+            }
+            Self::ServerElsewhere { server } => format!(
+                "{server} is on another machine, where jeton sees neither the PKI's CRL nor how \
+                 clients log in"
+            ),
+            Self::UnnamedServer { label } => {
+                format!("jeton neither checks nor disconnects at {label}; {NAME_IT}")
+            }
+            Self::NotRestarted { server, change, .. } => format!(
+                "{server}: {change}, so it may admit more than its files say until it is restarted"
+            ),
+            Self::SessionTokens { line } => format!(
+                "a session token can outlive the password, because of {line}; jeton closes such a \
+                 connection when it sees it"
+            ),
+            Self::UnknownFingerprints { server, count } => {
+                let count = counted(*count, "fingerprint");
+                format!("{server} has {count} whose certificate jeton cannot find")
+            }
+            Self::OtherCa { server, ca } => {
+                format!("{server} trusts the CA {ca}, whose certificates jeton cannot list")
+            }
+            Self::FormerCa { server, ca } => format!(
+                "{server} still trusts jeton's former CA {ca:?}, of which jeton may not know every \
+                 device"
+            ),
+            Self::DeviceOfRevokedCa { device } => format!(
+                "the device {device} dates from a former CA of jeton; if you ever renewed that CA, \
+                 the device is refused only if you have revoked each of the CA's certificates"
+            ),
+            Self::DeviceOlderThanCa { device } => format!(
+                "the device {device} is older than jeton's CA, so it may be from a former CA"
+            ),
+            Self::SharedProfile { line, users } => format!(
+                "{} may log in with a profile that several people use, because of {line}; {}",
+                listed(users, " and "),
+                commands.password_remedy(users)
+            ),
+            Self::OpaqueProfile { user } => format!(
+                "jeton finds no certificate in the profile of {user}; {}",
+                commands.password_remedy(slice::from_ref(user))
+            ),
+            Self::UnknownCertificate { user } => format!(
+                "{user} has connected with a certificate that the PKI does not list; add it to \
+                 index.txt, and repeat the block"
+            ),
+
+            Self::NoProcess { server } => format!("jeton finds no process that runs with {server}"),
+            Self::NotTested { server, reason, .. } => {
+                format!("{server} has the revocation, but was not seen to refuse: {reason}")
+            }
+            Self::NotConfirmed { cause, remedy } => format!("{cause}; {remedy}"),
+            Self::RemotesPending => "jeton is still testing the other addresses in the profiles; \
+                                     repeat this command in a few seconds"
+                .to_owned(),
+
+            Self::SocketUnusable { server, why: text }
+            | Self::ServerRemark { server, remark: text } => format!("{server}: {text}"),
+            Self::NoList { server } => format!(
+                "{server}: a tunnel may remain, because jeton has no fresh list of its connections; \
+                 repeat this, and check that `jeton enforce` runs"
+            ),
+            Self::UnknownTunnels { server, names } => format!(
+                "{server}: a tunnel may remain, because jeton cannot tell whose these are: {}; a \
+                 restart of the server closes them",
+                tunnel_names(names)
+            ),
+            Self::MayBeConnected { server, user } => format!(
+                "{server}: a tunnel of {user} may remain; repeat this command, or restart the server"
+            ),
+            Self::BlockedLogin { server, user, holder, device } => {
+                let (cause, remedy) =
+                    blocked_login((server, user, holder), device.as_deref(), commands);
+                format!("{cause}; {remedy}")
+            }
+            Self::CameBack { user, intrusion } => {
+                format!("{}; {}", intrusion.describe(user), commands.unblock_remedy(user))
+            }
+
+            Self::UnknownName { user, near, is_certain } => unknown_name(user, near, *is_certain),
+            Self::SimilarNames { user, related } => similar_names(user, related),
+            Self::NodeUnasked { node, is_too_old } => unasked_node(node, *is_too_old),
+            Self::AtNode { node, text, .. } => at_node(node, text),
+        }
+    }
+}
+
+fn tunnel_names(names: &[Option<String>]) -> String {
+    let quoted = |name: &Option<String>| match name {
+        Some(name) => format!("`{}`", one_line(name)),
+        None => "one without a name".to_owned(),
+    };
+    let mut shown: Vec<_> = names.iter().take(TUNNELS_MAX).map(quoted).collect();
+    shown.dedup();
+    if names.len() > TUNNELS_MAX {
+        shown.push(format!("{} more", names.len() - TUNNELS_MAX));
+    }
+    shown.join(", ")
+}
+
+fn unknown_name(user: &UserName, near: &[UserName], is_certain: bool) -> String {
+    let doubt = if is_certain {
+        format!("no profile or device has the name {user}")
+    } else {
+        format!("no node that has answered knows the name {user}")
+    };
+    if near.is_empty() { doubt } else { format!("{doubt}; did you mean {}?", listed(near, " or ")) }
+}
+
+/// The command has one name only: with all of them, it would block each colleague among them.
+fn similar_names(user: &UserName, related: &[UserName]) -> String {
+    let command = match first(related) {
+        [only] => CommandLines::default().for_users("user block", [only]),
+        _ => "jeton user block NAME".to_owned(),
+    };
+    format!(
+        "is {} the same person as {user}? If not, there is nothing to do; if so, run `{command}`",
+        listed(related, " or ")
+    )
+}
+
+fn unasked_node(node: &str, is_too_old: bool) -> String {
+    let (why, remedy) = if is_too_old {
+        ("runs an older jeton", "repeat this command on that node")
+    } else {
+        ("does not answer", "repeat this command when that node is back")
+    };
+    format!(
+        "the node {node} {why}, so a VPN server there may still accept a certificate from your PKI; \
+         {remedy}"
+    )
+}

@@ -1,0 +1,207 @@
+//! The one gathering step, for commands and for `jeton status`.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jeton_core::profile::ProfileError;
+use jeton_core::token::{ProfileKind, UserName};
+use jeton_core::x509::Certificate;
+use jeton_ledger::{IndexGap, NodeId, PkiSerial, RevocationPosition, StateFilter, TokenQuery};
+use tokio::task::{spawn_blocking, yield_now};
+
+use crate::access::decide::doubt::Limitation;
+use crate::access::decide::facts::{AccessFacts, HeldProfile};
+use crate::access::decide::files::FileEvidence;
+use crate::access::decide::owners::possible_owners;
+use crate::access::decide::servers::{ServerEvidence, asked_lists};
+use crate::access::state::Access;
+use crate::api::revocations::{NewRevocation, RevokeBatch, RevokeToken, RevokeUser};
+use crate::api::servers::ServerConfirmation;
+use crate::error::ServiceError;
+use crate::people::connections::ServerTunnels;
+use crate::people::{People, ViewOf, ViewScope};
+use crate::redeem::ProfileStore;
+use crate::wake;
+
+/// How often to look whether a repeated probe of the other addresses is due.
+const REMOTES_RECHECK: Duration = Duration::from_secs(600);
+
+impl Access {
+    /// Builds a view of users on a thread that may block.
+    pub(crate) async fn view(&self, scope: ViewScope, of: ViewOf) -> Result<People, ServiceError> {
+        let sources = Arc::clone(&self.people);
+        let mut people = spawn_blocking(move || sources.view(scope, &of)).await??;
+        people.server_node = self.server_node();
+        Ok(people)
+    }
+
+    /// Returns `users` and the users with related names, or all users if one of `users` is unknown.
+    /// Only a look at all names finds the name that a typo stands for.
+    pub(crate) async fn view_or_all(&self, users: &[UserName]) -> Result<People, ServiceError> {
+        let people = self.view(ViewScope::Everything, ViewOf::users(users)).await?;
+        if users.iter().all(|user| people.knows(user)) {
+            return Ok(people);
+        }
+        self.view(ViewScope::Everything, ViewOf::All).await
+    }
+
+    /// Returns a view that shows whose the tunnels in `lists` are: `people`, if that does.
+    pub(crate) async fn tunnel_owners<'a>(
+        &self,
+        people: &'a People,
+        lists: &[ServerTunnels],
+    ) -> Cow<'a, People> {
+        if people.has_all_users {
+            return Cow::Borrowed(people);
+        }
+        for scope in [people.scope, ViewScope::Devices] {
+            if let Ok(owners) = self.view(scope, possible_owners(lists)).await {
+                return Cow::Owned(owners);
+            }
+        }
+        // A view of devices fails only if the node is stopping.
+        Cow::Borrowed(people)
+    }
+
+    async fn machine_facts(&self) -> Result<AccessFacts, ServiceError> {
+        let (machine, now) = (Arc::clone(&self.machine), self.ledger.now());
+        let mut facts = spawn_blocking(move || machine.read(now)).await?;
+        facts.sift_unnamed(&self.coordinator.server_runs(None));
+        Ok(facts)
+    }
+
+    /// Returns `true` if a VPN server on this machine bears on verdicts, named or not.
+    pub(in crate::access) async fn has_server(&self) -> Result<bool, ServiceError> {
+        Ok(self.machine.has_named_server() || !self.machine_facts().await?.unnamed.is_empty())
+    }
+
+    /// Reads what the servers admit, and the profiles of `users`. The nodes in `covered` speak for
+    /// their own servers.
+    pub(in crate::access) async fn file_evidence<'a>(
+        &self,
+        people: &'a People,
+        users: Vec<UserName>,
+        covered: &BTreeSet<NodeId>,
+    ) -> Result<FileEvidence<'a>, ServiceError> {
+        let mut facts = self.machine_facts().await?;
+        facts.can_revoke_downloads = self.profiles.has_download_keys();
+        facts.add_pkis(people);
+        facts.add_servers_elsewhere(self.coordinator.servers_elsewhere(), covered);
+
+        let store = Arc::clone(&self.profiles);
+        let with_profile = move |user| read_profile(&store, &user).map(|profile| (user, profile));
+        let profiles = spawn_blocking(|| users.into_iter().filter_map(with_profile).collect());
+        Ok(FileEvidence {
+            people,
+            profiles: profiles.await?,
+            state: self.state(),
+            facts,
+            is_relayed: !covered.is_empty() && !self.machine.has_named_server(),
+            clients: self.people.connections.names(),
+            plain_names_until: *self.plain_names_until.lock(),
+        })
+    }
+
+    /// Returns the lists of tunnels, in which a socket counts only if it has answered since `asked_at`.
+    pub(in crate::access) fn lists_since(
+        &self,
+        asked_at: Instant,
+        files: &FileEvidence<'_>,
+    ) -> Vec<ServerTunnels> {
+        asked_lists(self.people.connections.tunnels(Some(asked_at)), &files.facts.servers)
+    }
+
+    /// Returns what is known of the running servers, apart from those of the nodes in `covered`.
+    /// Disconnections count from the position `since` on.
+    pub(in crate::access) fn server_evidence(
+        &self,
+        files: &FileEvidence<'_>,
+        (mut confirmation, since): (ServerConfirmation, Option<RevocationPosition>),
+        lists: Vec<ServerTunnels>,
+        covered: &BTreeSet<NodeId>,
+    ) -> ServerEvidence {
+        let is_own = |node: Option<NodeId>| node.is_none_or(|node| !covered.contains(&node));
+        confirmation.servers.retain(|server| is_own(server.node()));
+        let mut runs = self.coordinator.server_runs(since);
+        runs.retain(|run| is_own(run.node));
+        ServerEvidence::new(confirmation, runs, lists, &files.facts.servers)
+    }
+
+    /// Has the other addresses in the profiles probed after each change of them. Never returns.
+    pub(crate) async fn follow_remotes(&self) {
+        let mut settings = self.machine.watch();
+        loop {
+            let is_ignored =
+                Limitation::ServerNotManaged.is_among(&settings.borrow_and_update().ignore);
+            // If the ledger does not take the new status, the next report of a server has it.
+            let _ = self.coordinator.follow_remotes(is_ignored).await;
+            wake::changed(&mut settings, REMOTES_RECHECK).await;
+        }
+    }
+
+    /// Returns which certificates `new` should end and cannot, because a restore has lost them.
+    pub(crate) async fn unendable(&self, new: &NewRevocation) -> Option<String> {
+        let now = self.ledger.now();
+        let gap = self.state().access().loss().gap;
+        let IndexGap { from, until, .. } =
+            gap.filter(|gap| new.ends_downloads() && now < gap.expires_at)?;
+        let batch = match new {
+            NewRevocation::Download(_) => return None,
+            NewRevocation::User(RevokeUser { user, .. }) if user.is_doctor() => return None,
+            NewRevocation::Token(RevokeToken { token, .. }) => Some(token.batch()),
+            NewRevocation::Batch(RevokeBatch { batch, .. }) => Some(*batch),
+            NewRevocation::User(_) | NewRevocation::Key(_) => None,
+        };
+
+        // A restored ledger lists only links that were minted later.
+        let mut query =
+            TokenQuery { batch, state: StateFilter::All, limit: 1, ..TokenQuery::default() };
+        while batch.is_some() {
+            let page = self.ledger.tokens(&query, now);
+            if !page.tokens.is_empty() {
+                return None;
+            }
+            let Some(next) = page.next else { break };
+            query.after = Some(next);
+            yield_now().await;
+        }
+        Some(format!(
+            "certificates that were issued between {from} and the restore at {until} are not \
+             listed, so they are not revoked"
+        ))
+    }
+}
+
+/// Returns what all downloads of `user` have in common. This blocks.
+fn read_profile(store: &ProfileStore, user: &UserName) -> Option<HeldProfile> {
+    if store.serves_any_user() {
+        return None;
+    }
+
+    let mut held = None;
+    for kind in ProfileKind::ALL {
+        let profile = match store.load(user, kind) {
+            Ok(profile) => profile,
+            Err(
+                ProfileError::CertificateRevoked { .. } | ProfileError::CertificateExpired { .. },
+            ) => {
+                held.get_or_insert(HeldProfile::Withdrawn);
+                continue;
+            }
+            Err(_) => continue,
+        };
+        if let Some((_, block)) = profile.text().rsplit_once("<cert>")
+            && let Some(Ok(certificate)) = Certificate::parse_pem(block.as_bytes()).next()
+            && let Some(serial) = PkiSerial::from_bytes(certificate.serial())
+        {
+            return Some(HeldProfile::Certificate {
+                serial,
+                fingerprint: certificate.fingerprint(),
+            });
+        }
+        held = Some(HeldProfile::Opaque);
+    }
+    held
+}

@@ -1,0 +1,147 @@
+//! The VPN servers of this machine, and what `jeton enforce` has said about its PKI.
+
+use std::fmt::Debug;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::State;
+use jeton_openvpn::findings::{Admissions, published_path, read_admission};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::access::decide::doubt::{CommandLines, Doubt};
+use crate::access::decide::facts::{AccessFacts, PkiRevoking};
+use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
+use crate::enforce::instance_names;
+
+/// `jeton enforce` counts as stopped once it has not asked for this long.
+const SILENT_AFTER: Duration = Duration::from_secs(10);
+
+/// The settings that bear on access.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AccessSettings {
+    pub(crate) config_file: Option<PathBuf>,
+    pub(crate) servers: Vec<PathBuf>,
+    pub(crate) ca_cert: Option<PathBuf>,
+    pub(crate) revokes_in_pki: bool,
+    /// Whether new devices get the name of their user as their common name.
+    pub(crate) has_plain_names: bool,
+    pub(crate) ignore: Vec<String>,
+}
+
+/// Says which clients the servers of a machine admit. Tests replace the files with values.
+pub(crate) trait AdmissionSource: Debug + Send + Sync {
+    /// Reads the servers that `settings` names, and those that run beside them. This may block.
+    fn read(&self, settings: &AccessSettings, now: UnixSeconds) -> Admissions;
+}
+
+/// The servers' files and processes, or what root has published of them.
+#[derive(Debug)]
+pub(crate) struct ServerFiles;
+
+impl AdmissionSource for ServerFiles {
+    fn read(&self, settings: &AccessSettings, now: UnixSeconds) -> Admissions {
+        let publication = settings.config_file.as_deref().map(published_path);
+        read_admission(&settings.servers, publication.as_deref(), settings.ca_cert.as_deref(), now)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Machine {
+    source: Box<dyn AdmissionSource>,
+    settings: watch::Sender<AccessSettings>,
+    /// The last report of `jeton enforce`, and its time.
+    obstacles: Mutex<Option<(Vec<PkiObstacle>, Instant)>>,
+}
+
+impl Machine {
+    pub(crate) fn new(source: Box<dyn AdmissionSource>) -> Self {
+        Self { source, settings: watch::Sender::default(), obstacles: Mutex::default() }
+    }
+
+    /// Goes by `settings` from now on. The node also calls this when a server's file has changed.
+    pub(crate) fn configure(&self, settings: AccessSettings) {
+        self.settings.send_replace(settings);
+    }
+
+    /// Returns a channel that changes with each call of [`Self::configure`].
+    pub(crate) fn watch(&self) -> watch::Receiver<AccessSettings> {
+        self.settings.subscribe()
+    }
+
+    /// Returns `true` if root is to revoke certificates in the PKI.
+    pub(crate) fn revokes_in_pki(&self) -> bool {
+        !matches!(self.revoking(), PkiRevoking::Off)
+    }
+
+    /// Returns `true` if a setting names a VPN server on this machine, or if root revokes here.
+    pub(crate) fn has_named_server(&self) -> bool {
+        let has_server = !self.settings.borrow().servers.is_empty();
+        has_server || self.revokes_in_pki()
+    }
+
+    /// `jeton enforce` follows a change of the setting without a reload of the service.
+    fn revoking(&self) -> PkiRevoking {
+        let is_set = self.settings.borrow().revokes_in_pki;
+        match &*self.obstacles.lock() {
+            Some((obstacles, at)) if at.elapsed() < SILENT_AFTER => {
+                PkiRevoking::Running(obstacles.clone())
+            }
+            Some(_) | None if is_set => PkiRevoking::Silent,
+            Some(_) | None => PkiRevoking::Off,
+        }
+    }
+
+    /// Reads what the servers of this machine admit. This blocks.
+    pub(super) fn read(&self, now: UnixSeconds) -> AccessFacts {
+        let settings = self.settings.borrow().clone();
+        let read = self.source.read(&settings, now);
+        let AccessSettings { config_file, servers, ignore, .. } = settings;
+        let config_file = config_file.and_then(|file| std::path::absolute(file).ok());
+        let mut facts = AccessFacts {
+            servers: read.servers,
+            unnamed: read.unnamed,
+            blind_spots: read.blind_spots.into_iter().map(Doubt::ServerUnreadable).collect(),
+            ca_since: read.ca_since,
+            revoking: self.revoking(),
+            commands: CommandLines { config_file },
+            ignore,
+            ..AccessFacts::default()
+        };
+        if servers.is_empty() {
+            facts.blind_spots.push(Doubt::NoServer);
+        }
+        // The servers report under these names, which differ even if their files have the same name.
+        for (name, file) in instance_names(&servers).into_iter().zip(&servers) {
+            let file = std::path::absolute(file).unwrap_or_else(|_| file.clone());
+            if let Some(server) = facts.servers.iter_mut().find(|server| server.file == file) {
+                server.name = name;
+            }
+        }
+        facts
+    }
+
+    /// Takes the report in `query`. Returns the recorded revocations, unless the sender has them.
+    pub(crate) fn answer(
+        &self,
+        query: PkiQuery,
+        state: &State,
+        now: UnixSeconds,
+    ) -> Option<PkiRequests> {
+        if let Some(obstacles) = query.obstacles {
+            *self.obstacles.lock() = Some((obstacles, Instant::now()));
+        }
+        let position = state.access().position();
+        if query.has == Some(position) {
+            return None;
+        }
+
+        let mut records: Vec<_> = state.registry().pki_devices().collect();
+        records.retain(|record| record.revocation.is_some() && now < record.certificate.not_after);
+        records.sort_by_key(|record| record.revocation.map(|request| request.requested_at));
+        let certificates = records.iter().map(|record| record.certificate.clone()).collect();
+        Some(PkiRequests { position, certificates })
+    }
+}

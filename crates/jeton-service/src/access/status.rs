@@ -1,0 +1,109 @@
+//! The problems with access, for `jeton status` and the pages. This closes no tunnel.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use jeton_core::token::UserName;
+use jeton_ledger::NodeId;
+
+use super::decide::cases::AccessEvidence;
+use super::decide::due::due_last_days;
+use super::decide::problems::{self, NodeProblem, UserProblem, may_have_problems};
+use super::decide::survey::TunnelSurvey;
+use super::state::Access;
+use crate::error::ServiceError;
+use crate::peers::calls::NodeTopic;
+use crate::people::{People, Person, ViewOf, ViewScope};
+
+/// How long to wait for the problems of another node.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
+
+impl Access {
+    /// Returns what is wrong with the access of users who must be out and of revoked devices, and
+    /// what will be at the next block. None of it affects downloads.
+    pub(crate) async fn problems(&self, people: &People) -> Vec<UserProblem> {
+        self.problems_on_all_nodes(people, None).await
+    }
+
+    /// Returns those of [`Self::problems`] that are about `person`, whom `people` covers.
+    pub(crate) async fn problems_of(&self, people: &People, person: &Person) -> Vec<UserProblem> {
+        if !may_have_problems(person, people.now) {
+            return Vec::new();
+        }
+        let mut problems = self.problems_on_all_nodes(people, Some(&person.name)).await;
+        problems.retain(|(user, _)| user.as_ref() == Some(&person.name));
+        problems
+    }
+
+    /// The other nodes may leave out what is not `about` that user.
+    async fn problems_on_all_nodes(
+        &self,
+        people: &People,
+        about: Option<&UserName>,
+    ) -> Vec<UserProblem> {
+        let heard = self.ask_members(NodeTopic::AccessProblems, &about, ANSWERED_WITHIN).await;
+        let own = self.own_problems(people, &heard.covered()).await;
+        let mut all = own.clone();
+        for (node, theirs) in heard.answers {
+            all.extend(problems::from_node(&node.address, theirs, &own));
+        }
+        all
+    }
+
+    /// Returns a view of the users who may have problems, by the node's last look at all users.
+    pub(crate) async fn people_with_problems(&self) -> Result<People, ServiceError> {
+        let mut users = self.people.summary.load().may_have_faults.clone();
+        let overdue = due_last_days(&self.state(), self.ledger.now());
+        users.extend(overdue.into_iter().map(|(user, _)| user));
+        self.view(ViewScope::Devices, ViewOf::users(&users)).await
+    }
+
+    /// Returns the problems without asking another node. The nodes with VPN servers have the rest in
+    /// their own metrics.
+    pub(crate) async fn unasked_problems(&self, people: &People) -> Vec<UserProblem> {
+        let covered = self.reporting_members().iter().map(|node| node.node_id).collect();
+        self.own_problems(people, &covered).await
+    }
+
+    /// Returns the problems by this machine, of all users or at least those `about` one; `None` if it
+    /// has no VPN server.
+    pub(crate) async fn answer_about_problems(
+        &self,
+        about: Option<UserName>,
+    ) -> Result<Option<Vec<NodeProblem>>, ServiceError> {
+        if !self.has_server().await? {
+            return Ok(None);
+        }
+        // With the reserved name, a member asks only whether there is a server.
+        if about.as_ref().is_some_and(UserName::is_doctor) {
+            return Ok(Some(Vec::new()));
+        }
+        if self.is_stale() {
+            return Err(ServiceError::behind());
+        }
+        self.people.connections.refresh().await;
+        let of = about.map_or(ViewOf::All, |user| ViewOf::users([&user]));
+        let people = self.view(ViewScope::Devices, of).await?;
+        let problems = self.own_problems(&people, &self.member_ids()).await;
+        Ok(Some(problems.into_iter().map(NodeProblem::new).collect()))
+    }
+
+    /// Returns the problems that this node finds. The nodes in `covered` speak for their own servers.
+    async fn own_problems(&self, people: &People, covered: &BTreeSet<NodeId>) -> Vec<UserProblem> {
+        let shut_out = people.users().filter(|person| person.must_be_out());
+        let names = shut_out.map(|person| person.name.clone()).collect();
+        // This fails only if the node is stopping.
+        let Ok(files) = &self.file_evidence(people, names, covered).await else {
+            return Vec::new();
+        };
+
+        let last = files.state.access().last_real_position();
+        let confirmed = (self.coordinator.confirmation(Some((last, last))), None);
+        let lists = self.people.connections.tunnels(None);
+        let servers = &self.server_evidence(files, confirmed, lists, covered);
+        let owners = self.tunnel_owners(people, &servers.lists).await;
+        let survey = &TunnelSurvey::new(&owners, &servers.lists);
+        let intrusions = &self.intrusions.lock();
+        problems::problems(&AccessEvidence { files, servers, survey, intrusions })
+    }
+}
