@@ -3,24 +3,27 @@ revoked certificates and many connections, beside easy-rsa's `revoke` and `gen-c
 installers run. It needs root.
 
 There, the management socket is a stand-in that lists the connections: OpenVPN itself does not run.
-A second part has a real server, and times `jeton user block` for one user and for 100 until the
-handshake has confirmed it, while another user pings through a tunnel.
+A second part has a real server and the three processes of the packages. It times `jeton user block`
+for one user and for 100 until the handshake has confirmed it, while another user pings through a
+tunnel. It fails if the median for one user is above 1.2 seconds.
 """
 
 import argparse
 import json
 import re
 import socket
+import sys
 import threading
 import time
 from contextlib import suppress
 from pathlib import Path
 from statistics import median
 
+from idle import UNLIMITED, install
 from sites import Site, said
 
+BLOCK_MAX_S = 1.2
 HEADER = "HEADER\tCLIENT_LIST\tCommon Name\tConnected Since (time_t)\tClient ID\r\n"
-UNLIMITED = ("env", "JETON_LIMITS_RATE_BURST=1000000", "JETON_LIMITS_RATE_PER_SECOND=1000000")
 
 
 def list_connections(listener: socket.socket, names: list[str]) -> None:
@@ -67,20 +70,21 @@ def by_jeton(site: Site, ended: int, connected: int, rounds: int) -> list[float]
     return times
 
 
-def with_handshake(rounds: int) -> None:
+def with_handshake(rounds: int) -> float:
+    """Returns the median time of a block of one user."""
     with Site() as site:
-        site.add(f"management {site.dir / 'management'} unix")
-        site.start_vpn()
-        site.init("--issue")
-        site.serve(*UNLIMITED)
+        install(site)
         pings = site.dial(site.download("stays")).keep_pinging()
+        times = {}
         for count in 1, 100:
             groups = [[f"u{count}-{turn}-{one}" for one in range(count)] for turn in range(rounds)]
-            show(f"blocking {count}, with a handshake", [block(site, users) for users in groups])
+            times[count] = [block(site, users) for users in groups]
+            show(f"blocking {count}, with a handshake", times[count])
 
         assert pings.logs(f"icmp_seq={pings.log.count('icmp_seq=') + 50} "), "the tunnel is down"
         answered = {int(number) for number in re.findall(r"icmp_seq=(\d+) ttl", pings.log)}
         print(f"pings of another user: {max(answered) - len(answered)} of {max(answered)} lost")
+    return median(times[1])
 
 
 def block(site: Site, users: list[str]) -> float:
@@ -124,7 +128,8 @@ def main() -> None:
     show("jeton, written and disconnected", own)
     show("easy-rsa, the CRL only", peer)
     print(f"ratio of the medians: {median(own) / median(peer):.1f}")
-    with_handshake(options.rounds)
+    if with_handshake(options.rounds) > BLOCK_MAX_S:
+        sys.exit(f"error: blocking one user takes more than {BLOCK_MAX_S} s")
 
 
 if __name__ == "__main__":

@@ -214,7 +214,7 @@ bench-failover: fastest ## the time without counted links after the leader's dea
 bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/users.py
 
-bench-idle: fastest ## the processor time of an idle service and of jeton enforce; fails above 1 % (root)
+bench-idle: fastest ## CPU, wake-ups and disk writes of the three idle processes; takes half an hour (root)
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/idle.py
 
 fastest:
