@@ -10,13 +10,14 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 use jeton::cli::{self, CliError};
+use jeton_service::node::journal::Priority;
 
 fn main() -> ExitCode {
     match cli::run(std::env::args_os()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(CliError::Failed(failure)) => {
             // If stderr is closed, the exit code still reports the failure.
-            let _ = writeln!(std::io::stderr(), "{failure}");
+            let _ = writeln!(std::io::stderr(), "{}", Priority::Error.mark(&failure.to_string()));
             ExitCode::from(1)
         }
         Err(CliError::Usage(usage)) => {

@@ -6,6 +6,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_service::api::enforcement::EnforcementReport;
 use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
+use jeton_service::node::journal::Remark;
 use tokio_util::sync::CancellationToken;
 
 use super::terminal::output;
@@ -13,14 +14,14 @@ use super::terminal::output;
 /// Prints the state of a service whenever it changes.
 #[derive(Default)]
 pub(super) struct StateLine {
-    last: String,
+    last: Option<Remark>,
 }
 
 impl StateLine {
-    pub(super) fn update(&mut self, state: String) {
-        if state != self.last {
-            output::remark(&state);
-            self.last = state;
+    pub(super) fn update(&mut self, state: Remark) {
+        if self.last.as_ref() != Some(&state) {
+            output::log(&state);
+            self.last = Some(state);
         }
     }
 }
@@ -37,13 +38,13 @@ pub(super) fn follow(
     enforcement.round().and_then(alarm_or_fault)?;
     output::remark(&format!("{name} is current, and this command keeps it current"));
 
-    let current = format!("{name} is current again");
-    let mut line = StateLine { last: current.clone() };
+    let current = Remark::info(format!("{name} is current again"));
+    let mut line = StateLine { last: Some(current.clone()) };
     enforcement.run(interval, &CancellationToken::new(), |result| {
         line.update(match result.and_then(alarm_or_fault) {
             Ok(None) => current.clone(),
-            Ok(Some(alarm)) => alarm.to_string(),
-            Err(failure) => failure.to_string(),
+            Ok(Some(alarm)) => Remark::new(alarm.level.into(), alarm),
+            Err(failure) => Remark::from(&failure),
         });
     });
     Ok(())

@@ -109,12 +109,12 @@ pub(crate) fn run(args: ConfigArgs, global: &Global) -> Result<(), Failure> {
         ConfigCommand::Grant(GrantArgs { follow: true }) => {
             let mut granting = Granting::default();
             loop {
-                granting.refresh(|| global.load()).iter().for_each(|remark| output::remark(remark));
+                granting.refresh(|| global.load()).iter().for_each(output::log);
                 thread::sleep(GRANT_CHECK);
             }
         }
         ConfigCommand::Grant(GrantArgs { follow: false }) => {
-            grant(&global.load()?)?.inspect(|remark| output::remark(remark));
+            grant(&global.load()?)?.iter().for_each(output::log);
             Ok(())
         }
     }

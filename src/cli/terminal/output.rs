@@ -11,6 +11,7 @@ use std::os::fd::AsFd as _;
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::plain_text::steers;
+use jeton_service::node::journal::{Priority, Remark};
 use serde::Serialize;
 
 use super::format::ChangeFormat;
@@ -68,7 +69,7 @@ pub(crate) fn show_change(
 
 /// Writes a problem and its remedy to stderr.
 pub(crate) fn report(problem: &Problem) {
-    remark(&problem.to_remark());
+    log(&problem.into());
 }
 
 /// Writes a warning that needs no hint to stderr.
@@ -78,8 +79,17 @@ pub(crate) fn warn(cause: impl Display) {
 
 /// Writes a remark and a line feed to stderr.
 pub(crate) fn remark(remark: &str) {
+    write_to_stderr(Priority::Info, remark);
+}
+
+/// Writes a remark and a line feed to stderr, with its priority if stderr is the journal.
+pub(crate) fn log(remark: &Remark) {
+    write_to_stderr(remark.priority, &remark.text);
+}
+
+fn write_to_stderr(priority: Priority, text: &str) {
     // There is no other place to report an error of stderr.
-    let _ = writeln!(anstream::stderr().lock(), "{}", for_terminal(remark));
+    let _ = writeln!(anstream::stderr().lock(), "{}", priority.mark(&for_terminal(text)));
 }
 
 /// Returns `text` without what could steer a terminal, other than tabs, line ends and colors.

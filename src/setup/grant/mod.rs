@@ -29,6 +29,7 @@ use jeton_core::os::file_version::FileWatch;
 use jeton_core::problem::Problem;
 use jeton_openvpn::findings::Publisher;
 use jeton_service::node::config::Config;
+use jeton_service::node::journal::Remark;
 
 use self::closing::ClosingSearch;
 use self::copying::CopyStore;
@@ -41,20 +42,18 @@ use self::secrets::ServerSecrets;
 /// After what time all files are looked at again although no watched path has changed.
 const REFRESH: Duration = Duration::from_secs(60);
 
-/// Lets the service read what `config` names. Returns what changed and what was left out, if there
-/// is something to say.
-pub(crate) fn grant(config: &Config) -> Result<Option<String>, Failure> {
+/// Lets the service read what `config` names. Returns what changed and what was left out.
+pub(crate) fn grant(config: &Config) -> Result<Vec<Remark>, Failure> {
     let user = config.service_user()?;
     if user == 0 {
-        return Ok(Some("jeton runs as root, who can read everything".to_owned()));
+        return Ok(vec![Remark::info("jeton runs as root, who can read everything")]);
     }
 
     let mut report = applying::apply(config, user)?;
     report.warnings.extend(publisher(config, user).as_mut().and_then(publish));
 
-    let mut remarks = report.changes;
-    remarks.extend(report.warnings.iter().map(Problem::to_remark));
-    Ok((!remarks.is_empty()).then(|| remarks.join("\n")))
+    let changes = report.changes.iter().map(Remark::info);
+    Ok(changes.chain(report.warnings.iter().map(Remark::from)).collect())
 }
 
 /// Returns the files of `servers` that a grant may deny to `user`, for a service that does not exist
@@ -150,26 +149,26 @@ pub(crate) struct Granting {
     service: Option<(Config, u32)>,
     publisher: Option<Publisher>,
     /// The errors and warnings of the last grant.
-    problems: Vec<String>,
+    problems: Vec<Remark>,
     /// The problems that are reported and not yet solved.
-    reported: Vec<String>,
+    reported: Vec<Remark>,
 }
 
 impl Granting {
     /// Does what is due. Returns the changes, and each problem once for as long as it lasts.
-    pub(crate) fn refresh(&mut self, load: impl Fn() -> Result<Config, Failure>) -> Vec<String> {
+    pub(crate) fn refresh(&mut self, load: impl Fn() -> Result<Config, Failure>) -> Vec<Remark> {
         let mut remarks = Vec::new();
         if self.watch.is_due(REFRESH) {
             self.watch = FileWatch::new(&self.watched);
             self.problems.clear();
             if let Err(failure) = load().and_then(|config| self.follow(config)) {
-                self.problems.push(failure.to_string());
+                self.problems.push(Remark::from(&failure));
             }
             remarks = self.grant();
         }
 
         let mut problems = self.problems.clone();
-        problems.extend(self.publisher.as_mut().and_then(publish).map(|it| it.to_remark()));
+        problems.extend(self.publisher.as_mut().and_then(publish).as_ref().map(Remark::from));
         let known = mem::replace(&mut self.reported, problems.clone());
         remarks.extend(problems.into_iter().filter(|problem| !known.contains(problem)));
         remarks
@@ -186,7 +185,7 @@ impl Granting {
     }
 
     /// Grants once, and returns the changes.
-    fn grant(&mut self) -> Vec<String> {
+    fn grant(&mut self) -> Vec<Remark> {
         let Some((config, user)) = &self.service else {
             self.watch = FileWatch::default();
             return Vec::new();
@@ -197,18 +196,18 @@ impl Granting {
 
         match applying::apply(config, *user) {
             Ok(report) => {
-                self.problems.extend(report.warnings.iter().map(Problem::to_remark));
+                self.problems.extend(report.warnings.iter().map(Remark::from));
                 if report.watched != self.watched {
                     // The new paths were read before they were stamped.
                     self.watched = report.watched;
                     self.watch = FileWatch::default();
                 }
-                report.changes
+                report.changes.iter().map(Remark::info).collect()
             }
             Err(failure) => {
                 // easy-rsa may be in the middle of a change, so the next call tries again.
                 self.watch = FileWatch::default();
-                self.problems.push(failure.to_string());
+                self.problems.push(Remark::from(&failure));
                 Vec::new()
             }
         }

@@ -15,6 +15,7 @@ use tracing_subscriber::layer::{Layer, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::node::config::{LogConfig, LogFormat, LogLevel};
+use crate::node::journal::{LogWriter, Priority};
 
 /// Starts logging. Call this once. The command line overrides `RUST_LOG`, which overrides the
 /// configuration.
@@ -25,7 +26,8 @@ pub fn start(
 ) -> Result<(), Failure> {
     let filter = filter(level, std::env::var("RUST_LOG").ok(), log.level)?;
     let most = Layer::<Registry>::max_level_hint(&filter).unwrap_or(LevelFilter::TRACE);
-    let lines = tracing_subscriber::fmt().with_max_level(most).with_writer(io::stderr);
+    let lines =
+        tracing_subscriber::fmt().with_max_level(most).with_writer(LogWriter(Priority::Info));
     let colors = anstream::AutoStream::choice(&io::stderr()) != anstream::ColorChoice::Never;
     let started = match format.unwrap_or(log.format) {
         LogFormat::Text => {

@@ -15,6 +15,7 @@ pub(crate) mod cluster_link;
 pub mod config;
 pub mod core_dump;
 mod enforcing;
+pub mod journal;
 pub mod logging;
 mod mailer;
 mod minter;

@@ -14,6 +14,7 @@ use jeton_service::enforce::{
     CHECK_EVERY, EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
 };
 use jeton_service::node::config::Config;
+use jeton_service::node::journal::{Priority, Remark};
 use jeton_service::people::connections::ConnectionReporter;
 use tokio_util::sync::CancellationToken;
 
@@ -136,7 +137,7 @@ fn next_configuration(
             *watch = FileWatch::new(&config.file);
             match global.load() {
                 Ok(config) => return config,
-                Err(failure) => output::remark(&failure.to_string()),
+                Err(failure) => output::log(&Remark::from(&failure)),
             }
         }
     }
@@ -176,18 +177,19 @@ fn enforce_until<T>(
 }
 
 /// Returns the text for the result of a round at the server `name`.
-fn describe(name: &str, result: Result<EnforcementReport, Failure>) -> String {
+fn describe(name: &str, result: Result<EnforcementReport, Failure>) -> Remark {
     let EnforcementReport { facts, .. } = match result {
         Ok(report) => report,
         Err(failure) => {
-            return Failure::say(format!("{name}: {}", failure.reason()), failure.hint())
-                .to_string();
+            let named = Failure::say(format!("{name}: {}", failure.reason()), failure.hint());
+            return Remark::from(&named);
         }
     };
     if let Some(fault) = &facts.fault {
         let state =
             if facts.are_files_written() { "written, not confirmed" } else { "NOT in effect" };
-        return format!("{name}: {state}: {}\nhint: {}", fault.cause, fault.remedy);
+        let text = format!("{name}: {state}: {}\nhint: {}", fault.cause, fault.remedy);
+        return Remark::new(Priority::Error, text);
     }
 
     let mut parts = vec![format!("{name}: all revocations are written")];
@@ -201,5 +203,6 @@ fn describe(name: &str, result: Result<EnforcementReport, Failure>) -> String {
     }
     parts.extend(facts.tunnels_left.clone());
     parts.extend(facts.alarm().map(|alarm| alarm.to_string()));
-    parts.join("; ")
+    let is_fine = facts.tunnels_left.is_none() && facts.alarm().is_none();
+    Remark::new(if is_fine { Priority::Info } else { Priority::Warning }, parts.join("; "))
 }

@@ -6,6 +6,7 @@ use jeton_core::problem::Problem;
 use jeton_openvpn::probe::{ProbeObstacle, ProbeOutcome};
 use jeton_service::api::probe::ProbeJob;
 use jeton_service::enforce::{Prober, StateSource as _};
+use jeton_service::node::journal::{Priority, Remark};
 use tokio_util::sync::CancellationToken;
 
 use crate::cli::terminal::output;
@@ -37,13 +38,16 @@ pub(super) fn probe_until<T>(
 
 fn print(job: &ProbeJob, outcome: &ProbeOutcome) {
     let name = job.location.file.as_deref().unwrap_or_else(|| job.server.as_str());
-    output::remark(&match outcome {
-        ProbeOutcome::Refused => format!("confirmed: {name} refuses revoked devices"),
-        ProbeOutcome::Accepted(address) => format!(
-            "NOT in effect at {name}: the server at {address} accepted a revoked test device"
+    output::log(&match outcome {
+        ProbeOutcome::Refused => Remark::info(format!("confirmed: {name} refuses revoked devices")),
+        ProbeOutcome::Accepted(address) => Remark::new(
+            Priority::Error,
+            format!(
+                "NOT in effect at {name}: the server at {address} accepted a revoked test device"
+            ),
         ),
         ProbeOutcome::Inconclusive(reason) | ProbeOutcome::ControlFailed(reason, _) => {
-            format!("written, not confirmed: {name}: {reason}")
+            Remark::new(Priority::Warning, format!("written, not confirmed: {name}: {reason}"))
         }
         ProbeOutcome::Reached | ProbeOutcome::Impossible(_) => return,
     });
