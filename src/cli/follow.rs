@@ -1,12 +1,11 @@
 //! The output of the commands that run the enforcement loop.
 
-use std::time::Duration;
-
 use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_service::api::enforcement::EnforcementReport;
 use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
 use jeton_service::node::journal::Remark;
+use jeton_service::wake::Waiter;
 use tokio_util::sync::CancellationToken;
 
 use super::terminal::output;
@@ -26,12 +25,11 @@ impl StateLine {
     }
 }
 
-/// Keeps one `file` current, with a round after each `interval`. Fails if the first round does, so
-/// that a mistake on the command line shows at once. Otherwise never returns.
+/// Keeps one `file` current. Fails if the first round does, so that a mistake on the command line
+/// shows at once. Otherwise never returns.
 pub(super) fn follow(
     source: &impl StateSource,
     file: impl EnforcementTarget,
-    interval: Duration,
 ) -> Result<(), Failure> {
     let name = file.name();
     let mut enforcement = EnforcementLoop::new(source, file);
@@ -40,7 +38,7 @@ pub(super) fn follow(
 
     let current = Remark::info(format!("{name} is current again"));
     let mut line = StateLine { last: Some(current.clone()) };
-    enforcement.run(interval, &CancellationToken::new(), |result| {
+    enforcement.run(Waiter::without_service(&CancellationToken::new()), |result| {
         line.update(match result.and_then(alarm_or_fault) {
             Ok(None) => current.clone(),
             Ok(Some(alarm)) => Remark::new(alarm.level.into(), alarm),

@@ -60,12 +60,23 @@ impl Endpoint {
 
     /// Returns an [agent](Self::agent) that waits at most `timeout` for a whole response.
     pub(super) fn agent_within(&self, timeout: Duration) -> Agent {
+        self.new_agent(timeout, false)
+    }
+
+    /// Returns an [agent](Self::agent) that keeps its connection to a socket, too. An idle connection
+    /// would delay a stop of the node, so this is for requests that follow each other at once.
+    pub(super) fn keeping_agent(&self) -> Agent {
+        self.new_agent(RESPONSE_TIMEOUT, true)
+    }
+
+    fn new_agent(&self, timeout: Duration, is_kept: bool) -> Agent {
         let connect_timeout = CONNECT_TIMEOUT.min(timeout);
         let config =
             https_client::config(timeout).proxy(None).timeout_connect(Some(connect_timeout));
         match self {
             Self::Socket(path) => {
-                let connector = SocketConnector { path: path.clone(), timeout: connect_timeout };
+                let connector =
+                    SocketConnector { path: path.clone(), timeout: connect_timeout, is_kept };
                 Agent::with_parts(config.build(), connector, SocketResolver)
             }
             Self::Url(NodeUrl(url)) if url.starts_with("https:") => {

@@ -1,6 +1,7 @@
 //! The client of `jeton enforce`. It has no admin key and no token.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use super::endpoint::{Endpoint, NodeUrl};
+use super::work_feed::WorkFeed;
 use super::{AdminClient, Credential, own_node};
 
 /// How long one of several nodes may take to begin its answer before the next one is asked.
@@ -31,7 +33,7 @@ const FAILOVER_AFTER: Duration = Duration::from_secs(4);
 pub(crate) struct EnforcementClient {
     nodes: Vec<AdminClient>,
     /// The index of the node that is asked first.
-    current: AtomicUsize,
+    current: Arc<AtomicUsize>,
     /// The configuration of the node on this machine.
     local: Option<Config>,
     settings: EnforcementSettings,
@@ -46,7 +48,7 @@ impl EnforcementClient {
     /// Creates a client of the node on this machine.
     pub(crate) fn local(config: &Config, settings: EnforcementSettings) -> Self {
         let nodes = vec![client(Endpoint::Socket(config.admin.socket.clone()), LOCAL_CREDENTIAL)];
-        Self { nodes, current: AtomicUsize::new(0), local: Some(config.clone()), settings }
+        Self { nodes, current: Arc::default(), local: Some(config.clone()), settings }
     }
 
     /// Creates a client of the nodes at `urls`, with the credential in `file`.
@@ -69,7 +71,18 @@ impl EnforcementClient {
             ));
         }
         let nodes = urls.iter().map(|url| client(Endpoint::Url(url.clone()), credential)).collect();
-        Ok(Self { nodes, current: AtomicUsize::new(0), local: None, settings })
+        Ok(Self { nodes, current: Arc::default(), local: None, settings })
+    }
+
+    /// Starts the long poll, on a connection of its own.
+    pub(crate) fn work_feed(&self) -> Result<WorkFeed, Failure> {
+        let with_kept_connection = |node: &AdminClient| {
+            let Credential::Token(token) = &node.credential else { return None };
+            let (endpoint, credential) = (node.endpoint.clone(), Credential::Token(token.clone()));
+            Some(AdminClient { agent: endpoint.keeping_agent(), endpoint, credential })
+        };
+        let nodes = self.nodes.iter().filter_map(with_kept_connection).collect();
+        WorkFeed::start(nodes, Arc::clone(&self.current))
     }
 
     /// Reports who is connected. Returns what the node wants.

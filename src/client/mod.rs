@@ -31,6 +31,7 @@ pub(crate) mod renewing;
 mod sign_in;
 mod socket_transport;
 pub(crate) mod typos;
+pub(crate) mod work_feed;
 
 use std::fmt::Display;
 use std::io::ErrorKind::PermissionDenied;

@@ -1,4 +1,4 @@
-//! HTTP over the socket of a node, as a transport of ureq. Each request has its own connection.
+//! HTTP over the socket of a node, as a transport of ureq.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -15,8 +15,8 @@ use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
 };
 
-/// The bytes of each buffer of a connection. ureq's default is eight times as large, and `jeton
-/// enforce` has new buffers filled with zeros many times a second.
+/// The bytes of each buffer of a connection. ureq's default is eight times as large, and each
+/// connection has new buffers filled with zeros.
 const BUFFER_LEN: usize = 16 * 1024;
 
 /// Answers without a lookup, for which ureq would start a thread. The connector ignores the address.
@@ -36,6 +36,8 @@ impl Resolver for SocketResolver {
 pub(super) struct SocketConnector {
     pub(super) path: PathBuf,
     pub(super) timeout: Duration,
+    /// Whether a connection serves further requests. One of them fails if the node has closed it.
+    pub(super) is_kept: bool,
 }
 
 /// An open connection.
@@ -43,6 +45,7 @@ pub(super) struct SocketConnector {
 pub(super) struct SocketTransport {
     stream: UnixStream,
     buffers: LazyBuffers,
+    is_kept: bool,
 }
 
 impl Connector for SocketConnector {
@@ -54,7 +57,11 @@ impl Connector for SocketConnector {
         _: Option<()>,
     ) -> Result<Option<SocketTransport>, Error> {
         let stream = local_socket::connect(&self.path, self.timeout)?;
-        Ok(Some(SocketTransport { stream, buffers: LazyBuffers::new(BUFFER_LEN, BUFFER_LEN) }))
+        Ok(Some(SocketTransport {
+            stream,
+            buffers: LazyBuffers::new(BUFFER_LEN, BUFFER_LEN),
+            is_kept: self.is_kept,
+        }))
     }
 }
 
@@ -82,7 +89,7 @@ impl Transport for SocketTransport {
     }
 
     fn is_open(&mut self) -> bool {
-        false
+        self.is_kept
     }
 }
 

@@ -65,9 +65,11 @@ impl<V: Send + Sync + 'static> DigestCache<V> {
         self.0.invalidate(&key);
     }
 
-    /// Drops the values that have expired. Otherwise they stay until the cache is next used.
-    pub(crate) fn drop_expired(&self) {
+    /// Drops the values that have expired. Otherwise they stay until the cache is next used. Returns
+    /// how many are left.
+    pub(crate) fn drop_expired(&self) -> u64 {
         self.0.run_pending_tasks();
+        self.0.entry_count()
     }
 }
 

@@ -1,9 +1,6 @@
 //! `jeton config`: prints an example configuration, checks the current one, and lets the node read
 //! what it names.
 
-use std::thread;
-use std::time::Duration;
-
 use clap::{Args, Subcommand};
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
@@ -68,9 +65,6 @@ struct GrantArgs {
     follow: bool,
 }
 
-/// How often `config grant --follow` looks for a change.
-const GRANT_CHECK: Duration = Duration::from_millis(250);
-
 const CHECK_EXAMPLES: &str = "\
 Examples:
   jeton config check
@@ -107,11 +101,7 @@ pub(crate) fn run(args: ConfigArgs, global: &Global) -> Result<(), Failure> {
         ConfigCommand::Check(args) => check(&args, global),
         ConfigCommand::Example(ExampleArgs {}) => output::show(EXAMPLE),
         ConfigCommand::Grant(GrantArgs { follow: true }) => {
-            let mut granting = Granting::default();
-            loop {
-                granting.refresh(|| global.load()).iter().for_each(output::log);
-                thread::sleep(GRANT_CHECK);
-            }
+            Granting::default().run(|| global.load(), output::log)
         }
         ConfigCommand::Grant(GrantArgs { follow: false }) => {
             grant(&global.load()?)?.iter().for_each(output::log);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueHint};
 use jeton_core::failure::Failure;
+use jeton_core::os::file_version::FileVersion;
 use jeton_core::os::input;
 use jeton_core::text::encoding;
 use jeton_core::token::url::PublicUrl;
@@ -26,7 +27,7 @@ Examples:
 --to takes the file that `crl-verify` names in the configuration of the server. The server
 reads it at each new connection.";
 
-/// How often to ask for the CRL.
+/// How often to ask for the CRL. The public listener holds no request open, because anyone can send one.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Print jeton's CRL, or keep it current on a VPN server
@@ -94,6 +95,8 @@ pub(crate) fn run(args: CrlArgs, global: &Global) -> Result<(), Failure> {
 
 /// Reads the file of `--from`, which the service's user can replace.
 fn read_node_copy(path: &Path) -> Result<String, Failure> {
+    // From now on, a change of the file starts a round.
+    FileVersion::read(path);
     let read = || {
         let bytes = input::opened(&open_untrusted(path)?, input::LIST_MAX)?;
         Ok(encoding::decode(&bytes)?.to_string())
@@ -112,7 +115,7 @@ impl FollowCrlArgs {
     fn run(&self, global: &Global, fetch: FetchCrl<'_>) -> Result<(), Failure> {
         let last_settings = Mutex::new(self.settings(global)?);
         let feed = CrlFeed { args: self, global, fetch, last_settings };
-        follow(&feed, CrlWriter::new(self.to.clone()), INTERVAL)
+        follow(&feed, CrlWriter::new(self.to.clone()))
     }
 
     fn settings(&self, global: &Global) -> Result<EnforcementSettings, Failure> {
@@ -127,6 +130,8 @@ impl FollowCrlArgs {
         let config = global.load().map_err(|failure| {
             Failure::say(failure.reason(), format!("{}; or {hint}", failure.hint()))
         })?;
+        // From now on, a change of the file starts a round.
+        config.file.as_deref().and_then(FileVersion::read);
         let Some(ca_cert) = config.ca_cert() else {
             return Err(Failure::say("it is not known which CA signs the CRL", hint));
         };
@@ -152,6 +157,10 @@ impl StateSource for CrlFeed<'_> {
             *last = settings;
         }
         last.clone()
+    }
+
+    fn poll_interval(&self) -> Option<Duration> {
+        self.args.from.is_none().then_some(INTERVAL)
     }
 
     fn desired_state(&self, _: &DesiredStateQuery) -> Result<Option<DesiredState>, Failure> {

@@ -19,9 +19,10 @@ mod secrets;
 mod tests;
 
 use std::collections::BTreeSet;
+use std::future::pending;
 use std::mem;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::account::Account;
@@ -30,6 +31,7 @@ use jeton_core::problem::Problem;
 use jeton_openvpn::findings::Publisher;
 use jeton_service::node::config::Config;
 use jeton_service::node::journal::Remark;
+use jeton_service::wake::{FileEvents, POLL, RECHECK};
 
 use self::closing::ClosingSearch;
 use self::copying::CopyStore;
@@ -41,6 +43,9 @@ use self::secrets::ServerSecrets;
 
 /// After what time all files are looked at again although no watched path has changed.
 const REFRESH: Duration = Duration::from_secs(60);
+
+/// How long to go by events alone, for each watched path. A large PKI has thousands.
+const RECHECK_PER_PATH: Duration = Duration::from_millis(10);
 
 /// Lets the service read what `config` names. Returns what changed and what was left out.
 pub(crate) fn grant(config: &Config) -> Result<Vec<Remark>, Failure> {
@@ -152,13 +157,39 @@ pub(crate) struct Granting {
     problems: Vec<Remark>,
     /// The problems that are reported and not yet solved.
     reported: Vec<Remark>,
+    /// Whether the next grant is due although no file changes.
+    must_repeat: bool,
 }
 
 impl Granting {
+    /// Does what is due whenever a file changes, and passes each remark to `print`.
+    pub(crate) fn run(
+        mut self,
+        load: impl Fn() -> Result<Config, Failure>,
+        print: impl Fn(&Remark),
+    ) -> ! {
+        let mut files = FileEvents::default();
+        let mut recheck_at = Instant::now();
+        let mut has_event = true;
+        loop {
+            let remarks = if has_event || self.must_repeat || recheck_at <= Instant::now() {
+                let paths = u32::try_from(self.watched.len()).unwrap_or(u32::MAX);
+                recheck_at = Instant::now() + (RECHECK_PER_PATH * paths).clamp(RECHECK, REFRESH);
+                files.watch(|| self.refresh(&load))
+            } else {
+                files.watch(|| self.publish())
+            };
+            remarks.iter().for_each(&print);
+
+            let pause = self.publisher.as_ref().map_or(RECHECK, Publisher::time_left);
+            has_event = files.block(if self.must_repeat { POLL } else { pause }, pending::<()>());
+        }
+    }
+
     /// Does what is due. Returns the changes, and each problem once for as long as it lasts.
     pub(crate) fn refresh(&mut self, load: impl Fn() -> Result<Config, Failure>) -> Vec<Remark> {
         let mut remarks = Vec::new();
-        if self.watch.is_due(REFRESH) {
+        if mem::take(&mut self.must_repeat) || self.watch.is_due(REFRESH) {
             self.watch = FileWatch::new(&self.watched);
             self.problems.clear();
             if let Err(failure) = load().and_then(|config| self.follow(config)) {
@@ -166,12 +197,17 @@ impl Granting {
             }
             remarks = self.grant();
         }
+        remarks.extend(self.publish());
+        remarks
+    }
 
+    /// Publishes what has changed, and returns the problems that are new.
+    fn publish(&mut self) -> Vec<Remark> {
         let mut problems = self.problems.clone();
         problems.extend(self.publisher.as_mut().and_then(publish).as_ref().map(Remark::from));
         let known = mem::replace(&mut self.reported, problems.clone());
-        remarks.extend(problems.into_iter().filter(|problem| !known.contains(problem)));
-        remarks
+        problems.retain(|problem| !known.contains(problem));
+        problems
     }
 
     fn follow(&mut self, config: Config) -> Result<(), Failure> {
@@ -187,7 +223,7 @@ impl Granting {
     /// Grants once, and returns the changes.
     fn grant(&mut self) -> Vec<Remark> {
         let Some((config, user)) = &self.service else {
-            self.watch = FileWatch::default();
+            self.must_repeat = true;
             return Vec::new();
         };
         if *user == 0 {
@@ -200,13 +236,13 @@ impl Granting {
                 if report.watched != self.watched {
                     // The new paths were read before they were stamped.
                     self.watched = report.watched;
-                    self.watch = FileWatch::default();
+                    self.must_repeat = true;
                 }
                 report.changes.iter().map(Remark::info).collect()
             }
             Err(failure) => {
                 // easy-rsa may be in the middle of a change, so the next call tries again.
-                self.watch = FileWatch::default();
+                self.must_repeat = true;
                 self.problems.push(Remark::from(&failure));
                 Vec::new()
             }

@@ -40,6 +40,9 @@ const SEARCH_EVERY: Duration = Duration::from_millis(1_500);
 /// the files.
 const TRUSTED_S: u64 = 120;
 
+/// After how many seconds root renews the time of an unchanged file, at its next [`REFRESH`].
+const RENEWED_S: u64 = TRUSTED_S / 2;
+
 /// How many seconds root gets to publish a change.
 const GRACE_S: u64 = 3;
 
@@ -175,6 +178,14 @@ impl Publisher {
         has_changed
     }
 
+    /// Returns how soon [`refresh`](Self::refresh) has to run again although no file changes: no event
+    /// tells of a new process.
+    pub fn time_left(&self) -> Duration {
+        let left =
+            self.processes.as_ref().and_then(|(_, at)| SEARCH_EVERY.checked_sub(at.elapsed()));
+        left.unwrap_or(SEARCH_EVERY)
+    }
+
     /// Publishes what has changed, and returns whether anything has. While nothing changes, it
     /// reads only metadata.
     pub fn refresh(&mut self) -> io::Result<bool> {
@@ -183,7 +194,8 @@ impl Publisher {
         }
         let pkis = self.pki_reader.read(&self.pki_places);
         let is_due = self.have_processes_changed() || self.watch.is_due(REFRESH);
-        if Arc::ptr_eq(&pkis, &self.pkis) && !is_due && self.path.exists() {
+        let published_at = FileStamp::new(&self.path).changed_at();
+        if Arc::ptr_eq(&pkis, &self.pkis) && !is_due && published_at.is_some() {
             return Ok(false);
         }
 
@@ -202,7 +214,9 @@ impl Publisher {
         let is_changed = !self.has(&text);
         if is_changed {
             self.write(&text)?;
-        } else {
+        } else if published_at
+            .is_none_or(|at| at.get().abs_diff(SystemClock.now().get()) >= RENEWED_S)
+        {
             let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
             let times = Timestamps { last_access: now, last_modification: now };
             utimensat(CWD, &self.path, &times, AtFlags::SYMLINK_NOFOLLOW)?;

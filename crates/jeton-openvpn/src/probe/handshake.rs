@@ -15,6 +15,7 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
@@ -39,6 +40,9 @@ const CONNECTING: Duration = Duration::from_millis(1_500);
 
 /// How long the relay waits when neither side has sent anything.
 const IDLE: Duration = Duration::from_millis(2);
+
+/// After how long without a packet a client that has sent its certificate is waiting for the server.
+const SENT_ALL_AFTER: Duration = Duration::from_millis(50);
 
 /// The most bytes of a datagram.
 const PACKET_LEN_MAX: usize = 65_535;
@@ -87,13 +91,14 @@ enum HandshakeStage {
 }
 
 /// Shakes hands with the server at `address`. Gives up when `silence` has passed without progress,
-/// and `may_give_up`.
+/// and `may_give_up`. Sets `has_sent_all` once only the server's decision is missing.
 pub(super) fn shake(
     probe: &Probe,
     remote: &ProbeRemote,
     address: SocketAddr,
     silence: Duration,
     may_give_up: &dyn Fn() -> bool,
+    has_sent_all: &AtomicBool,
 ) -> Handshake {
     let Some(program) = program() else {
         return Handshake::NotRun("`openvpn` is not installed".to_owned());
@@ -109,7 +114,7 @@ pub(super) fn shake(
         let configuration = probe.configuration(remote, relay.port()?, login_file);
         let mut client = ProbeClient::start(Command::new(&program), &configuration)?;
         let began = Instant::now();
-        let relayed = client.relay(&mut relay, goal, silence, may_give_up);
+        let relayed = client.relay(&mut relay, goal, silence, may_give_up, has_sent_all);
         client.read_log();
         Ok((client, relayed, began))
     };
@@ -210,7 +215,10 @@ impl ProbeClient {
         goal: HandshakeStage,
         silence: Duration,
         may_give_up: &dyn Fn() -> bool,
+        has_sent_all: &AtomicBool,
     ) -> io::Result<()> {
+        // The time of the last packet, from the client's certificate on.
+        let mut exchanged_at = None;
         let mut buffer = vec![0; PACKET_LEN_MAX];
         let mut known = self.stage;
         let mut deadline = Instant::now() + START;
@@ -224,7 +232,13 @@ impl ProbeClient {
                 self.stage = self.stage.max(HandshakeStage::Sent);
                 relay.release(bytes)?;
             }
+            let is_certificate = held.is_some() && self.stage == HandshakeStage::Verified;
             let is_busy = held.is_some() | relay.answer(&mut buffer)?;
+            if is_certificate || (is_busy && exchanged_at.is_some()) {
+                exchanged_at = Some(Instant::now());
+            } else if exchanged_at.is_some_and(|at| at.elapsed() >= SENT_ALL_AFTER) {
+                has_sent_all.store(true, Ordering::Relaxed);
+            }
 
             if self.stage > known {
                 known = self.stage;

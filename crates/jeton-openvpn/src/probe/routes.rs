@@ -1,6 +1,7 @@
 //! The routes to the VPN servers: where each listens on this machine, and each `remote` of a profile.
 
 use std::net::{SocketAddr, ToSocketAddrs as _, UdpSocket};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,12 +14,15 @@ use crate::server::{IpFamily, VpnListener, VpnServer};
 /// delays the answer to a wrong password by up to three.
 pub const SILENCE: Duration = Duration::from_secs(4);
 
-/// How long a server must ignore a revoked profile, both before the control is tried and after the
-/// control has passed.
+/// How long a server must ignore a revoked profile after the control has passed. The control starts
+/// this much later, too, unless the server is known to have the revoked certificate.
 pub(super) const REFUSING_SILENCE: Duration = Duration::from_millis(700);
 
 /// How often to look whether a wait is over.
 const POLL: Duration = Duration::from_millis(100);
+
+/// The same before the control, for which an administrator is waiting.
+const POLL_BEFORE_CONTROL: Duration = Duration::from_millis(5);
 
 /// How long a name may take to resolve.
 const RESOLVING: Duration = Duration::from_secs(2);
@@ -163,6 +167,17 @@ impl VpnRoute<'_> {
         silence: impl Fn(Locality) -> Duration,
         may_give_up: impl Fn() -> bool,
     ) -> RouteAttempt {
+        self.attempt_noting(probe, silence, may_give_up, &AtomicBool::default())
+    }
+
+    /// Does the same, and sets `has_sent_all` once only the server's decision is missing.
+    fn attempt_noting(
+        &self,
+        probe: &Probe,
+        silence: impl Fn(Locality) -> Duration,
+        may_give_up: impl Fn() -> bool,
+        has_sent_all: &AtomicBool,
+    ) -> RouteAttempt {
         let mut attempt = RouteAttempt { locality: None, handshake: Handshake::Unresolved };
         let remote = &self.remote;
         if remote.has_proxy {
@@ -172,7 +187,8 @@ impl VpnRoute<'_> {
 
         for address in self.addresses() {
             let locality = Locality::find(address);
-            let handshake = shake(probe, remote, address, silence(locality), &may_give_up);
+            let handshake =
+                shake(probe, remote, address, silence(locality), &may_give_up, has_sent_all);
             let is_unreachable = matches!(handshake, Handshake::Unreachable(_));
             if attempt.locality.is_none() || !is_unreachable {
                 attempt = RouteAttempt { locality: Some(locality), handshake };
@@ -197,9 +213,17 @@ impl VpnRoute<'_> {
     ) -> ControlledAttempt {
         let deadline = OnceLock::<Instant>::new();
         let may_give_up = || deadline.get().is_some_and(|at| Instant::now() > *at);
+        let (began, has_sent_all) = (Instant::now(), AtomicBool::default());
         thread::scope(|scope| {
-            let first = scope.spawn(|| self.attempt(revoked, |_| REFUSING_SILENCE, may_give_up));
-            wait(REFUSING_SILENCE, || first.is_finished());
+            let first = scope.spawn(|| {
+                self.attempt_noting(revoked, |_| REFUSING_SILENCE, may_give_up, &has_sent_all)
+            });
+            // A server handles packets in order, so it sees the certificate before the control. With a
+            // margin, packets may be lost, and the whole time counts toward their repetition.
+            let is_decided = || margin.is_zero() && has_sent_all.load(Ordering::Relaxed);
+            while !first.is_finished() && !is_decided() && began.elapsed() < REFUSING_SILENCE {
+                thread::sleep(POLL_BEFORE_CONTROL);
+            }
 
             let control = self.attempt(control, |_| SILENCE, || true).handshake;
             let mut silence = Duration::ZERO;

@@ -31,6 +31,16 @@ pub struct DesiredStateQuery {
     pub(crate) disconnected_until: RevocationPosition,
 }
 
+/// Asks for the next change that may mean work for `jeton enforce`. The answer is a version, which
+/// says nothing about what has changed.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub struct WorkQuery {
+    /// The version in the last answer. The node answers as soon as it has another.
+    pub seen: Option<u64>,
+    /// After how many seconds the node answers anyway.
+    pub wait_s: u8,
+}
+
 /// How a server tells that a device is revoked.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -9,23 +9,21 @@ use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::RevocationPosition;
-use jeton_openvpn::server::ManagementSettings;
+use jeton_openvpn::server::{ManagementSettings, ServerFaultKind};
 use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
+use tokio::sync::watch;
 
 use crate::api::enforcement::{
     AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ServerFacts,
 };
-
-/// How often to check whether another program has changed a file. Most fronts also fetch the
-/// desired state this often.
-pub const CHECK_EVERY: Duration = Duration::from_millis(200);
+use crate::wake::{POLL, RECHECK, Waiter};
 
 /// How long to wait before a request to a node or a management socket is repeated.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// How often to report although nothing has changed.
-const REPORT_EVERY: Duration = Duration::from_secs(10);
+/// After how long a report is repeated although nothing has changed. It goes out with the next
+/// re-check, so every ten seconds.
+const REPORT_EVERY: Duration = Duration::from_secs(9);
 
 /// The paths that enforcement needs. They come from the command line or from `jeton.toml`, never
 /// from the answer of a node.
@@ -59,6 +57,11 @@ pub trait StateSource: Sync {
     /// Delivers a report. A read-only source ignores it.
     fn report(&self, _report: &EnforcementReport) -> Result<ReportDelivery, Failure> {
         Ok(ReportDelivery::Done)
+    }
+
+    /// Returns how often to ask a source that cannot announce its changes.
+    fn poll_interval(&self) -> Option<Duration> {
+        None
     }
 
     /// Returns `true` while the loop must leave its target alone.
@@ -100,6 +103,14 @@ pub trait EnforcementTarget: Send {
     /// Has the next round disconnect the devices that were revoked after `position`.
     fn disconnect_again(&mut self, _position: RevocationPosition) {}
 
+    /// Has the next round check what no event announces, such as a new process of the server.
+    fn recheck(&mut self) {}
+
+    /// Returns `true` while work is left that has to be tried again soon.
+    fn has_work_left(&self) -> bool {
+        false
+    }
+
     /// Restores what another program has removed from the files. This needs no node.
     fn restore(&mut self, now: UnixSeconds);
 
@@ -120,7 +131,11 @@ pub struct EnforcementLoop<'a, S, T> {
     disconnected_until: RevocationPosition,
     /// The last report that was sent, and when to send it again.
     last_report: Option<(EnforcementReport, Instant)>,
+    /// Whether the source has not taken that report.
+    is_report_pending: bool,
     last_adoption: Option<Instant>,
+    /// Tells the thread that restores the files that the target may have other files now.
+    configured: watch::Sender<u64>,
 }
 
 impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
@@ -131,33 +146,54 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
             desired: None,
             disconnected_until: RevocationPosition::default(),
             last_report: None,
+            is_report_pending: false,
             last_adoption: None,
+            configured: watch::Sender::default(),
         }
     }
 
-    /// Runs a round after each `interval` until `stop` is canceled, and passes each result to
-    /// `observe`. A second thread restores the files, because a node may take long to answer.
+    /// Runs a round whenever the source or a file may have changed, until `waiter` is stopped, and
+    /// passes each result to `observe`. A second thread restores the files, because a node may take
+    /// long to answer.
     pub fn run(
         mut self,
-        interval: Duration,
-        stop: &CancellationToken,
+        mut waiter: Waiter,
         mut observe: impl FnMut(Result<EnforcementReport, Failure>),
     ) {
-        let source = self.source;
-        let target = Arc::clone(&self.target);
-        let repeat = |pause, work: &mut dyn FnMut()| {
-            while !stop.is_cancelled() {
-                if !source.is_paused() {
-                    work();
-                }
-                thread::sleep(pause);
-            }
-        };
-
+        let (source, target) = (self.source, Arc::clone(&self.target));
+        let restorer = waiter.sibling(self.configured.subscribe());
         thread::scope(|scope| {
-            scope.spawn(|| repeat(CHECK_EVERY, &mut || target.lock().restore(SystemClock.now())));
-            repeat(interval, &mut || observe(self.round()));
+            scope.spawn(|| keep_restored(source, &target, restorer));
+
+            let mut recheck_at = Instant::now() + RECHECK;
+            while !waiter.is_stopped() {
+                if recheck_at <= Instant::now() {
+                    recheck_at = Instant::now() + RECHECK;
+                    self.target.lock().recheck();
+                }
+                let result = waiter.watch(|| (!source.is_paused()).then(|| self.round()));
+                let must_retry = result.as_ref().is_some_and(|result| self.must_retry(result));
+                if let Some(result) = result {
+                    observe(result);
+                }
+
+                match source.poll_interval() {
+                    Some(interval) => waiter.sleep(interval),
+                    None if must_retry => waiter.wait(POLL),
+                    None => waiter.wait(recheck_at.saturating_duration_since(Instant::now())),
+                }
+            }
         });
+    }
+
+    /// Returns `true` if the round with this `result` has left work whose time no event will announce.
+    fn must_retry(&self, result: &Result<EnforcementReport, Failure>) -> bool {
+        let Ok(report) = result else { return true };
+        let target = self.target.lock();
+        report.facts.fault.as_ref().is_some_and(|fault| fault.kind == ServerFaultKind::Passing)
+            || self.is_report_pending
+            || target.has_work_left()
+            || target.disconnected_until() != self.disconnected_until
     }
 
     /// Fetches the desired state, applies it, and returns what is in effect. Fails if the source
@@ -187,6 +223,7 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
         target.configure(&settings);
         let disconnected_until = target.disconnected_until();
         drop(target);
+        self.configured.send_replace(0);
 
         // A desired state names the users since one position, so it is useless for another.
         if disconnected_until != self.disconnected_until {
@@ -236,8 +273,29 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
             }
             Ok(ReportDelivery::Postponed) | Err(_) => RETRY_AFTER,
         };
+        self.is_report_pending = pause == RETRY_AFTER;
         self.last_report = Some((report.clone(), Instant::now() + pause));
         delivery.map(drop)
+    }
+}
+
+/// Restores the files of `target` whenever one changes, until `waiter` is stopped.
+fn keep_restored(
+    source: &impl StateSource,
+    target: &Mutex<impl EnforcementTarget>,
+    mut waiter: Waiter,
+) {
+    while !waiter.is_stopped() {
+        let has_work_left = waiter.watch(|| {
+            if source.is_paused() {
+                return false;
+            }
+            let mut target = target.lock();
+            target.restore(SystemClock.now());
+            target.has_work_left()
+        });
+        // Each round wakes this thread, so this limit counts only while a node does not answer.
+        waiter.wait(if has_work_left { POLL } else { RECHECK + POLL });
     }
 }
 
@@ -338,6 +396,21 @@ mod tests {
         // The target has switched to another progress file.
         *recorder.disconnected_until.lock() = RevocationPosition(0);
         assert_eq!(calls_at(Some(2)), ["send", "apply"]);
+    }
+
+    #[test]
+    fn retries_soon_only_after_an_outage_or_for_another_disconnection() {
+        for (position, disconnect_since, must_retry) in [
+            (Some(3), None, false),
+            (None, None, true),
+            (Some(3), Some(RevocationPosition(1)), true),
+        ] {
+            let recorder =
+                Recorder { position: position.into(), disconnect_since, ..Recorder::default() };
+            let mut enforcement = EnforcementLoop::new(&recorder, &recorder);
+            let result = enforcement.round();
+            assert_eq!(enforcement.must_retry(&result), must_retry, "{position:?}");
+        }
     }
 
     #[test]

@@ -102,6 +102,10 @@ impl EnforcementTarget for CrlWriter {
         }
     }
 
+    fn has_work_left(&self) -> bool {
+        self.must_retry || !self.crls_to_adopt.is_empty()
+    }
+
     fn restore(&mut self, now: UnixSeconds) {
         self.mode_watch.keep_readable(&self.settings.servers, self.file.path());
         if self.must_retry || self.has_input_changed() {

@@ -80,6 +80,15 @@ impl EnforcementTarget for Enforcer {
         self.progress.disconnected_until = self.progress.disconnected_until.min(position);
     }
 
+    fn recheck(&mut self) {
+        self.watch.forget_process();
+        self.rules.iter_mut().for_each(RulesWriter::recheck);
+    }
+
+    fn has_work_left(&self) -> bool {
+        self.tunnels.has_unnamed() || self.crl.as_ref().is_some_and(CrlWriter::has_work_left)
+    }
+
     fn restore(&mut self, now: UnixSeconds) {
         if self.check_reach().is_err() {
             return;

@@ -61,8 +61,7 @@ mod tunnels;
 mod watch;
 
 pub use control_loop::{
-    CHECK_EVERY, EnforcementLoop, EnforcementSettings, EnforcementTarget, ReportDelivery,
-    StateSource,
+    EnforcementLoop, EnforcementSettings, EnforcementTarget, ReportDelivery, StateSource,
 };
 pub use crl_access::ClosedCrl;
 pub use crl_writer::CrlWriter;

@@ -11,12 +11,11 @@ use jeton_core::failure::Failure;
 use jeton_ledger::SERVERS_MAX;
 use jeton_openvpn::probe::{self, FailureStage, ProbeObstacle, ProbeOutcome, remotes, trial};
 use jeton_openvpn::server::VpnServer;
-use tokio_util::sync::CancellationToken;
 
-use super::control_loop::CHECK_EVERY;
 use super::enforcer::instance_names;
 use super::{probe_leftovers, server_identity};
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
+use crate::wake::{RECHECK, Waiter};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
 /// learns in this time that jeton has restored the file, and asks for another probe.
@@ -39,15 +38,11 @@ pub struct Prober<'a, S> {
 }
 
 impl<S: ProbeSource> Prober<'_, S> {
-    /// Runs until `stop` is canceled, and passes each outcome to `observe`.
-    pub fn run(
-        &self,
-        stop: &CancellationToken,
-        observe: &(impl Fn(&ProbeJob, &ProbeOutcome) + Sync),
-    ) {
+    /// Runs until `waiter` is stopped, and passes each outcome to `observe`.
+    pub fn run(&self, mut waiter: Waiter, observe: &(impl Fn(&ProbeJob, &ProbeOutcome) + Sync)) {
         thread::scope(|scope| {
             let mut threads: Vec<thread::ScopedJoinHandle<'_, ()>> = Vec::new();
-            while !stop.is_cancelled() {
+            while !waiter.is_stopped() {
                 // The enforcement loops report a node that does not answer.
                 let query = ProbeQuery { obstacle: self.current_obstacle(), tries_remotes: true };
                 let jobs = self.source.probe_jobs(query).unwrap_or_default();
@@ -57,7 +52,7 @@ impl<S: ProbeSource> Prober<'_, S> {
                 for job in jobs.into_iter().take(room) {
                     threads.push(scope.spawn(move || observe(&job, &self.carry_out(&job))));
                 }
-                thread::sleep(CHECK_EVERY);
+                waiter.wait(RECHECK);
             }
         });
     }

@@ -1,10 +1,10 @@
 //! Writes the file that tells `jeton gate` which devices are revoked.
 //!
-//! The file's time is renewed while a node answers, so its age shows the gate whether it is current.
+//! The file's time is renewed at each re-check while a node answers, so its age shows the gate whether
+//! it is current.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use std::{fs, io};
 
 use jeton_core::failure::{Failure, NEWER};
@@ -20,12 +20,12 @@ use super::paths::kept_path;
 use super::root_files;
 use crate::api::enforcement::{AdoptionRequest, DesiredState, ServerFacts};
 
-/// How often to renew the time of the file.
-const RENEW_EVERY: Duration = Duration::from_secs(5);
-
 /// The age up to which a file that this process cannot renew is current, in seconds. Another jeton
 /// process then renews it.
 const RENEWED_BY_OTHERS_S: u64 = 15;
+
+/// The age up to which the time of the file is left alone, in seconds.
+const JUST_RENEWED_S: u64 = 1;
 
 /// Every user can read the rules, because OpenVPN runs the gate as a user of its own. With a
 /// stricter mode, the gate would admit revoked devices.
@@ -45,6 +45,10 @@ pub struct RulesWriter {
 impl EnforcementTarget for RulesWriter {
     fn name(&self) -> String {
         self.path.display().to_string()
+    }
+
+    fn recheck(&mut self) {
+        self.last_offered = None;
     }
 
     fn restore(&mut self, now: UnixSeconds) {
@@ -85,7 +89,7 @@ impl RulesWriter {
         now: UnixSeconds,
     ) -> Result<(), Failure> {
         let is_repeated = offered.is_some() && offered == self.last_offered.as_deref();
-        if is_repeated && !self.watch.is_due(RENEW_EVERY) {
+        if is_repeated && !self.watch.has_changed() {
             return Ok(());
         }
         self.last_offered = None;
@@ -122,7 +126,7 @@ impl RulesWriter {
                 durable::replace(&kept_path(&self.path), MODE, text.as_bytes())?;
             }
             match offered {
-                Some(_) if is_file_complete && renew(&self.path).unwrap_or(false) => Ok(()),
+                Some(_) if is_file_complete && renew(&self.path, now).unwrap_or(false) => Ok(()),
                 Some(_) => durable::replace(&self.path, MODE, text.as_bytes()),
                 None if is_file_complete => Ok(()),
                 None => self.write_backdated(&text),
@@ -194,10 +198,15 @@ fn read(path: &Path) -> Result<Option<DownloadRules>, Failure> {
 
 /// Sets the time of the file to now, which needs no sync. Returns `false` instead if the file has
 /// the wrong mode.
-fn renew(path: &Path) -> io::Result<bool> {
+fn renew(path: &Path, now: UnixSeconds) -> io::Result<bool> {
     let file = input::open_regular(path)?;
-    if file.metadata()?.mode() & 0o777 != MODE {
+    let metadata = file.metadata()?;
+    if metadata.mode() & 0o777 != MODE {
         return Ok(false);
+    }
+    // Two writers of one file would otherwise wake each other without end.
+    if metadata.mtime().abs_diff(now.get().cast_signed()) <= JUST_RENEWED_S {
+        return Ok(true);
     }
     let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
     futimens(&file, &Timestamps { last_access: now, last_modification: now })?;
@@ -208,6 +217,7 @@ fn renew(path: &Path) -> io::Result<bool> {
 mod tests {
     use std::fs::File;
     use std::os::unix::fs::{PermissionsExt as _, symlink};
+    use std::time::Duration;
     use std::time::UNIX_EPOCH;
 
     use super::*;

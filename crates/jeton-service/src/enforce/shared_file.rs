@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 use std::fs::{File, Metadata};
 use std::io::{self, ErrorKind, Seek as _, Write as _};
+use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -28,7 +29,7 @@ pub(super) const SETTLED_AFTER: Duration = Duration::from_millis(100);
 /// How often the file may change during an update before the update fails.
 pub(super) const ATTEMPTS: usize = 10;
 
-/// How many replaced files stay open. Without revocations, the file is replaced once a minute.
+/// How many replaced files stay open.
 const REPLACED_MAX: usize = 8;
 
 /// The mode of a new file. OpenVPN reads it after it has given up its privileges.
@@ -113,6 +114,8 @@ impl SharedFile {
     pub(super) fn take_late_writes(&mut self) -> Vec<Vec<u8>> {
         let mut contents = Vec::new();
         for (file, seen) in &mut self.replaced {
+            // The file has no name any more. Through this path, a write to it wakes the thread.
+            FileVersion::read(Path::new(&format!("/proc/self/fd/{}", file.as_raw_fd())));
             let Ok(current) = file.metadata() else { continue };
             if current.len() == seen.len() && current.modified().ok() == seen.modified().ok() {
                 continue;

@@ -132,6 +132,11 @@ impl Tunnels {
             .map(|doubt| format!("{doubt}; it can last {lifetime}, unless you restart the server")))
     }
 
+    /// Returns `true` while [`follow_up`](Self::follow_up) has connections to look at.
+    pub(super) fn has_unnamed(&self) -> bool {
+        !self.unnamed.is_empty()
+    }
+
     /// Closes the connections that were in their handshake during a disconnection, once they show a
     /// revoked name.
     pub(super) fn follow_up(

@@ -97,6 +97,11 @@ impl ServerWatch {
         has_changed
     }
 
+    /// Makes the next [`refresh`](Self::refresh) look for the server's process again.
+    pub(super) const fn forget_process(&mut self) {
+        self.process_seen_at = None;
+    }
+
     /// Makes the next [`check`](Self::check) look at the server again.
     pub(super) fn forget_verdict(&mut self) {
         self.verdict = None;

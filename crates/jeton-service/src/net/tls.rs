@@ -14,7 +14,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use jeton_core::keyring;
 use jeton_core::os::clock::Clock;
-use jeton_core::os::file_version::FileWatch;
+use jeton_core::os::file_version::{FileWatch, observe};
 use jeton_core::os::input;
 use jeton_core::text::encoding;
 use jeton_core::token::UnixSeconds;
@@ -30,11 +30,16 @@ use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
 use thiserror::Error;
 
+use crate::wake::FileEvents;
+
 /// The only application protocol that an ACME server offers when it validates a host.
 pub(crate) const TLS_ALPN_PROTOCOL: &[u8] = b"acme-tls/1";
 
-/// How often [`ReloadingCertificate::watch`] checks the files.
-const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the files and the certificate's dates are checked although no event has come.
+const WATCH_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How often a pair that was rejected is tried again.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// How long before its end a certificate should have been replaced, in seconds. Renewal programs
 /// replace one when a third of its lifetime is left, so for short ones it is a quarter of that.
@@ -242,22 +247,20 @@ impl ReloadingCertificate {
         Ok(config)
     }
 
-    /// Checks the files each second and reloads them when they change, until the future is dropped.
-    /// Logs when clients begin or cease to refuse the certificate.
-    ///
-    /// It polls, because a file watch is lost when a file is renamed over or a directory's symlink
-    /// is swapped, which is how certificates are replaced.
+    /// Reloads the files when they change, until the future is dropped. Logs when clients begin or
+    /// cease to refuse the certificate.
     pub async fn watch(self: Arc<Self>) {
-        let mut ticks = tokio::time::interval(WATCH_INTERVAL);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut files = FileEvents::default();
         let mut known = None;
         loop {
-            ticks.tick().await;
             let certificate = Arc::clone(&self);
-            let reloaded = tokio::task::spawn_blocking(move || certificate.reload_if_changed());
+            let reloaded =
+                tokio::task::spawn_blocking(move || observe(|| certificate.reload_if_changed()));
             match reloaded.await {
-                Ok(None) => {}
-                Ok(Some(result)) => self.report(&result),
+                Ok((result, observed)) => {
+                    files.add(observed);
+                    result.iter().for_each(|result| self.report(result));
+                }
                 Err(error) => {
                     tracing::error!(target: "jeton::tls", %error, "the certificate watcher failed");
                 }
@@ -266,6 +269,8 @@ impl ReloadingCertificate {
             if std::mem::replace(&mut known, fault) != fault {
                 self.report_fault(fault);
             }
+            let is_rejected = self.watched.lock().rejected;
+            files.changed(if is_rejected { RETRY_AFTER } else { WATCH_INTERVAL }).await;
         }
     }
 

@@ -95,9 +95,9 @@ impl ClusterLink {
         self.certificate.keep_fresh(&SystemClock).await;
     }
 
-    /// Wipes the secrets in invitations that are no longer valid.
-    pub(super) fn forget_invitations(&self) {
-        self.invites.forget_ended();
+    /// Wipes the secrets in invitations that are no longer valid. Returns `true` if others are left.
+    pub(super) fn forget_invitations(&self) -> bool {
+        self.invites.forget_ended()
     }
 
     /// Returns the TLS configuration of the cluster listener.

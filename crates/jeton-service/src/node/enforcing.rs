@@ -22,9 +22,10 @@ use crate::api::enforcement::{
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
 use crate::enforce::coordinator::{Coordinator, EnforcementError, ProberKind, StateScope};
 use crate::enforce::{
-    CHECK_EVERY, CrlWriter, EnforcementLoop, EnforcementSettings, EnforcementTarget, Enforcer,
-    ProbeSource, Prober, ReportDelivery, RulesWriter, StateSource, instance_names,
+    CrlWriter, EnforcementLoop, EnforcementSettings, EnforcementTarget, Enforcer, ProbeSource,
+    Prober, ReportDelivery, RulesWriter, StateSource, instance_names,
 };
+use crate::wake::Waiter;
 
 const LOG_TARGET: &str = "jeton::node::enforcing";
 
@@ -60,13 +61,19 @@ impl Runner {
         pending::<()>().await;
     }
 
+    /// Returns what a thread waits for until `stop` is canceled.
+    pub(super) fn waiter(&self, stop: &CancellationToken) -> Waiter {
+        Waiter::new(self.service.coordinator.work.watch(), stop)
+    }
+
     fn spawn_prober(&self, stop: &CancellationToken) {
         let source = self.coordinator_handle(stop);
         let servers = self.config.openvpn.config.clone();
         // Only root can start the test client as a user who cannot read the CA's key.
         let obstacle = (!geteuid().is_root()).then_some(ProbeObstacle::NoProber);
+        let waiter = self.waiter(stop);
         spawn_blocking(move || {
-            Prober { source: &source, servers: &servers, obstacle }.run(&source.stop, &|_, _| ());
+            Prober { source: &source, servers: &servers, obstacle }.run(waiter, &|_, _| ());
         });
     }
 
@@ -95,9 +102,10 @@ impl Runner {
             started_at: Instant::now(),
             last_fault: Mutex::default(),
         };
+        let waiter = self.waiter(stop);
         // A round fails only if the ledger does, and the ledger logs its own failures.
         spawn_blocking(move || {
-            EnforcementLoop::new(&source, target).run(CHECK_EVERY, &source.node.stop, drop);
+            EnforcementLoop::new(&source, target).run(waiter, drop);
         });
     }
 }

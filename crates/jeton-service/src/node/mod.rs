@@ -1,7 +1,8 @@
 //! A running node: what `serve` and `demo` run.
 //!
 //! [`Node::open`] checks everything before it changes anything, and opens the ledger last.
-//! `opening` opens the parts, and `reload` replaces them at run time. [`cluster_link`] connects the
+//! `opening` opens the parts, and `reload` replaces them at run time. `tasks` lists all
+//! background work. [`cluster_link`] connects the
 //! node with other nodes. [`config`] reads `jeton.toml`, and
 //! [`vpn_watch`] compares the profiles with the VPN servers.
 //! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
@@ -25,6 +26,7 @@ mod people_watch;
 mod reload;
 pub mod signals;
 pub mod startup;
+mod tasks;
 pub mod vpn_watch;
 
 use std::future::Future;
@@ -46,6 +48,7 @@ use jeton_ledger::{Ledger, Unready};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use sd_notify::NotifyState;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use self::cluster_link::ClusterLink;
@@ -67,6 +70,9 @@ const LOG_TARGET: &str = "jeton::node";
 
 /// The time limit for writing the last lines of the audit log.
 const AUDIT_LOG_TIME: Duration = Duration::from_secs(2);
+
+/// The time limit for writing when the VPN servers have last reported.
+const REPORTS_TIME: Duration = Duration::from_secs(1);
 
 /// A node that is ready to serve.
 pub struct Node {
@@ -186,7 +192,8 @@ impl Node {
         let wanted = runner.config.limits.public.connections;
         let connections = open_files::divide(wanted, cluster.is_some());
         let stopped = CancellationToken::new();
-        let stopping = stopped.clone().drop_guard();
+        let long_polls = runner.service.coordinator.work.closed.clone();
+        let stopping = (long_polls.drop_guard(), stopped.clone().drop_guard());
         let ledger = Arc::clone(&runner.ledger);
         let end = tokio::spawn(async move {
             let end = tokio::select! {
@@ -205,7 +212,7 @@ impl Node {
             let open = Box::pin(runner.open_listeners(public, operators, connections, &stopped));
             let served = tokio::select! {
                 served = open => served,
-                never = runner.keep_up_to_date(reload) => never,
+                never = runner.run_tasks(reload) => never,
             };
             cluster_link::transfer_leadership(&runner.ledger).await;
             drop(closing_cluster);
@@ -365,6 +372,8 @@ impl Runner {
     /// Closes the ledger and the audit log.
     async fn close(self) {
         let Self { config, ledger, service, admin_listener, link, acme, .. } = self;
+        // After a reboot, the time of the last entry is what a wrong clock is checked against.
+        let _ = timeout(REPORTS_TIME, service.coordinator.save_report_times()).await;
         let activity = Arc::clone(&service.activity);
         if config.gate_status.is_some() {
             let clients = service.people_sources.connections.names();

@@ -5,9 +5,10 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jeton_ledger::{Ledger, RegistryChange, StateVersion};
+use jeton_core::os::file_version::{ObservedFiles, observe};
+use jeton_ledger::{Ledger, RegistryChange, StateVersion, Topic};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::Runner;
@@ -17,6 +18,7 @@ use crate::people::connections::{ConnectionReporter, GATE_STATUS};
 use crate::people::findings::check_people;
 use crate::people::sources::{PeopleSources, PeopleSummary, ViewWatch};
 use crate::people::{ViewOf, ViewScope};
+use crate::wake::{self, FileEvents};
 
 const LOG_TARGET: &str = "jeton::node::people_watch";
 
@@ -52,52 +54,91 @@ impl Runner {
             );
         }
 
+        self.follow_people().await;
+    }
+
+    /// Looks again after each change, and at the start of each minute.
+    async fn follow_people(&self) {
+        let mut entries = self.service.ledger.watch(Topic::All);
+        let mut lists = self.service.people_sources.connections.watch();
+        let mut settings = self.vpn_watch.compared.subscribe();
+        let mut files = FileEvents::default();
         let mut took_before = Duration::ZERO;
         let mut watch = ViewWatch::default();
         loop {
-            while !self.have_people_changed(&mut watch).await {
-                sleep(PAUSE_MIN).await;
+            let mut observed = ObservedFiles::new();
+            let mut pause = PAUSE_MIN;
+            let mut is_recorded = true;
+            if self.have_people_changed(&mut watch, &mut observed).await {
+                sleep((took_before * SETTLE_FACTOR).min(SETTLE_MAX)).await;
+                // The look covers the changes since then, too.
+                self.have_people_changed(&mut watch, &mut observed).await;
+
+                let begun = Instant::now();
+                let sightings = self.look_at_people(&mut observed).await;
+                let took = begun.elapsed();
+                is_recorded = self.record(sightings).await;
+
+                // A single slow look, such as the first, which builds the index, causes no long pause.
+                pause = (took.min(took_before) * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX);
+                took_before = took;
             }
-            sleep((took_before * SETTLE_FACTOR).min(SETTLE_MAX)).await;
-            // The look covers the changes since then, too.
-            self.have_people_changed(&mut watch).await;
+            files.add(observed);
 
-            let begun = Instant::now();
-            let sources = Arc::clone(&self.service.people_sources);
-            let ledger = Arc::clone(&self.service.ledger);
-            let sightings =
-                spawn_blocking(move || look(&sources, &*ledger)).await.unwrap_or_default();
-            let took = begun.elapsed();
-
-            if !sightings.is_empty()
-                && let Err(error) = self.service.ledger.register(sightings).await
-            {
-                tracing::debug!(target: LOG_TARGET, %error, "cannot record who was connected");
+            let not_before = Instant::now() + pause;
+            if is_recorded {
+                let next_minute = Duration::from_secs(60 - self.service.now().get() % 60);
+                tokio::select! {
+                    () = wake::next(&mut entries) => {}
+                    () = wake::next(&mut lists) => {}
+                    () = wake::next(&mut settings) => {}
+                    () = files.changed(next_minute) => {}
+                }
+            } else {
                 watch = ViewWatch::default();
             }
-
-            // A single slow look, such as the first, which builds the index, causes no long pause.
-            sleep((took.min(took_before) * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
-            took_before = took;
+            sleep_until(not_before).await;
         }
     }
 
-    async fn have_people_changed(&self, watch: &mut ViewWatch) -> bool {
+    async fn have_people_changed(
+        &self,
+        watch: &mut ViewWatch,
+        observed: &mut ObservedFiles,
+    ) -> bool {
         let sources = Arc::clone(&self.service.people_sources);
         let mut seen = mem::take(watch);
-        let checked = spawn_blocking(move || (sources.has_changed(&mut seen), seen)).await;
-        let (has_changed, seen) = checked.unwrap_or_default();
+        let checked = spawn_blocking(move || (observe(|| sources.has_changed(&mut seen)), seen));
+        let ((has_changed, files), seen) = checked.await.unwrap_or_default();
+        observed.extend(files);
         *watch = seen;
         has_changed
+    }
+
+    async fn look_at_people(&self, observed: &mut ObservedFiles) -> Vec<RegistryChange> {
+        let sources = Arc::clone(&self.service.people_sources);
+        let ledger = Arc::clone(&self.service.ledger);
+        let looked = spawn_blocking(move || observe(|| look(&sources, &*ledger)));
+        let (sightings, files) = looked.await.unwrap_or_default();
+        observed.extend(files);
+        self.vpn_watch.outdated.notify_one();
+        sightings
+    }
+
+    /// Records who was connected. Returns `false` if that has to be tried again.
+    async fn record(&self, sightings: Vec<RegistryChange>) -> bool {
+        let Err(error) = self.service.ledger.register(sightings).await else { return true };
+        tracing::debug!(target: LOG_TARGET, %error, "cannot record who was connected");
+        false
     }
 
     fn spawn_reporter(&self, reporter: ConnectionReporter, stop: &CancellationToken) {
         let sources = Arc::clone(&self.service.people_sources);
         let coordinator = Arc::clone(&self.service.coordinator);
         let ledger = Arc::clone(&self.service.ledger);
-        let stop = stop.clone();
+        let waiter = self.waiter(stop);
         spawn_blocking(move || {
-            reporter.run(&stop, |report| {
+            reporter.run(waiter, |report| {
                 if coordinator.has_external_enforcer(&report.server) {
                     return None;
                 }

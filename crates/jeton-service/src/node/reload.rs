@@ -1,106 +1,16 @@
 //! Reloads the configuration, keys, profiles and the certificate while a node runs. If a new
 //! version is bad, the old one stays in use and the log says why.
 
-use std::future::pending;
-use std::io;
-use std::time::Duration;
-
 use jeton_core::text::plain_text::error_chain;
-use tokio::time::sleep;
 
 use super::minter::is_gone;
 use super::{Runner, minter, opening};
 use crate::node::config::{Config, ProfilesConfig};
-use crate::people::connections::gate_status;
 
 const LOG_TARGET: &str = "jeton::node::reload";
 
-/// How often to wipe the keys of downloads that no client may repeat any more.
-const WIPED_EVERY: Duration = Duration::from_millis(500);
-
-/// Does `work` with a part of the node, and never returns. Does nothing if the node lacks that
-/// part.
-async fn with<T>(part: Option<T>, work: impl AsyncFnOnce(T)) {
-    if let Some(part) = part {
-        work(part).await;
-    }
-    pending::<()>().await;
-}
-
 impl Runner {
-    /// Watches the certificate and the clients of the VPN server, renews the node certificate,
-    /// keeps the VPN servers current, and reloads everything each time `reload` completes.
-    /// Never returns.
-    pub(super) async fn keep_up_to_date(&self, mut reload: impl AsyncFnMut()) -> io::Result<()> {
-        let Self { config, certificate, link, ledger, service, .. } = self;
-        let watching = with(certificate.clone(), async |served| served.watch().await);
-        let ordering = with(self.acme.as_ref(), async |acme| Box::pin(acme.keep()).await);
-        let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
-        let enforcing = Box::pin(self.enforce());
-        let ending_access = Box::pin(service.access.enforce_last_days());
-        let noting_invitations = Box::pin(service.keep_invitations());
-        let following_blocks = Box::pin(service.access.follow_blocks());
-        let following_stalls = Box::pin(service.follow_stalls());
-        let watching_intruders = Box::pin(service.access.watch_intruders(&config.ledger.dir));
-        let following_members = Box::pin(service.access.follow_members(&config.ledger.dir));
-        let following_names = Box::pin(service.access.follow_common_names(&config.ledger.dir));
-        let following_remotes = Box::pin(service.access.follow_remotes());
-        let watching_clients = with(config.gate_status.as_ref(), async |_| {
-            let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
-            gate_status::watch(
-                &service.people_sources.connections,
-                is_plain,
-                &service.activity,
-                &**ledger,
-                &config.ledger.dir,
-            )
-            .await;
-        });
-        let wiping = async {
-            loop {
-                service.redeemer.issuing.forget();
-                link.iter().for_each(|link| link.forget_invitations());
-                sleep(WIPED_EVERY).await;
-            }
-        };
-        let counting = service.count_expiring_users();
-        let comparing = self.vpn_watch.keep(service);
-        let watching_people = Box::pin(self.watch_people());
-        let surveying = Box::pin(service.keep_surveying());
-        let comparing_nodes = with(link.as_ref(), async |_| service.keep_comparing_nodes().await);
-        let comparing_nodes = Box::pin(comparing_nodes);
-        let reloading = async {
-            loop {
-                reload().await;
-                self.reload();
-            }
-        };
-        tokio::join!(
-            watching,
-            ordering,
-            renewing,
-            enforcing,
-            ending_access,
-            noting_invitations,
-            following_blocks,
-            following_members,
-            following_names,
-            following_remotes,
-            following_stalls,
-            watching_clients,
-            watching_intruders,
-            watching_people,
-            surveying,
-            wiping,
-            counting,
-            comparing,
-            comparing_nodes,
-            reloading
-        );
-        Ok(())
-    }
-
-    fn reload(&self) {
+    pub(super) fn reload(&self) {
         let config = match Config::load(self.config.file.as_deref()) {
             Ok(new) => self.reloaded(&new),
             Err(error) => {
@@ -129,6 +39,7 @@ impl Runner {
         self.reload_minter(&config);
         self.service.sign_in_with(config.sign_in.as_ref());
         self.reload_profiles(&config);
+        self.service.coordinator.work.announce();
         self.service.activity.reopen_audit_log();
         self.acme.iter().for_each(|acme| acme.hurry());
         if let Some(Err(error)) = self.certificate.as_ref().map(|pair| pair.reload()) {

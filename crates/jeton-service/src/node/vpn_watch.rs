@@ -14,18 +14,20 @@ use jeton_openvpn::findings::{
     Examination, Examiner, IssuedTerms, Sampling, VpnFinding, published_path,
 };
 use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use crate::access::AccessSettings;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
 use crate::people::sources::PeopleSettings;
 use crate::service::Service;
+use crate::wake::{self, FileEvents};
 
 const LOG_TARGET: &str = "jeton::node::vpn_watch";
 
-/// How often to look whether a file has changed.
-const CHECK: Duration = Duration::from_millis(250);
+/// The shortest pause between two comparisons.
+const PAUSE_MIN: Duration = Duration::from_millis(250);
 
 /// The bounds of the pause before a comparison that no change has caused. Some causes of findings,
 /// such as the permissions of a directory, are not watched.
@@ -101,6 +103,10 @@ pub(super) struct VpnWatch {
     config: ArcSwap<Config>,
     /// The comparison before the first request, until `keep` takes it.
     first: Mutex<Option<Compared>>,
+    /// Wakes `keep` for a new configuration, or for new findings about users.
+    pub(super) outdated: Notify,
+    /// Changes after each comparison, which may give the view of users other settings.
+    pub(super) compared: watch::Sender<()>,
 }
 
 /// A comparison, and what it was made for.
@@ -113,26 +119,44 @@ struct Compared {
 }
 
 impl Compared {
-    fn is_due(&self, config: &Arc<Config>) -> bool {
+    /// Returns how long to wait before the next call; zero if the next comparison is due.
+    fn time_left(&self, config: &Arc<Config>) -> Duration {
         if !Arc::ptr_eq(config, &self.config) {
-            return true;
+            return Duration::ZERO;
         }
-        if self.ended.elapsed() <= self.took * PAUSE_FACTOR {
-            return false;
+        let age = self.ended.elapsed();
+        let rest = (self.took * PAUSE_FACTOR).max(PAUSE_MIN).saturating_sub(age);
+        if !rest.is_zero() {
+            return rest;
         }
-        let max_age = (self.took * REFRESH_FACTOR).clamp(REFRESH_MIN, REFRESH_MAX);
-        self.result.due.is_some_and(|due| due <= SystemClock.now()) || self.files.is_due(max_age)
+        let now = SystemClock.now();
+        if self.result.due.is_some_and(|due| due <= now) || self.files.has_changed() {
+            return Duration::ZERO;
+        }
+
+        let left = (self.took * REFRESH_FACTOR).clamp(REFRESH_MIN, REFRESH_MAX).saturating_sub(age);
+        // The remedy may be a copy from root that does not exist yet, and so cannot be watched.
+        if self.result.findings.iter().any(|finding| finding.stops_downloads) {
+            return left.min(PAUSE_MIN);
+        }
+        self.result.due.map_or(left, |due| left.min(wake::pause_until(due, now)))
     }
 }
 
 impl VpnWatch {
     pub(super) fn new(config: &Config) -> Self {
-        Self { config: ArcSwap::from_pointee(config.clone()), first: Mutex::default() }
+        Self {
+            config: ArcSwap::from_pointee(config.clone()),
+            first: Mutex::default(),
+            outdated: Notify::new(),
+            compared: watch::Sender::default(),
+        }
     }
 
     /// Goes by `config` from now on.
     pub(super) fn follow(&self, config: &Config) {
         self.config.store(Arc::new(config.clone()));
+        self.outdated.notify_one();
     }
 
     /// Compares before the first request, unless that takes long, as listing a large PKI does.
@@ -176,23 +200,36 @@ impl VpnWatch {
         };
 
         configure_people(service, &last.config, &last.result);
+        self.compared.send_replace(());
 
+        let mut files = FileEvents::default();
         loop {
             let people = service.people_sources.summary.load_full();
             show(service, last.result.findings.iter().chain(&people.findings).cloned().collect());
-            sleep(CHECK).await;
-            if last.is_due(&self.config.load()) {
-                let next = self.compare(service).await;
-                if next.result.findings != last.result.findings
-                    || !Arc::ptr_eq(&next.config, &last.config)
-                {
-                    // If the ledger does not take this in time, the next report of a server has it.
-                    let _ =
-                        timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
+            let pause = files.watch(|| last.time_left(&self.config.load()));
+            if !pause.is_zero() {
+                tokio::select! {
+                    () = files.changed(pause) => {}
+                    () = self.outdated.notified() => {}
                 }
-                last = next;
-                configure_people(service, &last.config, &last.result);
+                continue;
             }
+
+            let has_new_files = last.files.has_changed();
+            let next = self.compare(service).await;
+            if next.result.findings != last.result.findings
+                || !Arc::ptr_eq(&next.config, &last.config)
+            {
+                // If the ledger does not take this in time, the next report of a server has it.
+                let _ = timeout(RETRY_WITHIN, service.coordinator.retry_failed_controls()).await;
+            }
+            if has_new_files {
+                // Other profiles may be revoked in another way.
+                service.coordinator.work.announce();
+            }
+            last = next;
+            configure_people(service, &last.config, &last.result);
+            self.compared.send_replace(());
         }
     }
 }

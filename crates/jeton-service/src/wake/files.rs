@@ -83,14 +83,17 @@ impl FileEvents {
         let _ = timeout(self.limit(max), self.subscriber.woken.notified()).await;
     }
 
-    /// Blocks until a file may have changed or `other` completes, for at most `max`.
-    pub fn block(&self, max: Duration, other: impl Future) {
+    /// Blocks until a file may have changed or `other` completes, for at most `max`. Returns `false` if
+    /// no file has changed, as far as events can tell.
+    pub fn block(&self, max: Duration, other: impl Future) -> bool {
+        let mut has_event = false;
         block(self.limit(max), async {
             tokio::select! {
-                () = self.subscriber.woken.notified() => {}
+                () = self.subscriber.woken.notified() => has_event = true,
                 _ = other => {}
             }
         });
+        has_event || self.coverage != Coverage::Unbroken
     }
 
     fn limit(&self, max: Duration) -> Duration {

@@ -5,6 +5,7 @@
 //! because some changes cause no event: a mount, a file on NFS, a new process, a clock that is set.
 //!
 //! ```text
+//! waiter    Waiter, all that one thread of enforcement waits for
 //! files     FileEvents, the files that one task waits for
 //! places    which inodes tell of a change at a path
 //! notifier  the process's inotify instance, and the thread that reads it
@@ -15,6 +16,7 @@ mod notifier;
 mod places;
 #[cfg(test)]
 mod tests;
+mod waiter;
 
 use std::future::pending;
 use std::pin::pin;
@@ -28,6 +30,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 pub use files::FileEvents;
+pub use waiter::Waiter;
 
 /// How often the tasks that enforce revocations look although no event has come.
 pub const RECHECK: Duration = Duration::from_secs(5);

@@ -1,21 +1,23 @@
 //! The service `jeton enforce`: runs one enforcement loop for each server, and prints what changes.
 
+use std::future::pending;
 use std::path::{Path, PathBuf, absolute};
 use std::thread;
-use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::file_version::FileWatch;
 use jeton_core::text::counted;
+use jeton_openvpn::findings::Publisher;
 use jeton_openvpn::server::{ManagementSettings, VpnServer};
 use jeton_service::api::enforcement::EnforcementReport;
 use jeton_service::certificates::ca::CertificateChain;
 use jeton_service::enforce::{
-    CHECK_EVERY, EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
+    EnforcementLoop, EnforcementSettings, Enforcer, StateSource as _, instance_names,
 };
 use jeton_service::node::config::Config;
 use jeton_service::node::journal::{Priority, Remark};
 use jeton_service::people::connections::ConnectionReporter;
+use jeton_service::wake::{FileEvents, POLL, RECHECK};
 use tokio_util::sync::CancellationToken;
 
 use super::pki;
@@ -25,10 +27,8 @@ use crate::cli::global::Global;
 use crate::cli::terminal::output;
 use crate::client::endpoint::NodeUrl;
 use crate::client::enforcement::EnforcementClient;
+use crate::client::work_feed::WorkFeed;
 use crate::setup::grant;
-
-/// How often to check whether jeton.toml or a server has changed.
-const WATCH_EVERY: Duration = Duration::from_secs(1);
 
 /// Keeps the servers beside a node current, and follows changes of jeton.toml. Never returns `Ok`.
 pub(super) fn beside_node(
@@ -50,6 +50,10 @@ pub(super) fn beside_node(
         return Err(Failure::say("no VPN server is named", hint));
     }
 
+    let start_feed = |config: &Config| {
+        EnforcementClient::local(config, EnforcementSettings::default()).work_feed()
+    };
+    let mut feed = start_feed(&config)?;
     loop {
         let settings = EnforcementSettings {
             ca_cert: ca_cert.or_else(|| config.ca_cert()).map(Path::to_owned),
@@ -59,11 +63,15 @@ pub(super) fn beside_node(
             management: config.openvpn.management.clone(),
         };
         let node = EnforcementClient::local(&config, settings);
-        config = enforce_until(&node, Some(&config), || {
-            probe_until(&node, config.openvpn.probe, || {
+        let next = enforce_until(&node, &feed, Some(&config), || {
+            probe_until(&node, &feed, config.openvpn.probe, || {
                 next_configuration(&config, &mut watch, named.is_empty(), global)
             })
         });
+        if next.admin.socket != config.admin.socket {
+            feed = start_feed(&next)?;
+        }
+        config = next;
     }
 }
 
@@ -83,7 +91,7 @@ pub(super) fn elsewhere(
         management,
     };
     let node = EnforcementClient::remote(nodes, credential, settings)?;
-    enforce_until(&node, None, || {
+    enforce_until(&node, &node.work_feed()?, None, || {
         loop {
             thread::park();
         }
@@ -119,34 +127,45 @@ fn next_configuration(
 ) -> Config {
     let mut publisher = if publishes { grant::publisher_for_node(config) } else { None };
     let mut was_failing = false;
+    let mut files = FileEvents::default();
     loop {
-        if let Some(publisher) = &mut publisher {
-            let published = publisher.refresh();
-            if let Err(error) = &published
-                && !was_failing
-            {
-                output::warn(format!(
-                    "cannot pass the settings of the VPN servers to the service: {error}"
-                ));
+        let next = files.watch(|| {
+            if let Some(publisher) = &mut publisher {
+                publish(publisher, &mut was_failing);
             }
-            was_failing = published.is_err();
-        }
-
-        thread::sleep(WATCH_EVERY);
-        if watch.has_changed() {
+            if !watch.has_changed() {
+                return None;
+            }
+            // An editor may have only begun to write the file.
+            thread::sleep(POLL);
             *watch = FileWatch::new(&config.file);
-            match global.load() {
-                Ok(config) => return config,
-                Err(failure) => output::log(&Remark::from(&failure)),
-            }
+            global.load().inspect_err(|failure| output::log(&Remark::from(failure))).ok()
+        });
+        if let Some(next) = next {
+            return next;
         }
+        files.block(publisher.as_ref().map_or(RECHECK, Publisher::time_left), pending::<()>());
     }
+}
+
+/// Publishes what has changed, and warns once for as long as that fails.
+fn publish(publisher: &mut Publisher, was_failing: &mut bool) {
+    let published = publisher.refresh();
+    if let Err(error) = &published
+        && !*was_failing
+    {
+        output::warn(format!(
+            "cannot pass the settings of the VPN servers to the service: {error}"
+        ));
+    }
+    *was_failing = published.is_err();
 }
 
 /// Keeps the servers in the settings of `node` current until `wait` returns. `local` is the
 /// configuration of a node on this machine.
 fn enforce_until<T>(
     node: &EnforcementClient,
+    feed: &WorkFeed,
     local: Option<&Config>,
     wait: impl FnOnce() -> T,
 ) -> T {
@@ -160,15 +179,16 @@ fn enforce_until<T>(
                 file.clone(),
                 node.settings().management,
             );
-            scope.spawn(move || reporter.run(stop, |report| node.report_connections(&report).ok()));
+            let deliver = |report| node.report_connections(&report).ok();
+            scope.spawn(move || reporter.run(feed.waiter(stop), deliver));
 
             let enforcement = EnforcementLoop::new(node, Enforcer::new(name.clone(), file));
             let mut line = StateLine::default();
             let print = move |result| line.update(describe(&name, result));
-            scope.spawn(move || enforcement.run(CHECK_EVERY, stop, print));
+            scope.spawn(move || enforcement.run(feed.waiter(stop), print));
         }
         if let Some(config) = local {
-            scope.spawn(|| pki::follow(config, node, stop));
+            scope.spawn(|| pki::follow(config, node, feed.waiter(stop)));
         }
         let next = wait();
         stop.cancel();

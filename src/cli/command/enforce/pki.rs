@@ -7,7 +7,7 @@ use jeton_service::enforce::pki::{PkiOutcome, PkiService, PkiTarget};
 use jeton_service::enforce::{EnforcementSettings, StateSource as _};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::Config;
-use tokio_util::sync::CancellationToken;
+use jeton_service::wake::Waiter;
 
 use crate::cli::shutout::{obstacle_warnings, revoked_users};
 use crate::cli::terminal::{output, question};
@@ -37,8 +37,8 @@ pub(super) struct ApproveArgs {
     passphrase: PassphraseArgs,
 }
 
-/// Revokes in the PKI what the node asks for until `stop` is canceled, if `config` allows that.
-pub(super) fn follow(config: &Config, node: &EnforcementClient, stop: &CancellationToken) {
+/// Revokes in the PKI what the node asks for until `waiter` is stopped, if `config` allows that.
+pub(super) fn follow(config: &Config, node: &EnforcementClient, waiter: Waiter) {
     if !config.openvpn.revoke_in_pki {
         return;
     }
@@ -49,7 +49,7 @@ pub(super) fn follow(config: &Config, node: &EnforcementClient, stop: &Cancellat
         ask_node: &|query| node.pki_requests(query),
         observe: &print,
     };
-    service.run(stop);
+    service.run(waiter);
 }
 
 fn print(outcome: &PkiOutcome) {

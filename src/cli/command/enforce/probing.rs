@@ -11,10 +11,12 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cli::terminal::output;
 use crate::client::enforcement::EnforcementClient;
+use crate::client::work_feed::WorkFeed;
 
 /// Probes the servers that report to `node` until `wait` returns.
 pub(super) fn probe_until<T>(
     node: &EnforcementClient,
+    feed: &WorkFeed,
     is_allowed: bool,
     wait: impl FnOnce() -> T,
 ) -> T {
@@ -29,7 +31,7 @@ pub(super) fn probe_until<T>(
 
     let stop = CancellationToken::new();
     thread::scope(|scope| {
-        scope.spawn(|| prober.run(&stop, &print));
+        scope.spawn(|| prober.run(feed.waiter(&stop), &print));
         let next = wait();
         stop.cancel();
         next

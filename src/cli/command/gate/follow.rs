@@ -53,7 +53,7 @@ pub(super) fn run(args: &FollowArgs, global: &Global) -> Result<(), Failure> {
         Some(file) => args.node.open_with_token(file)?,
         None => args.node.open(&global.load()?)?,
     };
-    follow(&RulesFeed(node), RulesWriter::new(args.to.clone()), INTERVAL)
+    follow(&RulesFeed(node), RulesWriter::new(args.to.clone()))
 }
 
 /// Gets the rules from the admin API.
@@ -62,6 +62,10 @@ struct RulesFeed(AdminClient);
 impl StateSource for RulesFeed {
     fn settings(&self) -> EnforcementSettings {
         EnforcementSettings::default()
+    }
+
+    fn poll_interval(&self) -> Option<Duration> {
+        Some(INTERVAL)
     }
 
     fn desired_state(&self, _: &DesiredStateQuery) -> Result<Option<DesiredState>, Failure> {

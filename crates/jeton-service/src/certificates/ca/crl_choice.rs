@@ -15,7 +15,7 @@ use jeton_core::token::UnixSeconds;
 use super::revocation_list::RevocationList;
 
 /// A CRL that is dated this much later than the one before may come from a clock that has leapt, in
-/// seconds. Issuers renew their CRL every minute.
+/// seconds. Issuers renew their CRL more often than that.
 const LEAP_S: u64 = 600;
 
 /// Names one of the CRLs that [`choose`] was given.

@@ -24,6 +24,11 @@ use crate::certificates::ca::RevocationList;
 /// leave it, and its date passes that of any CRL from the future that a server still has in memory.
 pub(super) const RENEWED: Duration = Duration::from_secs(60);
 
+/// The same for a writer that hands its CRLs back: it notices such a CRL itself, and has it adopted.
+/// Each renewal writes to the disk. This stays below the 600 seconds between two dates from which a
+/// writer concludes that a clock has leapt, and the writer asks every five seconds.
+pub(super) const RENEWED_FOR_WRITER: Duration = Duration::from_secs(590);
+
 /// The difference between two dates.
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -62,8 +67,13 @@ impl CrlCache {
         Self { ledger, peers, current: Mutex::default() }
     }
 
-    /// Returns a CRL that has all revocations which this node has applied, in PEM.
-    pub(super) async fn get(&self, own: Option<Arc<Issuer>>) -> Result<Arc<str>, IssuingError> {
+    /// Returns a CRL that has all revocations which this node has applied, in PEM. It was made less than
+    /// `max_age` ago.
+    pub(super) async fn get(
+        &self,
+        own: Option<Arc<Issuer>>,
+        max_age: Duration,
+    ) -> Result<Arc<str>, IssuingError> {
         if self.ledger.status().staleness.is_stale() {
             return Err(IssuingError::Stale);
         }
@@ -76,7 +86,7 @@ impl CrlCache {
         if let Some(crl) = &*current
             && (Arc::ptr_eq(&crl.rules, &rules) || crl.made > asked)
             && crl.issuer.ptr_eq(&issuer)
-            && crl.made.elapsed() < RENEWED
+            && crl.made.elapsed() < crl.untaken.map_or(max_age, |_| RENEWED)
         {
             return Ok(Arc::clone(&crl.pem));
         }

@@ -319,7 +319,15 @@ impl Issuing {
     /// [`IssuingError`] if neither this node nor another one can sign it, or if this node may not
     /// know which downloads are revoked.
     pub async fn crl(&self) -> Result<Arc<str>, IssuingError> {
-        self.crls.get(self.issuer.load_full()).await
+        self.crls.get(self.issuer.load_full(), crl::RENEWED).await
+    }
+
+    /// Does what [`crl`](Self::crl) does, for a writer that calls [`take_back`](Self::take_back).
+    /// While the clock is in no doubt, an issuer renews this CRL less often.
+    pub(crate) async fn crl_for_writer(&self) -> Result<Arc<str>, IssuingError> {
+        let issuer = self.issuer.load_full();
+        let is_routine = issuer.is_some() && self.ledger.status().clock_fault.is_none();
+        self.crls.get(issuer, if is_routine { crl::RENEWED_FOR_WRITER } else { crl::RENEWED }).await
     }
 
     /// Adopts a CRL that a VPN server has, whose clock shows `server_now`. An issuer verifies it
@@ -341,9 +349,9 @@ impl Issuing {
         Ok(self.ledger.change_access(AccessChange::Barrier).await?)
     }
 
-    /// Wipes the keys of downloads that no client may repeat any more.
-    pub fn forget(&self) {
-        self.keys.drop_expired();
+    /// Wipes the keys of downloads that no client may repeat any more. Returns `true` if keys are left.
+    pub fn forget(&self) -> bool {
+        self.keys.drop_expired() > 0
     }
 
     /// Answers another member of the ledger. The token in its question is verified with `keys`.

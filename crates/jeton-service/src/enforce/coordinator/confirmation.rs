@@ -5,20 +5,18 @@ use std::time::Duration;
 
 use jeton_core::token::UnixSeconds;
 use jeton_ledger::{RevocationPosition, ServerName, ServerReport, State, StateVersion, Unready};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::machines::{machine_and_file, servers_on_machine};
 use super::state::{Coordinator, GateFile};
 use super::verdict::{ServerVerdict, verdict};
 use crate::api::enforcement::ServerFacts;
 use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
+use crate::wake::{self, POLL};
 
 /// A server that has not reported for longer than this is silent, in seconds: three reports are
 /// missing.
 pub(super) const SILENT_AFTER_S: u64 = 30;
-
-/// How often to look for reports while a request waits.
-const LOOK_EVERY: Duration = Duration::from_millis(25);
 
 const CHECK_ENFORCE: &str = "check `jeton enforce` on that machine (systemctl status jeton-enforce), \
                              or, if the server is gone, `jeton enforce remove NAME`";
@@ -58,12 +56,14 @@ impl Coordinator {
         wait: Duration,
     ) -> ServerConfirmation {
         let deadline = Instant::now() + wait;
+        let mut reports = self.work.watch();
         loop {
             let confirmation = self.confirmation(range);
             if confirmation.is_settled() || Instant::now() >= deadline {
                 return confirmation;
             }
-            sleep(LOOK_EVERY).await;
+            let left = deadline.saturating_duration_since(Instant::now());
+            wake::changed(&mut reports, left.min(POLL)).await;
         }
     }
 
@@ -107,7 +107,9 @@ impl Coordinator {
         report: Option<&ServerReport>,
         range: RevokedRange,
     ) -> ServerInfo {
-        let mut info = judge(name.to_string(), report, range, self.ledger.now());
+        let report = report
+            .map(|stored| ServerReport { at: self.reported_at(name, stored), ..stored.clone() });
+        let mut info = judge(name.to_string(), report.as_ref(), range, self.ledger.now());
         info.label = self.label(name).to_owned();
         if state.version() < StateVersion::ACCESS_CHANGES {
             info.cause =

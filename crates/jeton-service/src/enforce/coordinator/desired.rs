@@ -44,7 +44,7 @@ impl Coordinator {
         let mut crl = None;
         let mut crl_error = None;
         if revoked_by == RevokedBy::Certificate {
-            match self.issuing.crl().await {
+            match self.issuing.crl_for_writer().await {
                 Ok(pem) => crl = Some(pem),
                 Err(error) => crl_error = Some(error_chain(&error)),
             }

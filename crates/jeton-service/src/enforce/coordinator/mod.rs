@@ -7,6 +7,9 @@
 //! ```text
 //! state          the coordinator, and what it keeps in memory of this machine
 //! desired        the desired state, and the adoption of revocations that the ledger has lost
+//! work           what can mean work for the loops
+//! work_signal    the version of that work, and the long poll
+//! repeated_reports the reports that a single node does not write
 //! reports        storing the reports of servers
 //! machines       the credentials of other machines, and removing servers
 //! probing        the jobs of the prober, and their results
@@ -32,10 +35,13 @@ mod probe_schedule;
 mod probing;
 mod problems;
 mod remote_schedule;
+mod repeated_reports;
 mod reports;
 mod runs;
 mod state;
 mod verdict;
+mod work;
+mod work_signal;
 
 pub(crate) use desired::StateScope;
 pub(crate) use error::EnforcementError;

@@ -12,9 +12,13 @@ use super::probe_schedule::{ProbeSchedule, ProbeSubject};
 use super::remote_schedule::RemoteSchedule;
 use crate::api::enforcement::ServerFacts;
 use crate::api::probe::{ProbeStatus, RemoteStatus};
+use crate::wake::RECHECK;
 
 /// After how long without a query the prober of `jeton enforce` counts as stopped.
-const PROBER_GONE_AFTER: Duration = Duration::from_secs(3);
+const PROBER_GONE_AFTER: Duration = RECHECK.saturating_add(Duration::from_secs(3));
+
+/// How long a probe waits for the files of the other servers, to which a `remote` may lead.
+pub(super) const WAIT_FOR_OTHERS: Duration = Duration::from_secs(2);
 
 /// The probes of all servers that report to this node.
 #[derive(Debug, Default)]
@@ -25,9 +29,20 @@ pub(super) struct ProbeRecords {
     pub(super) obstacle: Option<ProbeObstacle>,
     /// When `jeton enforce` last asked for probes.
     pub(super) external_query_at: Option<Instant>,
+    /// When it was last decided which probes are due.
+    pub(super) looked_at: Option<Instant>,
 }
 
 impl ProbeRecords {
+    /// Returns the next moment at which time alone can make a probe due.
+    pub(super) fn next_due(&self) -> Option<Instant> {
+        let deadlines = self.servers.values().flat_map(|server| {
+            let prepared = server.prepared.as_ref().map(|probe| probe.made_at + WAIT_FOR_OTHERS);
+            server.schedule.deadlines().chain(prepared)
+        });
+        deadlines.filter(|at| Some(*at) > self.looked_at).min()
+    }
+
     pub(super) fn has_external_prober(&self) -> bool {
         self.external_query_at.is_some_and(|at| at.elapsed() < PROBER_GONE_AFTER)
     }

@@ -115,6 +115,12 @@ impl ProbeSchedule {
         Some(DueProbe::Whole { follows_revocation: subject.position != self.confirmed_until })
     }
 
+    /// Returns the moments at which [`due`](Self::due) can change its answer for the same subject.
+    pub(super) fn deadlines(&self) -> impl Iterator<Item = Instant> {
+        let lost = self.running.iter().map(|probe| probe.started_at + LOST_AFTER);
+        lost.chain(self.last.as_ref().map(|last| last.repeat_at))
+    }
+
     pub(super) fn start(&mut self, id: u64, subject: ProbeSubject, now: Instant) {
         self.running.push(RunningProbe { id, subject, started_at: now });
         self.recent_starts.push(now);

@@ -13,7 +13,7 @@ use jeton_openvpn::server::ServerFault;
 
 use super::confirmation::{SILENT_AFTER_S, parse_facts};
 use super::error::EnforcementError;
-use super::probe_records::{PreparedProbe, ProbeRecords, ProbedServer};
+use super::probe_records::{PreparedProbe, ProbeRecords, ProbedServer, WAIT_FOR_OTHERS};
 use super::probe_schedule::DueProbe;
 use super::state::Coordinator;
 use crate::api::enforcement::ServerFacts;
@@ -23,9 +23,6 @@ const LOG_TARGET: &str = "jeton::vpn::enforce::coordinator::probing";
 
 /// How long a prepared probe stays usable. An expired certificate would seem to be refused.
 const PREPARED_FOR: Duration = Duration::from_secs(30);
-
-/// How long a probe waits for the files of the other servers, to which a `remote` may lead.
-const WAIT_FOR_OTHERS: Duration = Duration::from_secs(2);
 
 const NO_ROOM: &str = "a test now would take more than a quarter of the server's `max-clients`";
 
@@ -60,6 +57,7 @@ impl Coordinator {
             ProberKind::Node if records.has_external_prober() => return Ok(Vec::new()),
             ProberKind::Node => {}
         }
+        records.looked_at = Some(Instant::now());
         let is_allowed = self.allows_probes.load(Ordering::Relaxed);
         records.obstacle =
             if is_allowed { query.obstacle } else { Some(ProbeObstacle::SwitchedOff) };
@@ -81,6 +79,15 @@ impl Coordinator {
         Ok(jobs)
     }
 
+    /// Prepares the probes for a new revocation before a prober asks for them.
+    pub(super) async fn prepare_early(&self) {
+        let mut records = self.probes.lock().await;
+        if records.obstacle.is_none() && self.profiles.has_download_keys() {
+            let follows = self.ledger.copy().state.access().last_real_position();
+            self.prepare_probes(&mut records, follows).await;
+        }
+    }
+
     /// Takes the result of a job.
     pub(crate) async fn finish_probe(&self, result: ProbeResult) -> Result<(), EnforcementError> {
         let mut records = self.probes.lock().await;
@@ -96,6 +103,8 @@ impl Coordinator {
                 server, address, "a VPN server accepted a revoked test device"
             );
         }
+        // The next probe may have been waiting for this one.
+        self.work.announce();
         let finished = server.schedule.finish(result.id, result.outcome.clone(), Instant::now());
         if let Some(subject) = finished {
             server.is_absent = result.is_absent;
@@ -216,6 +225,7 @@ impl Coordinator {
 
     /// Stores each server's report again if its probes have a new status.
     async fn publish_probes(&self, records: &mut ProbeRecords) -> Result<(), EnforcementError> {
+        self.work.set_probe_due(records.next_due());
         let state = self.ledger.copy().state;
         let remotes = records.remotes.status(Instant::now());
         for (name, server) in &mut records.servers {

@@ -9,7 +9,7 @@ use jeton_ledger::{
     ServerReport, State,
 };
 
-use super::confirmation::parse_facts;
+use super::confirmation::{SILENT_AFTER_S, parse_facts};
 use super::error::{EnforcementError, INSTANCES_MAX};
 use super::machines::{machine_and_file, servers_on_machine};
 use super::state::Coordinator;
@@ -51,17 +51,58 @@ impl Coordinator {
         }
         let (obstacle, remotes) = (records.obstacle, records.remotes.status(Instant::now()));
         let probed = records.servers.entry(server.clone()).or_default();
-        probed.reported_at = Some(Instant::now());
+        let last_report = probed.reported_at.replace(Instant::now());
+        let was_reporting = last_report.is_some_and(|at| at.elapsed().as_secs() < SILENT_AFTER_S);
         probed.address = machine.map(|(_, address)| address);
         probed.facts.clone_from(&report.facts);
         probed.facts.probe = Some(probed.status(obstacle, remotes, &state));
-        self.write_report(server, report.position, self.ledger.now(), &probed.facts).await?;
+        let is_repeat = state.servers().get(&server).is_some_and(|stored| {
+            stored.position == report.position
+                && parse_facts(stored).as_ref() == Some(&probed.facts)
+        });
+        if is_repeat && was_reporting && self.may_skip_entry() {
+            self.repeated.lock().times.insert(server, self.ledger.now());
+        } else {
+            self.write_report(server.clone(), report.position, self.ledger.now(), &probed.facts)
+                .await?;
+            self.repeated.lock().times.remove(&server);
+        }
 
         // jeton 0.2.0 sends no identity, and understands no answer.
         if report.facts.identity.is_none() {
             return Ok(None);
         }
         Ok(probed.schedule.disconnect_since.take())
+    }
+
+    /// Returns `true` if a repeated report need not be written.
+    fn may_skip_entry(&self) -> bool {
+        let status = self.ledger.status();
+        let is_recent = self.repeated.lock().is_log_recent(status.applied, Instant::now());
+        is_recent && status.ready.is_ok() && self.is_lone()
+    }
+
+    /// Returns when `server` last sent the report that the ledger has as `stored`.
+    pub(super) fn reported_at(&self, server: &ServerName, stored: &ServerReport) -> UnixSeconds {
+        self.repeated.lock().times.get(server).map_or(stored.at, |at| stored.at.max(*at))
+    }
+
+    /// Writes the times of the repeated reports, for another node or for the next start.
+    pub(crate) async fn save_report_times(&self) {
+        if self.repeated.lock().times.is_empty() {
+            return;
+        }
+        let _storing = self.probes.lock().await;
+        let times = self.repeated.lock().times.clone();
+        let state = self.ledger.copy().state;
+        for (server, at) in times {
+            if let Some(stored) = state.servers().get(&server).filter(|stored| stored.at < at) {
+                let report = ServerReport { at, ..stored.clone() };
+                // Otherwise the next report of the server has the time.
+                let _ = self.ledger.change_access(AccessChange::Report { server, report }).await;
+            }
+        }
+        self.repeated.lock().times.clear();
     }
 
     pub(super) async fn write_report(

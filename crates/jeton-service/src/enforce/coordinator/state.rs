@@ -10,12 +10,15 @@ use parking_lot::Mutex;
 use rustix::process::geteuid;
 
 use super::probe_records::ProbeRecords;
+use super::repeated_reports::RepeatedReports;
+use super::work_signal::WorkSignal;
 use crate::api::enforcement::{EnforcementReport, ServerFacts};
 use crate::certificates::issuing::Issuing;
 use crate::redeem::ProfileStore;
 
-/// How long a node leaves a server to `jeton enforce` after the last report of that process.
-const TAKEOVER_AFTER: Duration = Duration::from_secs(25);
+/// How long a node leaves a server to `jeton enforce` after the last report of that process. It
+/// takes over at its next re-check, before the server counts as silent.
+const TAKEOVER_AFTER: Duration = Duration::from_secs(20);
 
 /// How long after the start of a node the silence of a server raises no alarm.
 const STARTUP_GRACE: Duration = Duration::from_secs(5);
@@ -37,6 +40,8 @@ pub(crate) struct Coordinator {
     pub(super) probes: tokio::sync::Mutex<ProbeRecords>,
     /// The setting `openvpn.probe`.
     pub(super) allows_probes: AtomicBool,
+    pub(super) repeated: Mutex<RepeatedReports>,
+    pub(crate) work: WorkSignal,
     started_at: OnceLock<Instant>,
 }
 
@@ -44,7 +49,7 @@ pub(crate) struct Coordinator {
 pub(super) type LastDigest<T> = Mutex<Option<(Arc<T>, String)>>;
 
 /// The last attempt to write a file in `[gate]`.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct GateFile {
     pub(super) position: RevocationPosition,
     pub(super) facts: ServerFacts,
@@ -68,6 +73,8 @@ impl Coordinator {
             crl_digest: Mutex::default(),
             probes: tokio::sync::Mutex::default(),
             allows_probes: AtomicBool::new(false),
+            repeated: Mutex::default(),
+            work: WorkSignal::default(),
             started_at: OnceLock::new(),
         }
     }
@@ -101,7 +108,15 @@ impl Coordinator {
     /// Records an attempt to write a file in `[gate]`.
     pub(crate) fn note_file(&self, report: &EnforcementReport) {
         let file = GateFile { position: report.position, facts: report.facts.clone() };
-        self.files.lock().insert(report.server.clone(), file);
+        if self.files.lock().insert(report.server.clone(), file.clone()) != Some(file) {
+            // A request may be waiting for this file.
+            self.work.announce();
+        }
+    }
+
+    /// Returns `true` if the ledger has no other member.
+    pub(super) fn is_lone(&self) -> bool {
+        self.cluster.members_known_here().members.len() <= 1
     }
 
     /// Returns the position that servers have to confirm for all revocations so far. Returns `None`

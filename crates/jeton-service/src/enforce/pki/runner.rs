@@ -2,20 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_openvpn::management::ManagementError;
 use jeton_openvpn::server::ManagementSettings;
-use tokio_util::sync::CancellationToken;
 
 use super::revoker::{Authorization, PkiOutcome, PkiRevoker, PkiTarget};
 use super::tunnels::disconnect_users;
 use crate::api::ways_in::{PkiObstacle, PkiQuery, PkiRequests};
-
-const ASK_EVERY: Duration = Duration::from_millis(400);
+use crate::wake::{POLL, RECHECK, Waiter};
 
 /// How often to check that all requests are still carried out, and how often after an obstacle.
 const RECHECK_EVERY: Duration = Duration::from_secs(60);
@@ -32,14 +29,14 @@ pub struct PkiService<'a> {
 }
 
 impl PkiService<'_> {
-    /// Follows the requests of the node until `stop` is canceled.
-    pub fn run(&self, stop: &CancellationToken) {
+    /// Follows the requests of the node until `waiter` is stopped.
+    pub fn run(&self, mut waiter: Waiter) {
         let mut has = None;
         let mut obstacles: Vec<PkiObstacle> = Vec::new();
         let mut checked_at = Instant::now();
         let mut to_disconnect = BTreeSet::new();
 
-        while !stop.is_cancelled() {
+        while !waiter.is_stopped() {
             // Each attempt asks for the requests anew, because `user unblock` withdraws them.
             let pause = if obstacles.is_empty() { RECHECK_EVERY } else { RETRY_EVERY };
             if checked_at.elapsed() > pause {
@@ -65,7 +62,8 @@ impl PkiService<'_> {
             if !failures.iter().any(|(_, error)| matches!(error, ManagementError::Busy)) {
                 to_disconnect.clear();
             }
-            thread::sleep(ASK_EVERY);
+            let has_news = query.obstacles.as_ref() != Some(&obstacles);
+            waiter.wait(if has_news || !to_disconnect.is_empty() { 2 * POLL } else { RECHECK });
         }
     }
 

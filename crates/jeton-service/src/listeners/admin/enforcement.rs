@@ -1,8 +1,8 @@
 //! The routes of `jeton enforce`. No admin token opens them, and their credential opens nothing else.
 
-use actix_web::HttpRequest;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
+use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::os::input;
 use jeton_ledger::RevocationPosition;
 use serde::de::DeserializeOwned;
@@ -31,6 +31,7 @@ const CLIENTS_LEN_MAX: usize = 32 << 20;
 pub(super) struct AtSocket;
 
 pub(super) fn configure(app: &mut ServiceConfig) {
+    app.route(&format!("{ENFORCE_PATH}/wait"), web::post().to(wait_for_work));
     app.route(&format!("{ENFORCE_PATH}/orders"), web::post().to(desired_state));
     app.route(&format!("{ENFORCE_PATH}/pki"), web::post().to(pki_requests));
     app.route(&format!("{ENFORCE_PATH}/hand-back"), web::post().to(adopt));
@@ -39,6 +40,23 @@ pub(super) fn configure(app: &mut ServiceConfig) {
     app.route(&format!("{ENFORCE_PATH}/probes"), web::post().to(probe_jobs));
     app.route(&format!("{ENFORCE_PATH}/probe-result"), web::post().to(finish_probe));
     app.route(&format!("{ENFORCE_PATH}/has-machines"), web::post().to(knows_other_machines));
+}
+
+/// The long poll.
+async fn wait_for_work(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    payload: Payload,
+) -> Result<HttpResponse, AdminError> {
+    admit(&request, &listener)?;
+    let query = read(payload, REQUEST_LEN_MAX).await?;
+    let Some(version) = listener.service.coordinator.work.wait(query).await else {
+        // A kept connection would delay the stop.
+        return Ok(HttpResponse::ServiceUnavailable().force_close().finish());
+    };
+    // Revoking a credential changes the version, and so ends its poll here.
+    admit(&request, &listener)?;
+    Ok(HttpResponse::Ok().json(version))
 }
 
 async fn desired_state(

@@ -119,9 +119,10 @@ impl Invites {
         self.live().insert(invite.hash, invite);
     }
 
-    /// Wipes the secrets in invitations that have expired or are revoked.
-    pub(crate) fn forget_ended(&self) {
-        drop(self.live());
+    /// Wipes the secrets in invitations that have expired or are revoked. Returns `true` if others are
+    /// left.
+    pub(crate) fn forget_ended(&self) -> bool {
+        !self.live().is_empty()
     }
 
     /// Returns the invitations that are neither expired nor revoked.

@@ -7,6 +7,7 @@ pub(crate) mod body;
 mod client_address;
 mod connection;
 pub mod fuzzing;
+mod on_demand;
 mod proxy_header;
 mod shared_port;
 mod unread_body;
@@ -39,6 +40,7 @@ use tokio_util::io::InspectReader;
 pub use self::client_address::TrustedProxies;
 pub(crate) use self::client_address::UnknownClient;
 use self::connection::{Connection, HEAD_LEN_MAX, Progress};
+use self::on_demand::OnDemand;
 pub(crate) use self::unserved::{Unserved, UnservedLog};
 use crate::net::connection_limit::ConnectionLimit;
 use crate::net::tls::TLS_ALPN_PROTOCOL;
@@ -146,19 +148,22 @@ impl HttpServer {
         let service = move || {
             let this = Arc::clone(&this);
             let limit = Arc::clone(&limit);
-            let http = Arc::clone(&this).http(configure.clone(), stopping.clone());
-            apply_fn_factory(http, move |stream: TcpStream, http| {
+            let (server, configure, stopping) =
+                (Arc::clone(&this), configure.clone(), stopping.clone());
+            let make = move || Arc::clone(&server).http(configure.clone(), stopping.clone());
+            let http = Rc::new(OnDemand::new(make));
+            fn_service(move |stream: TcpStream| {
                 // A client that has gone has no address.
                 let address = stream.peer_addr().ok().map(|address| address.ip());
                 let admitted = address.and_then(|address| Some((address, this.accepted(address)?)));
-                let served = admitted.map(|(address, is_spared)| {
-                    let (slot, eviction) = limit.admit(address, is_spared);
-                    let progress = Rc::new(Progress::new(slot));
-                    (http.call((stream, Rc::clone(&progress))), address, progress, eviction)
-                });
-                let this = Arc::clone(&this);
+                let admitted =
+                    admitted.map(|(address, is_spared)| (address, limit.admit(address, is_spared)));
+                let (this, http) = (Arc::clone(&this), Rc::clone(&http));
                 async move {
-                    let Some((served, peer, progress, eviction)) = served else { return Ok(()) };
+                    let Some((peer, (slot, eviction))) = admitted else { return Ok(()) };
+                    let Some(http) = http.get::<Accepted, _>().await else { return Ok(()) };
+                    let progress = Rc::new(Progress::new(slot));
+                    let served = http.call((stream, Rc::clone(&progress)));
                     tokio::select! {
                         served = this.watch(served, peer, &progress) => served,
                         () = eviction.wait() => Ok(()),

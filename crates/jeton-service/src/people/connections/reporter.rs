@@ -6,7 +6,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Once;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
@@ -15,7 +14,6 @@ use jeton_core::os::input;
 use jeton_openvpn::management::{Management, ManagementError, VpnConnection};
 use jeton_openvpn::server::process::ServerProcess;
 use jeton_openvpn::server::{ManagementSettings, TunnelNames, VpnServer, admitted_clients};
-use tokio_util::sync::CancellationToken;
 
 use super::closer::{ConnectionFate, Farewell, TunnelCloser};
 use super::obstacle::explain;
@@ -24,9 +22,7 @@ use crate::api::connections::{
     Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel, TunnelKey,
 };
 use crate::api::enforcement::RevokedBy;
-
-/// How often to ask the node whether it wants a fresh list.
-const POLL_EVERY: Duration = Duration::from_millis(250);
+use crate::wake::{RECHECK, Waiter};
 
 /// How long to wait after the node has not taken a report. Nodes of 0.2.0 take none.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -83,36 +79,32 @@ impl ConnectionReporter {
         }
     }
 
-    /// Reports until `stop` is canceled. `deliver` returns what the node wants, or `None`
-    /// if the node has not taken the report.
+    /// Reports until `waiter` is stopped. `deliver` returns what the node wants, or `None` if the node
+    /// has not taken the report.
     pub fn run(
         mut self,
-        stop: &CancellationToken,
+        mut waiter: Waiter,
         deliver: impl Fn(ConnectionReport) -> Option<ConnectionOrders>,
     ) {
-        let mut next_report = Instant::now();
         let mut is_heard = false;
-        while !stop.is_cancelled() {
-            if next_report <= Instant::now() {
-                let mut answer = deliver(self.report(None));
-                match &answer {
-                    Some(ConnectionOrders::Close(tunnels)) => {
-                        answer = deliver(self.report(Some(tunnels)));
-                    }
-                    // A node that has just begun to answer has no list yet.
-                    Some(ConnectionOrders::List(is_wanted)) if *is_wanted || !is_heard => {
-                        answer = deliver(self.report(Some(&[])));
-                    }
-                    Some(ConnectionOrders::List(_)) | None => {}
+        while !waiter.is_stopped() {
+            is_heard = waiter.watch(|| match deliver(self.report(None)) {
+                Some(ConnectionOrders::Close(tunnels)) => {
+                    deliver(self.report(Some(&tunnels))).is_some()
                 }
-                is_heard = answer.is_some();
-                if !is_heard {
-                    self.status_stamp = None;
-                    self.ask_at = Instant::now() + ASK_EVERY;
-                    next_report = Instant::now() + RETRY_AFTER;
+                // A node that has just begun to answer has no list yet.
+                Some(ConnectionOrders::List(is_wanted)) if is_wanted || !is_heard => {
+                    deliver(self.report(Some(&[]))).is_some()
                 }
+                Some(ConnectionOrders::List(_)) => true,
+                None => false,
+            });
+            if !is_heard {
+                self.status_stamp = None;
+                self.ask_at = Instant::now() + ASK_EVERY;
+                waiter.sleep(RETRY_AFTER);
             }
-            thread::sleep(POLL_EVERY);
+            waiter.wait(RECHECK.min(self.ask_at.saturating_duration_since(Instant::now())));
         }
     }
 

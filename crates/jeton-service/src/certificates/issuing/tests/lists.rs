@@ -27,6 +27,18 @@ async fn an_unchanged_list_is_renewed_each_minute_and_lasts_as_long_as_its_autho
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_list_of_a_writer_is_renewed_before_the_next_date_would_look_like_a_leap() {
+    let world = world();
+    let issuing = &world.nodes[0].issuing;
+    let before = issuing.crl_for_writer().await.unwrap();
+    world.clock.set(NOW.plus(590));
+    sleep(Duration::from_secs(589)).await;
+    assert_eq!(issuing.crl_for_writer().await.unwrap(), before);
+    sleep(Duration::from_secs(1)).await;
+    assert_ne!(issuing.crl_for_writer().await.unwrap(), before);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_burst_of_revocations_does_not_date_a_list_in_the_future() {
     let (world, began) = (world(), tokio::time::Instant::now());
     let mut last = UnixSeconds::default();

@@ -299,7 +299,7 @@ impl Run {
 
     /// Returns the list of the issuer, and checks the date of a new one.
     async fn offer(&mut self) -> Result<Signed, &'static str> {
-        let pem = self.issuers[self.node].crl().await.unwrap();
+        let pem = self.issuers[self.node].crl_for_writer().await.unwrap();
         if let Some(last) =
             self.offers[self.node].as_ref().filter(|last| Arc::ptr_eq(&last.pem, &pem))
         {

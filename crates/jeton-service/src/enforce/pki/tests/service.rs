@@ -94,7 +94,7 @@ fn carries_out_requests_and_tells_the_node_of_each_obstacle() {
             outcomes.borrow_mut().push((numbers(outcome), outcome.obstacles.len()));
         },
     };
-    service.run(&stop);
+    service.run(crate::wake::Waiter::without_service(&stop));
 
     assert_eq!(queries.take(), [(None, Some(0)), (Some(RevocationPosition(7)), Some(1))]);
     assert_eq!(outcomes.take(), [(vec![1], 1), (vec![], 0)]);

@@ -1,0 +1,140 @@
+//! Every background task of a node, and what it waits for.
+//!
+//! A task also looks again after the time in the last column, because some changes cause no event.
+//! [`wake`] has the means.
+//!
+//! | task | does | waits for | or else |
+//! |---|---|---|---|
+//! | `reloading` | reloads the configuration | SIGHUP | |
+//! | `announcing` | wakes the enforcement loops, and answers long polls | a change of access, a probe's deadline, a request for tunnels | |
+//! | `enforcing` | writes the files in `[gate]`; stands in for `jeton enforce` | `announcing`, its files | 5 s |
+//! | `ending_access` | revokes devices after a last day | the next last day, a change of access | 1 min |
+//! | `following_blocks` | requests PKI revocations for the blocks of other nodes | a change of access | 1 min |
+//! | `watching_intruders` | closes the tunnels of blocked users | a list of tunnels, a change of access | 1 min |
+//! | `watching_people` | counts devices, and records who was connected | any entry, a list of tunnels, the PKI's files | 1 min |
+//! | `comparing` | compares the profiles with the VPN servers | their files, a reload, an expiry | 10 s to 1 min |
+//! | `surveying` | finds the problems for the metrics and the health check | its timer, which grows with its cost | |
+//! | `counting` | counts the certificates that expire soon | its timer | 1 h |
+//! | `wiping` | wipes the keys of past downloads, and ended invitations | its timer, which is 1 s while it has any | 1 min |
+//! | `watching_certificate` | reloads the HTTPS certificate | its two files | 10 s |
+//! | `ordering` | renews that certificate by ACME | the next step of its schedule, a reload | 1 min |
+//! | `watching_clients` | reads `gate.status` | its timer | 10 s |
+//!
+//! These have work only in a cluster, whose nodes exchange heartbeats anyway:
+//!
+//! | task | does | every |
+//! |---|---|---|
+//! | `renewing` | checks this node's own certificate | 2 s |
+//! | `following_stalls` | asks the leader which members make no progress | 5 s |
+//! | `comparing_nodes` | compares keys and files with the other nodes | 10 s |
+//!
+//! The ledger has a maintenance task of its own.
+
+use std::future::pending;
+use std::io;
+use std::time::Duration;
+
+use jeton_ledger::Topic;
+use tokio::time::sleep;
+
+use super::Runner;
+use crate::node::config::ProfilesConfig;
+use crate::people::connections::gate_status;
+use crate::wake::{self, SLOW_RECHECK};
+
+/// How often to wipe secrets that have expired, while there are any secrets.
+const WIPED_EVERY: Duration = Duration::from_secs(1);
+
+/// Does `work` with a part of the node, and never returns. Does nothing if the node lacks that
+/// part.
+async fn with<T>(part: Option<T>, work: impl AsyncFnOnce(T)) {
+    if let Some(part) = part {
+        work(part).await;
+    }
+    pending::<()>().await;
+}
+
+impl Runner {
+    /// Runs all tasks, and reloads each time `reload` completes. Never returns.
+    pub(super) async fn run_tasks(&self, mut reload: impl AsyncFnMut()) -> io::Result<()> {
+        let Self { config, certificate, link, ledger, service, .. } = self;
+        let reloading = async {
+            loop {
+                reload().await;
+                self.reload();
+            }
+        };
+        let tunnel_requests = service.people_sources.connections.watch_requests();
+        let announcing = Box::pin(service.coordinator.announce_work(tunnel_requests));
+        let enforcing = Box::pin(self.enforce());
+        let ending_access = Box::pin(service.access.enforce_last_days());
+        let following_blocks = Box::pin(service.access.follow_blocks());
+        let watching_intruders = Box::pin(service.access.watch_intruders(&config.ledger.dir));
+        let following_members = Box::pin(service.access.follow_members(&config.ledger.dir));
+        let following_names = Box::pin(service.access.follow_common_names(&config.ledger.dir));
+        let following_remotes = Box::pin(service.access.follow_remotes());
+        let noting_invitations = Box::pin(service.keep_invitations());
+        let watching_people = Box::pin(self.watch_people());
+        let comparing = Box::pin(self.vpn_watch.keep(service));
+        let surveying = Box::pin(service.keep_surveying());
+        let counting = service.count_expiring_users();
+        let wiping = self.wipe_secrets();
+        let watching_certificate = with(certificate.clone(), async |served| served.watch().await);
+        let ordering = with(self.acme.as_ref(), async |acme| Box::pin(acme.keep()).await);
+        let watching_clients = with(config.gate_status.as_ref(), async |_| {
+            let is_plain = config.profiles.as_ref().is_some_and(ProfilesConfig::has_plain_names);
+            let connections = &service.people_sources.connections;
+            gate_status::watch(
+                connections,
+                is_plain,
+                &service.activity,
+                &**ledger,
+                &config.ledger.dir,
+            )
+            .await;
+        });
+        let renewing = with(link.as_ref(), async |link| link.keep_fresh().await);
+        let following_stalls =
+            with(link.as_ref(), async |_| Box::pin(service.follow_stalls()).await);
+        let comparing_nodes =
+            with(link.as_ref(), async |_| Box::pin(service.keep_comparing_nodes()).await);
+        tokio::join!(
+            reloading,
+            announcing,
+            enforcing,
+            ending_access,
+            following_blocks,
+            watching_intruders,
+            following_members,
+            following_names,
+            following_remotes,
+            noting_invitations,
+            watching_people,
+            comparing,
+            surveying,
+            counting,
+            wiping,
+            watching_certificate,
+            ordering,
+            watching_clients,
+            renewing,
+            following_stalls,
+            comparing_nodes
+        );
+        Ok(())
+    }
+
+    async fn wipe_secrets(&self) {
+        let mut revocations = self.service.ledger.watch(Topic::Access);
+        loop {
+            let has_keys = self.service.redeemer.issuing.forget();
+            let has_invitations = self.link.as_ref().is_some_and(|link| link.forget_invitations());
+            if has_keys || has_invitations {
+                sleep(WIPED_EVERY).await;
+            } else {
+                // A new secret lives for longer than this, unless its sponsor is revoked.
+                wake::changed(&mut revocations, SLOW_RECHECK).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The long poll of `jeton enforce`, which wakes its loops when the service may have work for them.
+//!
+//! The answer is only a reason to ask, so root trusts nothing in it. While the long poll fails, as it
+//! does with jeton 0.4.0 and earlier, the loops are woken five times a second instead.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+use std::{mem, thread};
+
+use jeton_core::failure::Failure;
+use jeton_core::token::AdminRole;
+use jeton_service::api::enforcement::{ENFORCE_PATH, WorkQuery};
+use jeton_service::wake::{POLL, RECHECK, Waiter};
+use tokio::sync::watch;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::AdminClient;
+
+/// For how many seconds a node may hold the poll. Proxies allow at least 30.
+const WAIT_S: u8 = 25;
+
+/// The same if there are several nodes: one that has died without a word must be replaced soon.
+const WAIT_FOR_ONE_OF_MANY_S: u8 = 1;
+
+/// How much longer than that an answer may take.
+const MARGIN: Duration = Duration::from_secs(3);
+
+/// How many answers in one second are passed on at once. The service must not keep root busy.
+const BURST: u32 = 20;
+
+/// A thread that polls. It ends after its current poll when this is dropped; nothing waits for that.
+pub(crate) struct WorkFeed {
+    work: watch::Sender<u64>,
+    _stop: DropGuard,
+}
+
+impl WorkFeed {
+    /// Starts to poll the one of `nodes` whose index is `current`.
+    pub(super) fn start(
+        nodes: Vec<AdminClient>,
+        current: Arc<AtomicUsize>,
+    ) -> Result<Self, Failure> {
+        let (work, stop) = (watch::Sender::default(), CancellationToken::new());
+        let poller = Poller { nodes, current, work: work.clone(), stop: stop.clone() };
+        thread::Builder::new().name("long-poll".into()).spawn(move || poller.run()).map_err(
+            |error| {
+                Failure::new(
+                    &error,
+                    "the system starts no more threads; check its limits (ulimit -u)",
+                )
+            },
+        )?;
+        Ok(Self { work, _stop: stop.drop_guard() })
+    }
+
+    /// Returns what one loop waits for until `stop` is canceled.
+    pub(crate) fn waiter(&self, stop: &CancellationToken) -> Waiter {
+        Waiter::new(self.work.subscribe(), stop)
+    }
+}
+
+struct Poller {
+    nodes: Vec<AdminClient>,
+    current: Arc<AtomicUsize>,
+    work: watch::Sender<u64>,
+    stop: CancellationToken,
+}
+
+impl Poller {
+    fn run(&self) {
+        let mut seen = None;
+        let mut backoff = POLL;
+        let (mut second, mut answers) = (Instant::now(), 0);
+        while !self.stop.is_cancelled() {
+            let answer = self.ask(seen);
+            let has_changed = mem::replace(&mut seen, answer) != answer;
+            let Some(version) = answer else {
+                self.wake_repeatedly(backoff);
+                backoff = (backoff * 2).min(RECHECK);
+                continue;
+            };
+            backoff = POLL;
+            if has_changed {
+                self.work.send_replace(version);
+            }
+
+            if second.elapsed() >= Duration::from_secs(1) {
+                (second, answers) = (Instant::now(), 0);
+            }
+            answers += 1;
+            if answers > BURST {
+                thread::sleep(POLL);
+            }
+        }
+    }
+
+    /// Returns the next version after `seen`, or `None` after any failure: the loops report those.
+    fn ask(&self, seen: Option<u64>) -> Option<u64> {
+        let node = self.nodes.get(self.current.load(Ordering::Relaxed))?;
+        let wait_s = if self.nodes.len() == 1 { WAIT_S } else { WAIT_FOR_ONE_OF_MANY_S };
+        let limit = Duration::from_secs(wait_s.into()) + MARGIN;
+        let request = node.agent.post(format!("{}{ENFORCE_PATH}/wait", node.endpoint.origin()));
+        let request = request.config().timeout_global(Some(limit)).build();
+        node.send(AdminRole::Viewer, request, &WorkQuery { seen, wait_s }).ok()
+    }
+
+    fn wake_repeatedly(&self, time: Duration) {
+        let began = Instant::now();
+        while began.elapsed() < time && !self.stop.is_cancelled() {
+            self.work.send_replace(0);
+            thread::sleep(POLL);
+        }
+    }
+}
