@@ -9,16 +9,20 @@
 //! | `announcing` | wakes the enforcement loops, and answers long polls | a change of access, a probe's deadline, a request for tunnels | |
 //! | `enforcing` | writes the files in `[gate]`; stands in for `jeton enforce` | `announcing`, its files | 5 s |
 //! | `ending_access` | revokes devices after a last day | the next last day, a change of access | 1 min |
-//! | `following_blocks` | requests PKI revocations for the blocks of other nodes | a change of access | 1 min |
+//! | `following_blocks` | requests PKI revocations for the blocks of other nodes | a change of access | |
 //! | `watching_intruders` | closes the tunnels of blocked users | a list of tunnels, a change of access | 1 min |
+//! | `following_members` | learns which members have no VPN server | a change of access | its timer, in a cluster |
+//! | `following_names` | notes until when devices had their user's name | `comparing` | |
+//! | `following_remotes` | has the other addresses in the profiles probed | `comparing` | its timer |
+//! | `noting_invitations` | keeps expired invitations visible | its timer | 1 h |
 //! | `watching_people` | counts devices, and records who was connected | any entry, a list of tunnels, the PKI's files | 1 min |
 //! | `comparing` | compares the profiles with the VPN servers | their files, a reload, an expiry | 10 s to 1 min |
-//! | `surveying` | finds the problems for the metrics and the health check | its timer, which grows with its cost | |
+//! | `surveying` | finds the problems for the metrics and the health check | a change of access, a list of tunnels, `comparing` | 1 min; 5 s for the disks |
 //! | `counting` | counts the certificates that expire soon | its timer | 1 h |
 //! | `wiping` | wipes the keys of past downloads, and ended invitations | its timer, which is 1 s while it has any | 1 min |
 //! | `watching_certificate` | reloads the HTTPS certificate | its two files | 10 s |
 //! | `ordering` | renews that certificate by ACME | the next step of its schedule, a reload | 1 min |
-//! | `watching_clients` | reads `gate.status` | its timer | 10 s |
+//! | `watching_clients` | notes who is connected, by `gate.status` | a list of tunnels | 10 min |
 //!
 //! These have work only in a cluster, whose nodes exchange heartbeats anyway:
 //!
