@@ -38,6 +38,12 @@ pub(super) enum LinePosition {
     Bottom,
 }
 
+/// A line, and the line that takes its place.
+pub(super) struct LineReplacement {
+    pub(super) old: String,
+    pub(super) new: String,
+}
+
 /// Returns the bytes of each block, with its markers and the last line end.
 fn find(text: &[u8]) -> Result<Vec<Range<usize>>, OpenBlock> {
     let mut blocks: Vec<Range<usize>> = Vec::new();

@@ -6,6 +6,7 @@ use std::path::Path;
 use jeton_openvpn::server::VpnServer;
 
 use super::ca_directory;
+use super::config_block::LineReplacement;
 use super::left_out::LeftOut;
 
 pub(super) const CRL: &str = "jeton-crl.pem";
@@ -34,26 +35,17 @@ pub(super) fn argument(path: &Path) -> Result<String, LeftOut> {
         .ok_or_else(|| LeftOut::UnusualPath(path.to_owned()))
 }
 
-/// A line of jeton's with a relative path, and the same line with the absolute path.
-#[derive(Debug, Eq, PartialEq)]
-pub(super) struct PathRepair {
-    pub(super) old: String,
-    pub(super) new: String,
-}
-
-impl PathRepair {
-    /// Returns the repair that `line` needs on `server`.
-    pub(super) fn of(line: &str, server: &VpnServer) -> Option<Self> {
-        let name = match line.split_whitespace().collect::<Vec<_>>().as_slice() {
-            ["crl-verify", CRL, ..] => CRL,
-            ["capath", ca_directory::NAME, ..] => ca_directory::NAME,
-            ["port-share", _, _, PEERS, ..] => PEERS,
-            _ => return None,
-        };
-        let path = server.name_for(name).filter(|path| path.is_absolute())?;
-        let new = line.replacen(name, &argument(&path).ok()?, 1);
-        server.directory.join(name).exists().then(|| Self { old: line.to_owned(), new })
-    }
+/// Returns `line` with an absolute path, if it is a line of jeton's with a relative path.
+pub(super) fn repair(line: &str, server: &VpnServer) -> Option<LineReplacement> {
+    let name = match line.split_whitespace().collect::<Vec<_>>().as_slice() {
+        ["crl-verify", CRL, ..] => CRL,
+        ["capath", ca_directory::NAME, ..] => ca_directory::NAME,
+        ["port-share", _, _, PEERS, ..] => PEERS,
+        _ => return None,
+    };
+    let path = server.name_for(name).filter(|path| path.is_absolute())?;
+    let new = line.replacen(name, &argument(&path).ok()?, 1);
+    server.directory.join(name).exists().then(|| LineReplacement { old: line.to_owned(), new })
 }
 
 #[cfg(test)]
@@ -91,7 +83,7 @@ mod tests {
             ("chroot .", "crl-verify jeton-crl.pem", None),
         ] {
             let file = machine.write("server.conf", &format!("{SERVER}{more}\n"));
-            let repair = PathRepair::of(line, &VpnServer::read(&file).unwrap());
+            let repair = repair(line, &VpnServer::read(&file).unwrap());
             let root = machine.path("").display().to_string();
             let expected = expected.map(|line| line.replace('@', &root));
             assert_eq!(repair.map(|repair| repair.new), expected, "{line}");

@@ -7,8 +7,7 @@ use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
 use jeton_service::enforce::OpenWriter;
 
-use super::config_block::{self, LinePosition, OpenBlock, SecretText};
-use super::line_paths::PathRepair;
+use super::config_block::{self, LinePosition, LineReplacement, OpenBlock, SecretText};
 use super::managed;
 
 pub(super) const WRITABLE: &str = "run this as root, and check that the disk is not full";
@@ -83,10 +82,10 @@ impl ServerFile {
         &self,
         added: &[(LinePosition, String)],
         removed: &[String],
-        repairs: &[PathRepair],
+        repairs: &[LineReplacement],
     ) -> Result<Self, Failure> {
         let mut text = self.text.clone();
-        for PathRepair { old, new } in repairs {
+        for LineReplacement { old, new } in repairs {
             text = config_block::with_line_replaced(&text, old, new);
         }
         let text = config_block::edited(&text, added, removed);

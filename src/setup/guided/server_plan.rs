@@ -11,10 +11,10 @@ use jeton_service::node::config::Config;
 
 use super::additions::{self, Addition};
 use super::apparmor::LocalRules;
+use super::config_block::LineReplacement;
 use super::confinement::Confinement;
 use super::crl_access::ClosedDirectories;
 use super::left_out::{LeftOut, unchangeable};
-use super::line_paths::PathRepair;
 use super::named_file::NamedFile;
 use super::node_needs::NodeNeeds;
 use super::pool_move::{PoolChoice, PoolMove};
@@ -23,7 +23,7 @@ use super::restart::{RestartReasons, WaitingCost};
 use super::server_file::ServerFile;
 use super::systemd::{self, ServerStart};
 use super::task_limit::TaskLimitDropIn;
-use super::{ca_directory, config_block, gate_script, wording};
+use super::{ca_directory, config_block, gate_script, line_paths, wording};
 
 pub(super) struct ServerPlan {
     pub(super) server: VpnServer,
@@ -36,7 +36,7 @@ pub(super) struct ServerPlan {
     outdated_cas: Option<PathBuf>,
     apparmor: Option<LocalRules>,
     task_limit: Option<TaskLimitDropIn>,
-    repairs: Vec<PathRepair>,
+    repairs: Vec<LineReplacement>,
     closed_directories: Option<ClosedDirectories>,
     closed_crl: Option<ClosedCrl>,
     pool_step: Option<String>,
@@ -127,7 +127,8 @@ impl ServerPlan {
         } else {
             let mut lines = self.file.own_lines()?;
             lines.retain(|line| !self.superseded.contains(line));
-            self.repairs = lines.iter().filter_map(|line| PathRepair::of(line, server)).collect();
+            self.repairs =
+                lines.iter().filter_map(|line| line_paths::repair(line, server)).collect();
         }
         self.closed_directories = closed;
         Ok(())
