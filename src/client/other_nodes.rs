@@ -1,4 +1,4 @@
-//! The requests by which `jeton cluster invite` and `jeton setup` add and mend nodes.
+//! The requests by which `jeton cluster invite` and `jeton setup` add and update nodes.
 
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
@@ -45,25 +45,31 @@ impl ClientError {
     }
 }
 
-/// Has the service of `config` compare itself with the other nodes, and fetch their files.
-pub(crate) fn compare(config: &Config) -> Result<NodeComparison, Failure> {
-    ask_own_service(config, COMPARISON_PATH)
+/// Has the service of `config` compare itself with the other nodes, and fetch their files. A node that
+/// `is_new` follows the others, whatever its rank.
+pub(crate) fn compare(config: &Config, is_new: bool) -> Result<NodeComparison, Failure> {
+    // jeton 0.4.0 takes only `null`.
+    ask_own_service(config, COMPARISON_PATH, &is_new.then_some(true))
 }
 
 /// Has the service of `config` reload its files.
 pub(crate) fn reload(config: &Config) -> Result<(), Failure> {
-    if ask_own_service(config, RELOAD_PATH)? {
+    if ask_own_service(config, RELOAD_PATH, &())? {
         return Ok(());
     }
     Err(Failure::say("the service cannot reload itself", "send it the signal HUP"))
 }
 
 /// Needs no admin key, which a node may lack.
-fn ask_own_service<T: DeserializeOwned>(config: &Config, path: &str) -> Result<T, Failure> {
+fn ask_own_service<T: DeserializeOwned>(
+    config: &Config,
+    path: &str,
+    body: &impl Serialize,
+) -> Result<T, Failure> {
     let endpoint = own_node(config)?;
     let credential = Credential::Token(Zeroizing::new(LOCAL_CREDENTIAL.to_owned()));
     let client = AdminClient { agent: endpoint.agent(), endpoint, credential };
-    client.post_beside_api(path, &()).map_err(|error| {
+    client.post_beside_api(path, body).map_err(|error| {
         if !error.is_unknown_route() {
             return error.into();
         }

@@ -31,49 +31,79 @@ pub(crate) fn join(
     layout: Layout,
 ) -> Result<(NewNode, PublicUrl), Failure> {
     let (listen, address) = addresses(line, listen, address)?;
-    let staging = Staging::begin(&layout, &NAMES)?;
-    let node_id = draw_node_id()?;
-    let runtime = runtime()?;
-    let version = env!("CARGO_PKG_VERSION");
-    let joined = runtime.block_on(cluster::join(line, node_id, &address, version));
+    let write = |staging: &Staging, welcome: &Welcome| {
+        let public_url: PublicUrl = welcome.public_url.parse().map_err(|_| bad_answer())?;
+        certificate::write(staging, &public_url, SystemClock.now())?;
+        staging.write(
+            "jeton.toml",
+            0o644,
+            &jeton_toml(&layout, &public_url, (listen, &address)),
+        )?;
+        Ok(public_url)
+    };
+    let hint = |id| {
+        format!(
+            "nothing was created here, but the cluster has added the node: run `jeton cluster \
+             remove {id}` there, fix the problem, and join with a new invitation"
+        )
+    };
+    let applicant = Applicant { line, address: &address, wants_files: false };
+    let (node_id, public_url) = add_member(&applicant, &layout, &NAMES, write, hint)?;
+    Ok((NewNode { node_id, address, layout }, public_url))
+}
+
+/// A node that asks to join.
+pub(super) struct Applicant<'a> {
+    pub(super) line: &'a JoinLine,
+    pub(super) address: &'a NodeAddress,
+    /// Whether it wants the files for profiles, and the secrets of the invitation.
+    pub(super) wants_files: bool,
+}
+
+/// Joins the cluster, and creates the files `names`, all or none. `write` adds those beyond the ledger
+/// and the trusted keys. `hint` says what to do if that fails after the cluster has added the node.
+pub(super) fn add_member<T>(
+    &Applicant { line, address, wants_files }: &Applicant<'_>,
+    layout: &Layout,
+    names: &[&str],
+    write: impl FnOnce(&Staging, &Welcome) -> Result<T, Failure>,
+    hint: impl FnOnce(NodeId) -> String,
+) -> Result<(NodeId, T), Failure> {
+    let staging = Staging::begin(layout, names)?;
+    let (node_id, runtime, version) = (draw_node_id()?, runtime()?, env!("CARGO_PKG_VERSION"));
+    let joined = if wants_files {
+        runtime.block_on(cluster::join_with_files(line, node_id, address, version))
+    } else {
+        runtime.block_on(cluster::join(line, node_id, address, version))
+    };
     let welcome = joined.map_err(|error| explain(&error, node_id))?;
-    let node = NewNode { node_id, listen, address, layout };
-    let created = runtime.block_on(node.create(staging, line, &welcome));
-    let public_url = created.map_err(|failure| node.added_but_not_created(&failure))?;
-    Ok((node, public_url))
+
+    let create = || {
+        runtime.block_on(write_member(&staging, line, &welcome, node_id))?;
+        let written = write(&staging, &welcome)?;
+        staging.publish(names).map(|()| (node_id, written))
+    };
+    create().map_err(|failure| Failure::say(failure.reason(), hint(node_id)))
 }
 
 /// A new node that the cluster has already added.
 pub(crate) struct NewNode {
     pub(crate) node_id: NodeId,
-    listen: SocketAddr,
     pub(crate) address: NodeAddress,
     layout: Layout,
 }
 
-impl NewNode {
-    /// Creates the node and returns the public URL of the cluster.
-    async fn create(
-        &self,
-        staging: Staging,
-        line: &JoinLine,
-        welcome: &Welcome,
-    ) -> Result<PublicUrl, Failure> {
-        let public_url: PublicUrl = welcome.public_url.parse().map_err(|_| bad_answer())?;
-        write_member(&staging, line, welcome, self.node_id).await?;
-        certificate::write(&staging, &public_url, SystemClock.now())?;
-        staging.write("jeton.toml", 0o644, &self.jeton_toml(&public_url))?;
-        staging.publish(&NAMES)?;
-        Ok(public_url)
-    }
-
-    fn jeton_toml(&self, public_url: &PublicUrl) -> String {
-        let listen = new_node::listen(public_url);
-        let admin = new_node::admin_beside(listen);
-        let (cluster, address, profiles) = (self.listen, &self.address, new_node::PROFILES);
-        let (socket, sections) = (self.layout.socket(), self.layout.sections());
-        format!(
-            "\
+fn jeton_toml(
+    layout: &Layout,
+    public_url: &PublicUrl,
+    (cluster, address): (SocketAddr, &NodeAddress),
+) -> String {
+    let listen = new_node::listen(public_url);
+    let admin = new_node::admin_beside(listen);
+    let profiles = new_node::PROFILES;
+    let (socket, sections) = (layout.socket(), layout.sections());
+    format!(
+        "\
 # Created by `jeton cluster join`. `jeton config example` prints every setting with its default.
 
 # The same on all nodes.
@@ -101,9 +131,10 @@ listen = \"{cluster}\"
 address = \"{address}\"
 
 {sections}"
-        )
-    }
+    )
+}
 
+impl NewNode {
     pub(crate) fn next_step(&self, public_url: &PublicUrl) -> String {
         let (named, start) = (self.layout.config_option(), self.layout.start_command());
         format!(
@@ -115,22 +146,10 @@ address = \"{address}\"
             self.layout.path("tls").display(),
         )
     }
-
-    /// Replaces the hint of a failure after the cluster has added the node.
-    fn added_but_not_created(&self, failure: &Failure) -> Failure {
-        let id = self.node_id;
-        Failure::say(
-            failure.reason(),
-            format!(
-                "nothing was created here, but the cluster has added the node: run `jeton cluster \
-                 remove {id}` there, fix the problem, and join with a new invitation"
-            ),
-        )
-    }
 }
 
 /// Writes the ledger of the member `node_id`, the CA of its cluster, and its trusted keys.
-pub(super) async fn write_member(
+async fn write_member(
     staging: &Staging,
     line: &JoinLine,
     welcome: &Welcome,

@@ -17,6 +17,7 @@ use super::doctor;
 use crate::cli::global::Global;
 use crate::cli::terminal::{output, question};
 use crate::setup::doctor::CheckResult;
+use crate::setup::guided::cluster::is_joined;
 use crate::setup::guided::{
     AcmeOptions, CertificateChoice, RestartOffer, SetupOutcome, SetupPlan, SetupRequest, UndoPlan,
     parse_organization, plan_step,
@@ -210,12 +211,15 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
     if args.undo {
         return args.undo(&request.layout);
     }
-    if args.set_up_node(&request)? {
-        return Ok(());
-    }
+    let Some(cluster) = args.set_up_node(&request)? else { return Ok(()) };
 
     let node = match request.existing()? {
-        Some(config) => TargetNode::Existing(Box::new(config)),
+        Some(config) => {
+            if cluster.keeps_certificate && config.acme.is_none() && args.acme_directory.is_none() {
+                request.acme = None;
+            }
+            TargetNode::Existing(Box::new(config))
+        }
         None => TargetNode::New(args.ask_about_new_node(&mut request)?),
     };
     let plan = args.plan(&request, &node)?;
@@ -237,7 +241,13 @@ pub(crate) fn run(args: &SetupArgs, global: &Global) -> Result<(), Failure> {
         say(&advice);
     }
     let Some(may_restart) = agreed else { return Ok(()) };
-    conclude(&plan.carry_out(may_restart, output::remark)?)
+    let mut outcome = plan.carry_out(may_restart, output::remark)?;
+    outcome.left.extend(cluster.left);
+    outcome.later.extend(cluster.later);
+    if matches!(&node, TargetNode::Existing(config) if is_joined(config)) {
+        outcome.mint += "    # on a node that can mint links";
+    }
+    conclude(&outcome)
 }
 
 /// Shows the result of `jeton doctor`, what is left to do, and the commands to begin with.
@@ -284,8 +294,11 @@ impl SetupArgs {
         !self.yes && !self.dry_run && question::is_possible()
     }
 
-    /// Does what a node of a cluster needs. Returns `true` if that is all.
-    fn set_up_node(&self, request: &SetupRequest<'_>) -> Result<bool, Failure> {
+    /// Does what a node of a cluster needs. Returns `None` if that is all.
+    fn set_up_node(
+        &self,
+        request: &SetupRequest<'_>,
+    ) -> Result<Option<cluster::ClusterNotes>, Failure> {
         let agree = |steps: &[String]| -> Result<bool, Failure> {
             show_plan("The plan", steps)?;
             if self.dry_run { Ok(false) } else { self.get_consent(steps).map(|()| true) }

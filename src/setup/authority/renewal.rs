@@ -104,8 +104,9 @@ pub(crate) fn next_steps(old: &CertificateChain, kept: &Path) -> String {
         "If the VPN server has jeton's `capath` line, run `jeton setup` to give it the new certificate.\n"
     };
     format!(
-        "{server}The old certificate is in {}. In a cluster, copy the new one to each node.\n\
-         Then reload jeton: systemctl reload jeton, or kill -HUP.",
+        "{server}The old certificate is in {}.\n\
+         Reload jeton: systemctl reload jeton, or kill -HUP. In a cluster, then run `jeton setup` on \
+         each other node.",
         kept.display()
     )
 }

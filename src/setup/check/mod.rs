@@ -157,7 +157,10 @@ fn certificate(config: &Config, clock: &dyn Clock) -> Vec<Problem> {
     let (Some(cert), Some(key)) = (tls_cert, tls_key) else {
         return Vec::new();
     };
-    let mut faults = tls::faults(cert, key, opening::certificate_host(config), clock.now());
+    // A renewal from another node replaces the configured certificate, which may have expired.
+    let received = config.received_certificate();
+    let (chain, private) = received.as_ref().map_or((cert, key), |file| (file, file));
+    let mut faults = tls::faults(chain, private, opening::certificate_host(config), clock.now());
     faults.extend(exposed("public.tls_key", key, &[]));
     faults
 }

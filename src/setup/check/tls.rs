@@ -43,7 +43,7 @@ pub(super) fn is_self_signed(file: &Path) -> bool {
 
 /// Checks the key, and that it matches the certificate if that can be read.
 fn check_key(cert: &Path, key: &Path) -> Result<(), String> {
-    let text = input::bytes(key, input::KEY_MAX)
+    let text = input::regular_or_linked(key, input::KEY_MAX)
         .map_err(|error| format!("cannot read {}: {error}", key.display()))?;
     let private = parse_key(key, &text).map_err(|error| error_chain(&error))?;
     let Ok(chain) = read_chain(cert) else { return Ok(()) };

@@ -169,7 +169,7 @@ pub(super) fn pivpn_step(servers: &[PathBuf]) -> Option<PlanStep> {
 }
 
 /// Returns where to listen for links at `new` instead of `old`; `None` if that stays as it is.
-fn listen(
+pub(super) fn listen(
     config: &Config,
     old: &PublicUrl,
     new: &PublicUrl,
@@ -212,7 +212,7 @@ fn notes(config: &Config, old: &PublicUrl, new: &PublicUrl) -> Vec<String> {
         notes.push(note.to_owned());
     }
     if config.cluster.listener.is_some() {
-        notes.push("Each other node needs the new `public_url`, too.".to_owned());
+        notes.push(format!("Then run this on each other node: jeton setup --public-url {new}"));
     }
     let host = new.host();
     if config.acme.as_ref().is_some_and(|acme| acme.directory == LETS_ENCRYPT) && !is_public(host) {

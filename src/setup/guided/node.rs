@@ -28,7 +28,7 @@ use crate::setup::openvpn_server::{
 };
 
 /// Where OpenVPN's packages look for configurations. `init` also looks in its directory `server`.
-const SERVERS: &str = "/etc/openvpn";
+pub(super) const SERVERS: &str = "/etc/openvpn";
 
 /// The lifetime of a device's certificate, as the installers of OpenVPN choose it.
 const CERTIFICATE_DAYS: u32 = 3650;

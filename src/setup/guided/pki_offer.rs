@@ -1,5 +1,6 @@
 //! Offers `openvpn.revoke_in_pki` in the plan of a first `jeton setup`.
 
+use jeton_core::failure::Failure;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_service::enforce::pki::check_can_revoke;
 
@@ -10,17 +11,21 @@ const SECTION: &str = "[openvpn]\n";
 const SETTING: &str =
     "# Root revokes the certificates of blocked users in your PKI.\nrevoke_in_pki = true\n";
 
+/// Says that jeton will not revoke in the PKI because of `failure`.
+pub(super) fn refusal(failure: &Failure) -> String {
+    format!(
+        "jeton will not revoke certificates in your PKI: {}. `jeton user block` prints the \
+         commands for that. If you remove the cause, set `revoke_in_pki = true` in [openvpn].",
+        failure.reason()
+    )
+}
+
 /// Adds the setting to the configuration of `found` if it can work there, and returns its step.
 /// Otherwise adds a remark, if the PKI lists certificates.
 pub(super) fn add_to(found: &mut FoundServer) -> Option<PlanStep> {
     if let Err(failure) = check_can_revoke(&found.pki, SystemClock.now()) {
         if found.pki.join("index.txt").exists() {
-            found.remarks.push(format!(
-                "jeton will not revoke certificates in your PKI: {}. `jeton user block` prints \
-                 the commands for that. If you remove the cause, set `revoke_in_pki = true` in \
-                 [openvpn].",
-                failure.reason()
-            ));
+            found.remarks.push(refusal(&failure));
         }
         return None;
     }

@@ -113,6 +113,16 @@ impl Instances {
     }
 }
 
+/// Returns the servers that the options `--openvpn` stand for.
+pub(crate) fn servers_at(paths: &[PathBuf]) -> Result<Vec<VpnServer>, Failure> {
+    Ok(Instances::find(paths, None, &mut Vec::new())?.all().cloned().collect())
+}
+
+/// Returns the servers in `dir` that can be read.
+pub(crate) fn servers_in(dir: &Path) -> Vec<VpnServer> {
+    in_directory(dir).map(|(servers, _)| servers).unwrap_or_default()
+}
+
 /// Removes each server whose file is in `known_files`, and adds the files of the other servers.
 fn remove_known(servers: &mut Vec<VpnServer>, known_files: &mut Vec<PathBuf>) {
     servers.retain(|server| {

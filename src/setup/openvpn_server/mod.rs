@@ -50,6 +50,7 @@ use crate::setup::authority::{self, installed};
 
 pub(crate) use container::{copy_warning, suggest_container};
 pub(crate) use error::SearchError;
+pub(crate) use instances::{servers_at, servers_in};
 pub(crate) use names::{DevicesAtOnce, DevicesWish, needs_device_names, one_device_remark};
 pub(super) use settings::quoted;
 

@@ -48,7 +48,7 @@ class Joining(ClusterCase):
         first.node.send_sighup()
         wait_until("both differences", lambda: len(self.differences(first)) == 2)
 
-        dialogue = [("or press Enter: ", f"{key}\n"), ("[y/N] ", "y\n")]
+        dialogue = [("or press Enter: ", f"{key}\n"), ("[Y/n] ", "y\n")]
         code, screen = converse([JETON, "setup", "--config", signer.config], ENVIRONMENT, dialogue)
         self.assertEqual(code, 0, screen)
         self.assertIn("no longer sign here", screen)

@@ -64,6 +64,15 @@ impl OtherProcess {
 }
 
 impl VpnServer {
+    /// Returns the servers that root has started or configured on this machine.
+    pub fn all_running() -> Vec<Self> {
+        let readable = |(_, other)| match other {
+            OtherProcess::Server(server) => Some(*server),
+            OtherProcess::Unreadable(_) => None,
+        };
+        Self::running_beside(&[], &[]).into_iter().filter_map(readable).collect()
+    }
+
     /// Returns the servers that may run on this machine beside the `known` ones, each with its
     /// process. Only root and the `administrators` are believed.
     pub(crate) fn running_beside(

@@ -4,6 +4,10 @@
 //! profiles contain keys that are valid for years. There is no 0-RTT, because a replayed `GET`
 //! would spend a use, no key log, and no application protocol but HTTP/1.1.
 
+mod error;
+mod renewal;
+mod store;
+
 use std::fmt;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
@@ -28,7 +32,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::{ClientHello, NoServerSessionStorage, ParsedCertificate, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
-use thiserror::Error;
+
+pub use self::error::{CertificateFault, TlsError};
+pub(crate) use self::store::CertificateStore;
 
 use crate::wake::FileEvents;
 
@@ -52,6 +58,8 @@ pub struct ReloadingCertificate {
     key_path: PathBuf,
     /// The host that clients connect to; `None` if they see the certificate of a proxy.
     host: Option<String>,
+    /// Has the renewal from another node, which replaces the two files.
+    store: Option<CertificateStore>,
     clock: Arc<dyn Clock>,
     provider: Arc<CryptoProvider>,
     current: ArcSwap<Pair>,
@@ -72,99 +80,12 @@ struct Leaf {
     is_self_issued: bool,
 }
 
-/// What is wrong with a certificate. The text continues a sentence.
-#[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-pub enum CertificateFault {
-    /// It becomes valid at this time.
-    #[error("is not valid before {0}: clients refuse it")]
-    NotYetValid(UnixSeconds),
-    /// It stopped being valid at this time.
-    #[error("expired at {0}: clients refuse it")]
-    Expired(UnixSeconds),
-    /// Clients connect to a host that it does not name.
-    #[error("is not for the host of `public_url`: clients refuse it")]
-    OtherHost,
-    /// It expires at this time, and should have been renewed.
-    #[error("expires at {0} and has not been renewed")]
-    ExpiresSoon(UnixSeconds),
-}
-
 /// What the watcher found last.
 struct Watched {
     files: FileWatch,
     /// The pair in these files was rejected. It may have been read while only half of it was
     /// written, so it is tried again.
     rejected: bool,
-}
-
-/// Why a certificate or its key is rejected. Contains no part of the key.
-#[derive(Debug, Error)]
-pub enum TlsError {
-    /// A file cannot be read.
-    #[error("cannot read {path}")]
-    Io {
-        /// The file.
-        path: PathBuf,
-        /// The system's error.
-        source: io::Error,
-    },
-    /// Users other than the owner have access to the key file.
-    #[error("{path} is a private key with mode {mode:03o}, which gives other users access")]
-    KeyMode {
-        /// The file.
-        path: PathBuf,
-        /// Its permission bits.
-        mode: u32,
-    },
-    /// The file contains no certificate.
-    #[error("{path} contains no PEM certificate")]
-    NoCertificate {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The file contains no unencrypted private key.
-    #[error("{path} contains no PEM private key without a passphrase")]
-    NoKey {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The file is not PEM.
-    #[error("{path} is damaged: {cause}")]
-    Pem {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        cause: &'static str,
-    },
-    /// The first certificate of the chain cannot be parsed.
-    #[error("the first certificate in {path} cannot be parsed")]
-    Certificate {
-        /// The file.
-        path: PathBuf,
-        /// The parser's error.
-        source: x509_cert::der::Error,
-    },
-    /// The key cannot be used, or does not match the certificate.
-    #[error("the key in {key} does not match the certificate in {chain}")]
-    Pair {
-        /// The file of the certificate.
-        chain: PathBuf,
-        /// The file of the key.
-        key: PathBuf,
-        /// The error of rustls.
-        source: rustls::Error,
-    },
-    /// Clients would refuse the new certificate, but accept the current one.
-    #[error("the certificate in {path} {fault}")]
-    Unusable {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        fault: CertificateFault,
-    },
-    /// The provider lacks something that TLS needs.
-    #[error("cannot set up TLS")]
-    Setup(#[source] rustls::Error),
 }
 
 impl ReloadingCertificate {
@@ -189,7 +110,7 @@ impl ReloadingCertificate {
         let current = Pair::read(&chain_path, &key_path, host.as_deref(), &provider)?;
         let current = ArcSwap::from_pointee(current);
         let watched = Mutex::new(Watched { files, rejected: false });
-        Ok(Self { chain_path, key_path, host, clock, provider, current, watched })
+        Ok(Self { chain_path, key_path, host, store: None, clock, provider, current, watched })
     }
 
     /// Reads both files again. Keeps the old pair if the new one is rejected.
@@ -201,6 +122,7 @@ impl ReloadingCertificate {
     pub fn reload(&self) -> Result<(), TlsError> {
         let host = self.host.as_deref();
         let pair = Pair::read(&self.chain_path, &self.key_path, host, &self.provider)?;
+        let pair = self.received_pair().unwrap_or(pair);
         let fault = pair.leaf.fault(self.clock.now()).filter(|fault| fault.is_refused());
         let is_old_refused = self.fault().is_some_and(CertificateFault::is_refused);
         if let Some(fault) = fault
@@ -210,6 +132,11 @@ impl ReloadingCertificate {
         }
         self.current.store(Arc::new(pair));
         Ok(())
+    }
+
+    fn received_pair(&self) -> Option<Pair> {
+        let file = self.store.as_ref()?.file_replacing(&self.chain_path)?;
+        Pair::read(file, file, self.host.as_deref(), &self.provider).ok()
     }
 
     /// Returns when the current certificate expires.
@@ -394,13 +321,6 @@ impl Leaf {
     }
 }
 
-impl CertificateFault {
-    /// Returns `true` if clients refuse the certificate already.
-    pub const fn is_refused(self) -> bool {
-        !matches!(self, Self::ExpiresSoon(_))
-    }
-}
-
 /// Returns what is wrong at `now` with the certificate in a file, which clients of `host` see.
 ///
 /// # Errors
@@ -422,7 +342,7 @@ pub fn fault_of_pem(pem: &[u8], host: Option<&str>, now: UnixSeconds) -> Option<
 
 /// Returns the first certificate in `pem`, and what is wrong with it at `now` for clients of `host`.
 /// Returns `None` unless `pem` also has its key.
-pub(crate) fn examine_pair(
+pub fn examine_pair(
     pem: &str,
     host: Option<&str>,
     now: UnixSeconds,

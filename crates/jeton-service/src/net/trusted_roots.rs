@@ -22,7 +22,8 @@ pub fn with(more: &[CertificateDer<'_>]) -> TlsConfig {
     only(&system_roots(), more)
 }
 
-fn system_roots() -> Vec<u8> {
+/// Returns the certificates of the authorities that this machine trusts, PEM.
+pub(crate) fn system_roots() -> Vec<u8> {
     let read = |file: &Path| input::bytes(file, input::LIST_MAX).ok();
     let roots = match env::var_os("SSL_CERT_FILE") {
         Some(file) => read(Path::new(&file)),

@@ -10,17 +10,18 @@ use jeton_core::token::UnixSeconds;
 use jeton_ledger::NodeId;
 use zeroize::Zeroizing;
 
-use crate::certificates::acme::{Acme, AcmePeers, AcmeStatus};
+use crate::certificates::acme::{Acme, AcmeStatus};
 use crate::certificates::ca::self_signed;
 use crate::net::tls::{CertificateFault, ReloadingCertificate};
 use crate::node::config::{Config, Public};
+use crate::peers::calls::NodeCalls;
 use crate::service::ServedCertificate;
 
 /// Opens `[acme]`, if the configuration has it. Call this when the ledger is open: its lock keeps a
 /// second node from writing the files.
 pub(super) fn acme(
     config: &Config,
-    cluster: Option<(NodeId, Arc<dyn AcmePeers>)>,
+    cluster: Option<(NodeId, Arc<dyn NodeCalls>)>,
 ) -> Result<Option<Arc<Acme>>, Failure> {
     let Some(settings) = &config.acme else { return Ok(None) };
     let provisional = || provisional(&config.public, &settings.host);
@@ -72,6 +73,10 @@ impl ServedCertificate for ReloadingCertificate {
 
     fn is_self_signed(&self) -> bool {
         Self::is_self_signed(self)
+    }
+
+    fn of_files(&self) -> Option<&ReloadingCertificate> {
+        Some(self)
     }
 }
 

@@ -15,7 +15,7 @@ use jeton_ledger::{Ledger as _, Membership as _, NodeId, Unready};
 use rustls::ServerConfig;
 use zeroize::Zeroizing;
 
-use crate::certificates::acme::{Acme, AcmePeers};
+use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::listeners::cluster::{
@@ -23,6 +23,7 @@ use crate::listeners::cluster::{
     NodeCertificate, OtherNodes, PeerNetwork, Secret, Sponsor, TrustedKeyFile,
 };
 use crate::node::config::{ClusterConfig, Config};
+use crate::peers::calls::NodeCalls;
 use crate::peers::node_files::{Enclosures, is_own_key};
 use crate::redeem::KeyStore;
 use crate::service::Service;
@@ -127,12 +128,12 @@ impl ClusterLink {
             authority: Arc::clone(self.certificate.authority()),
             public_url: public_url.to_string(),
             trusted: Box::new(move || trusted(&keys)),
-            files: Box::new(move || own.comparisons.sources.load_full()),
+            files: Box::new(move || Arc::new(own.shared_files())),
         })
     }
 
     /// Returns this node's id, and the nodes with which it shares the certificate of the links.
-    pub(super) fn acme_nodes(&self, ledger: &Arc<RaftLedger>) -> (NodeId, Arc<dyn AcmePeers>) {
+    pub(super) fn acme_nodes(&self, ledger: &Arc<RaftLedger>) -> (NodeId, Arc<dyn NodeCalls>) {
         (self.identity.node_id, self.other_nodes(ledger))
     }
 

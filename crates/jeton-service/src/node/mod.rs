@@ -6,7 +6,7 @@
 //! node with other nodes. [`config`] reads `jeton.toml`, and
 //! [`vpn_watch`] compares the profiles with the VPN servers.
 //! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
-//! `open_files` limits the connections, and
+//! `open_files` limits the connections, `public_port` says when users can connect, and
 //! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
 //! process.
 
@@ -23,6 +23,7 @@ mod minter;
 mod open_files;
 pub mod opening;
 mod people_watch;
+mod public_port;
 mod reload;
 pub mod signals;
 pub mod startup;
@@ -53,6 +54,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::cluster_link::ClusterLink;
 use self::open_files::Connections;
+use self::public_port::PublicPort;
 use self::vpn_watch::VpnWatch;
 use crate::activity::metrics::{Metrics, TimedLedger};
 use crate::certificates::acme::Acme;
@@ -76,7 +78,7 @@ const REPORTS_TIME: Duration = Duration::from_secs(1);
 
 /// A node that is ready to serve.
 pub struct Node {
-    public: TcpListener,
+    public: PublicPort,
     operators: AdminSockets,
     cluster: Option<TcpListener>,
     runner: Runner,
@@ -118,7 +120,7 @@ impl Node {
         let public_url = config.public_url.clone();
         let public_url = public_url.ok_or_else(|| config.missing("public_url"))?;
         let minter = minter::open(&config, &keys, &public_url)?;
-        let public = opening::public_listener(&config)?;
+        let public = PublicPort::bind(&config)?;
         // Without a trusted admin key every request would be refused.
         let has_operators = keys.has(KeyPurpose::Admin);
         let admin = if has_operators { config.admin.listen } else { None };
@@ -187,7 +189,6 @@ impl Node {
         self.runner.expect_enforcement();
         self.runner.open_sign_in();
         self.announce();
-        tell_systemd(NotifyState::Ready);
         let Self { public, operators, cluster, runner } = self;
         let wanted = runner.config.limits.public.connections;
         let connections = open_files::divide(wanted, cluster.is_some());
@@ -209,6 +210,11 @@ impl Node {
         let cluster_closed = CancellationToken::new();
         let closing_cluster = cluster_closed.clone().drop_guard();
         let listeners = async {
+            if runner.link.is_some() {
+                let ready =
+                    public_port::wait_for_majority(&*runner.ledger, runner.ledger.failover_time());
+                stopped.run_until_cancelled(ready).await;
+            }
             let open = Box::pin(runner.open_listeners(public, operators, connections, &stopped));
             let served = tokio::select! {
                 served = open => served,
@@ -280,13 +286,14 @@ impl Runner {
 
     async fn open_listeners(
         &self,
-        public: TcpListener,
+        public: PublicPort,
         AdminSockets { address, socket, metrics }: AdminSockets,
         connections: Connections,
         stopped: &CancellationToken,
     ) -> io::Result<()> {
-        let public =
-            self.public_listener(public, connections.public, stopped.clone().cancelled_owned());
+        let (public, stop) = public.open(stopped.clone())?;
+        tell_systemd(NotifyState::Ready);
+        let public = self.public_listener(public, connections.public, stop);
         let tls = self.admin_tls().map_err(io::Error::other)?;
         let address = address.map(|address| AdminSocket::Address(address, connections.admin, tls));
         let listener = |socket| self.admin_listener(socket, stopped.clone().cancelled_owned());

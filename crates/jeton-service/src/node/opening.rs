@@ -20,20 +20,15 @@ use jeton_core::token::url::PublicUrl;
 use jeton_ledger::log::{LogError, SegmentLen};
 use jeton_ledger::raft::{IdentityError, OpenError, SnapshotFileError};
 use jeton_ledger::snapshot::SnapshotError;
-use listenfd::ListenFd;
-use socket2::SockRef;
 
 use super::audit_target;
 use crate::activity::Activity;
 use crate::certificates::ca::CertificateAuthority;
 use crate::certificates::issuing::Issuer;
 use crate::mint::signing::passphrase::PassphraseArgs;
-use crate::net::tls::ReloadingCertificate;
+use crate::net::listener;
+use crate::net::tls::{CertificateStore, ReloadingCertificate};
 use crate::node::config::{Config, ProfilesConfig, Public, source};
-
-/// How many connections may wait until they are accepted, if the system allows it. Without room, a
-/// client tries again after a second, and a burst soon fills the standard library's 128.
-const BACKLOG: i32 = 4_096;
 
 /// Reads the trusted keys. At least one for profiles is required.
 pub(super) fn trusted_keys(config: &Config) -> Result<Keyring, Failure> {
@@ -129,7 +124,9 @@ pub(super) fn certificate(config: &Config) -> Result<Option<Arc<ReloadingCertifi
     let certificate = ReloadingCertificate::load(chain, key, host, clock).map_err(|error| {
         Failure::new(&error, "correct public.tls_cert and public.tls_key, or the files they name")
     })?;
-    Ok(Some(Arc::new(certificate)))
+    let url = config.public_url.as_ref().ok_or_else(|| config.missing("public_url"))?;
+    let store = CertificateStore::new(&config.ledger.dir, url.host());
+    Ok(Some(Arc::new(certificate.with_store(store))))
 }
 
 /// Returns the host that the certificate must be for; `None` behind a proxy that has a certificate
@@ -148,27 +145,21 @@ pub(super) fn activity(config: &Config) -> Result<Activity, Failure> {
 
 /// Binds a listener to `address`, the value of the setting `key`.
 pub(super) fn bind(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
-    let listen = || {
-        let listener = crate::net::listener::bind(address)?;
-        SockRef::from(&listener).listen(BACKLOG)?;
-        Ok(listener)
-    };
-    listen().map_err(|error: io::Error| {
-        let hint = if error.kind() == io::ErrorKind::AddrInUse {
-            format!("another program listens there; stop it, or change `{key}`")
-        } else {
-            format!("change `{key}`, or let this user listen there")
-        };
-        Failure::say(format!("cannot listen on {address}: {error}"), hint)
-    })
+    listener::bind(address).map_err(|error| cannot_listen(key, address, &error))
 }
 
-/// Returns the listener of the public listener: that of a socket unit of systemd, or else a new one.
-pub(super) fn public_listener(config: &Config) -> Result<TcpListener, Failure> {
-    let given = ListenFd::from_env().take_tcp_listener(0).map_err(|error| {
-        Failure::new(&error, "let the socket unit have one ListenStream: the public listener")
-    })?;
-    given.map_or_else(|| bind("public.listen", config.public.listen), Ok)
+/// Does what [`bind`] does, but does not listen yet.
+pub(super) fn reserve(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
+    listener::reserve(address).map_err(|error| cannot_listen(key, address, &error))
+}
+
+fn cannot_listen(key: &str, address: SocketAddr, error: &io::Error) -> Failure {
+    let hint = if error.kind() == io::ErrorKind::AddrInUse {
+        format!("another program listens there; stop it, or change `{key}`")
+    } else {
+        format!("change `{key}`, or let this user listen there")
+    };
+    Failure::say(format!("cannot listen on {address}: {error}"), hint)
 }
 
 /// Opens the socket for the command line. Call this when the ledger is open: its lock keeps a

@@ -126,7 +126,7 @@ impl Runner {
                 tracing::info!(target: LOG_TARGET, "profiles reloaded");
                 self.service.redeemer.profiles.replace(profiles);
                 self.vpn_watch.follow(config);
-                self.service.share_files(config.file_sources());
+                self.service.reload_shared_files(config.file_sources());
                 *self.ca_cert.lock() = config.ca_cert().map(Into::into);
             }
             Err(failure) => {

@@ -30,7 +30,7 @@
 //! |---|---|---|
 //! | `renewing` | checks this node's own certificate | 2 s |
 //! | `following_stalls` | asks the leader which members make no progress | 5 s |
-//! | `comparing_nodes` | compares keys and files with the other nodes | 10 s |
+//! | `comparing_nodes` | compares this node with the others, and takes a renewed HTTPS certificate | 10 s |
 //!
 //! The ledger has a maintenance task of its own.
 

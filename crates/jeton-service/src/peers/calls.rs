@@ -1,19 +1,17 @@
 //! The questions that the service asks the other nodes, beside the messages of the ledger.
 //!
-//! Each topic has a path at the cluster listener, and its question and answer are JSON. A new topic
-//! needs no new message format: a node that does not know the path answers 404.
+//! Each topic has a path at the cluster listener, and its question and answer are JSON unless the
+//! topic says otherwise. A new topic needs no new message format: a node that does not know the path
+//! answers 404.
 
 use std::fmt::Debug;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use jeton_ledger::NodeId;
-use jeton_ledger::raft::PeerAddress;
+use jeton_ledger::raft::{MESSAGE_LEN_MAX, PeerAddress};
 use thiserror::Error;
 use zeroize::Zeroizing;
-
-/// The most bytes of a question.
-pub(crate) const NODE_QUESTION_LEN_MAX: usize = 1024 * 1024;
 
 /// What a question is about.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -28,11 +26,22 @@ pub enum NodeTopic {
     Digests,
     /// The keys and files that a member may fetch.
     Files,
+    /// News about the certificate from an ACME server, in postcard.
+    Acme,
+    /// The request of a user who signs in, for a node that can answer it.
+    Account,
 }
 
 impl NodeTopic {
-    const ALL: &[Self] =
-        &[Self::Access, Self::AccessProblems, Self::Stalls, Self::Digests, Self::Files];
+    const ALL: &[Self] = &[
+        Self::Access,
+        Self::AccessProblems,
+        Self::Stalls,
+        Self::Digests,
+        Self::Files,
+        Self::Acme,
+        Self::Account,
+    ];
 
     pub(crate) const fn path(self) -> &'static str {
         match self {
@@ -41,6 +50,19 @@ impl NodeTopic {
             Self::Stalls => "/stalls",
             Self::Digests => "/digests",
             Self::Files => "/files",
+            Self::Acme => "/acme",
+            Self::Account => "/account",
+        }
+    }
+
+    /// Returns the most bytes of a question.
+    pub(crate) const fn question_len_max(self) -> usize {
+        if matches!(self, Self::Acme) {
+            MESSAGE_LEN_MAX
+        } else if matches!(self, Self::Account) {
+            128 * 1024
+        } else {
+            1024 * 1024
         }
     }
 
@@ -51,7 +73,7 @@ impl NodeTopic {
 
 /// Why a question has no answer. The text follows the name of the node.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
-pub(crate) enum NodeCallError {
+pub enum NodeCallError {
     /// The node does not know the topic.
     #[error("runs an older jeton")]
     TooOld,
@@ -63,9 +85,12 @@ pub(crate) enum NodeCallError {
 pub type AnswerBytes = Zeroizing<Vec<u8>>;
 
 /// Carries questions to the other members.
-pub(crate) trait NodeCalls: Debug + Send + Sync {
+pub trait NodeCalls: Debug + Send + Sync {
     /// Returns the other members, as far as this node knows them.
     fn members(&self) -> Vec<PeerAddress>;
+
+    /// Returns `false` until a node that has joined has learned who the members are.
+    fn knows_members(&self) -> bool;
 
     /// Sends `question` to the node `to`, and gives up after `within`.
     fn call<'a>(

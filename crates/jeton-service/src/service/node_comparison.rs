@@ -1,19 +1,29 @@
-//! Compares this node's keys and files with those of the other nodes, and fetches theirs for
-//! `jeton setup`.
+//! Compares this node's keys, files and settings with those of the other nodes, takes a renewed HTTPS
+//! certificate from them, and fetches their files for `jeton setup`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use jeton_core::keyring::Keyring;
+use jeton_core::text::plain_text::error_chain;
 use jeton_ledger::NodeId;
+use jeton_ledger::raft::PeerAddress;
 use tokio::task::spawn_blocking;
-use tokio::time::sleep;
+use tokio::time::timeout;
+use zeroize::Zeroizing;
 
-use super::Service;
+use super::{ServedCertificate, Service};
+use crate::certificates::ca::self_signed;
+use crate::net::tls::{CertificateFault, ReloadingCertificate};
+use crate::net::trusted_roots::system_roots;
 use crate::peers::calls::NodeTopic;
 use crate::peers::node_files::{
-    FileSources, MemberFiles, NodeComparison, NodeDigests, ReferenceNode,
+    CertificateDigest, CertificateSigner, Difference, FileSources, LINKS_CERTIFICATE, LINKS_KEY,
+    MemberFiles, NodeComparison, NodeDigests, OfferedCertificate, ReferenceNode,
 };
+
+const LOG_TARGET: &str = "jeton::tls";
 
 /// The pause between two comparisons.
 const COMPARED_EVERY: Duration = Duration::from_secs(10);
@@ -24,10 +34,58 @@ const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 impl Service {
     /// Repeats the comparison in the background. Never returns.
     pub(crate) async fn keep_comparing_nodes(&self) {
+        let mut refusals = BTreeMap::new();
         loop {
             self.compare_nodes().await;
-            sleep(COMPARED_EVERY).await;
+            if self.take_renewed_certificate(&mut refusals).await {
+                // The other nodes would report a difference until the next round.
+                self.compare_nodes().await;
+            }
+            let _ = timeout(COMPARED_EVERY, self.comparisons.renewal_seen.notified()).await;
         }
+    }
+
+    /// Returns `true` if this node has taken another node's HTTPS certificate. `refusals` has the
+    /// last reason that was logged for each node.
+    async fn take_renewed_certificate(&self, refusals: &mut BTreeMap<NodeId, String>) -> bool {
+        let renewed = {
+            let known = self.comparisons.known.lock();
+            let nodes = known.iter().filter_map(|(id, node)| Some((*id, node.as_ref().ok()?)));
+            NodeDigests::renewals(&Vec::from_iter(nodes), self.ledger.status().node_id)
+        };
+        for id in renewed {
+            let Some(node) = self.other_nodes().into_iter().find(|node| node.node_id == id) else {
+                continue;
+            };
+            let from = &node.address;
+            match self.take_certificate_of(&node).await {
+                Some(Ok(())) => {
+                    tracing::info!(target: LOG_TARGET, from, "took a renewed certificate");
+                    return true;
+                }
+                Some(Err(error)) if refusals.get(&id) != Some(&error) => {
+                    tracing::warn!(target: LOG_TARGET, from, error, "refused a renewed certificate");
+                    refusals.insert(id, error);
+                }
+                Some(Err(_)) | None => {}
+            }
+        }
+        false
+    }
+
+    /// Returns why the certificate of `node` is refused, or `None` if that node has sent none.
+    async fn take_certificate_of(&self, node: &PeerAddress) -> Option<Result<(), String>> {
+        let asked = self.ask_node::<MemberFiles>(node, NodeTopic::Files, &(), ANSWERED_WITHIN);
+        let offer = asked.await.ok()?.take_certificate(&node.address)?;
+        let pem =
+            Zeroizing::new([&offer.key.bytes()?[..], b"\n", &offer.chain.bytes()?[..]].concat());
+        let served = self.certificate.clone()?;
+        let take = move || {
+            let taken =
+                served.of_files()?.take_renewal(str::from_utf8(&pem).ok()?, &system_roots());
+            Some(taken.map_err(|refusal| error_chain(&refusal)))
+        };
+        spawn_blocking(take).await.ok()?
     }
 
     /// Exchanges digests with all other nodes, so that each side knows the other's present state.
@@ -50,7 +108,15 @@ impl Service {
     ) -> Option<NodeDigests> {
         let own = self.read_own(FileSources::digests).await?;
         let this = self.ledger.status().node_id;
-        self.comparisons.known.lock().extend([(from, Ok(theirs)), (this, Ok(own.clone()))]);
+        let mut known = self.comparisons.known.lock();
+
+        // Only a later expiry counts, so two nodes cannot keep waking each other.
+        let expiry = |node: &NodeDigests| node.certificate.as_ref().map(|one| one.not_after);
+        let before = known.get(&this).and_then(|node| expiry(node.as_ref().ok()?));
+        if before.is_some() && expiry(&theirs).max(expiry(&own)) > before {
+            self.comparisons.renewal_seen.notify_one();
+        }
+        known.extend([(from, Ok(theirs)), (this, Ok(own.clone()))]);
         Some(own)
     }
 
@@ -59,8 +125,9 @@ impl Service {
         self.read_own(FileSources::for_member).await
     }
 
-    /// Compares now, and fetches the files of the node that this one follows.
-    pub(crate) async fn fetch_node_files(&self) -> NodeComparison {
+    /// Compares now, and fetches the files of the node that this one follows. A node that `is_new`
+    /// may come from an old backup, so it follows the others whatever its rank.
+    pub(crate) async fn fetch_node_files(&self, is_new: bool) -> NodeComparison {
         let fetching = self.ask_nodes::<MemberFiles>(NodeTopic::Files, &(), ANSWERED_WITHIN);
         let (answers, ()) = tokio::join!(fetching, self.compare_nodes());
         let own = self.read_own(FileSources::digests).await.unwrap_or_default();
@@ -72,17 +139,8 @@ impl Service {
                 Err(error) => unanswered.push(format!("the node at {} {error}", node.address)),
             }
         }
-        let keys = others.iter().flat_map(|(_, files)| files.keys.clone()).collect();
-        let digests = others.iter().map(|(node, files)| (node.node_id, &files.digests));
-        let followed =
-            NodeDigests::reference(digests.chain([(self.ledger.status().node_id, &own)]));
-
-        let reference = others.into_iter().find(|(node, _)| Some(node.node_id) == followed);
-        let reference =
-            reference.map(|(node, files)| ReferenceNode { address: node.address, files });
-        let differs =
-            reference.as_ref().is_some_and(|node| !own.differences(&node.files.digests).is_empty());
-        NodeComparison { reference, keys, unanswered, differs, trusted: own.keys }
+        let this = self.ledger.status().node_id;
+        NodeComparison { unanswered, ..compare((this, &own), is_new, others) }
     }
 
     /// Reads files in a thread that may block.
@@ -90,13 +148,160 @@ impl Service {
         &self,
         read: fn(&FileSources, &Keyring) -> T,
     ) -> Option<T> {
-        let sources = self.comparisons.sources.load_full();
+        let (sources, served) = (self.comparisons.sources.load_full(), self.certificate.clone());
         let keys = self.redeemer.keys.keyring();
-        spawn_blocking(move || read(&sources, &keys)).await.ok()
+        spawn_blocking(move || read(&with_certificate(&sources, served.as_deref()), &keys))
+            .await
+            .ok()
+    }
+
+    /// Returns the settings and files that this node compares and passes on now.
+    pub(crate) fn shared_files(&self) -> FileSources {
+        with_certificate(&self.comparisons.sources.load(), self.certificate.as_deref())
     }
 
     /// Compares, and passes on, the files of `sources` from now on.
     pub(crate) fn share_files(&self, sources: FileSources) {
         self.comparisons.sources.store(Arc::new(sources));
+    }
+
+    /// Does the same after a reload, which does not apply every setting.
+    pub(crate) fn reload_shared_files(&self, sources: FileSources) {
+        self.share_files(self.comparisons.sources.load().reloaded(sources));
+    }
+}
+
+/// Compares the node `this` with the files of the `others`.
+fn compare(
+    (this, own): (NodeId, &NodeDigests),
+    is_new: bool,
+    mut others: Vec<(PeerAddress, MemberFiles)>,
+) -> NodeComparison {
+    let keys = others.iter().flat_map(|(_, files)| files.keys.clone()).collect();
+    let digests = || others.iter().map(|(node, files)| (node.node_id, &files.digests));
+    let followed = NodeDigests::reference(digests().chain((!is_new).then_some((this, own))));
+    let wanted = digests().find(|(id, _)| Some(*id) == followed).unwrap_or((this, own));
+    let differences = own.differences(wanted.1);
+
+    let best = NodeDigests::best_certificate(digests().chain([(this, own)]), wanted);
+    let is_needed = |best: &CertificateDigest| match &own.certificate {
+        Some(present) if own.has_public_url_of(wanted.1) => present.should_yield_to(best),
+        // The other changes decide whether the node can use it.
+        Some(_) | None => true,
+    };
+    let best = best.filter(|(_, best)| is_needed(best)).map(|(id, _)| id);
+    let offering = others.iter_mut().find(|(node, _)| Some(node.node_id) == best);
+    let certificate: Option<OfferedCertificate> =
+        offering.and_then(|(node, files)| files.take_certificate(&node.address));
+
+    let reference = others.into_iter().find(|(node, _)| Some(node.node_id) == followed);
+    NodeComparison {
+        reference: reference.map(|(node, files)| ReferenceNode { address: node.address, files }),
+        keys,
+        unanswered: Vec::new(),
+        differs: !differences.is_empty(),
+        trusted: own.keys.clone(),
+        needs_restart: differences.iter().any(Difference::needs_restart),
+        certificate,
+    }
+}
+
+/// Returns `sources` with the HTTPS certificate that is `served`, which may be from another node.
+fn with_certificate(sources: &FileSources, served: Option<&dyn ServedCertificate>) -> FileSources {
+    let mut sources = sources.clone();
+    let Some(served) = served.and_then(ServedCertificate::of_files) else { return sources };
+    sources.certificate = digest(served);
+    if let Some(received) = served.received_file() {
+        for (file, path) in &mut sources.files {
+            if [&LINKS_CERTIFICATE, &LINKS_KEY].contains(file) {
+                path.clone_from(&received);
+            }
+        }
+    }
+    sources
+}
+
+fn digest(served: &ReloadingCertificate) -> Option<CertificateDigest> {
+    let leaf = served.presented()?;
+    let signer = if !leaf.is_self_issued() {
+        CertificateSigner::Ca
+    } else if leaf.common_name().as_deref() == Some(self_signed::NAME) {
+        CertificateSigner::Jeton
+    } else {
+        CertificateSigner::Itself
+    };
+    Some(CertificateDigest {
+        sha256: leaf.fingerprint(),
+        not_before: leaf.not_before().get(),
+        not_after: leaf.not_after().get(),
+        signer,
+        is_refused: served.fault().is_some_and(CertificateFault::is_refused),
+        is_public: served.is_public(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn node(has_server: bool, url: &str, issued_at: u64) -> Value {
+        let certificate = json!({
+            "sha256": issued_at.to_string(), "not_before": issued_at, "not_after": 99,
+            "signer": "ca", "is_refused": false, "is_public": true,
+        });
+        json!({ "has_server": has_server, "settings": { "public_url": url }, "certificate": certificate })
+    }
+
+    #[test]
+    fn tells_setup_whom_to_follow_and_whose_certificate_to_take() {
+        let (two, three) = (Some("node2"), Some("node3"));
+        for ([own, others @ ..], is_new, expected) in [
+            (
+                [node(true, "a", 1), node(false, "b", 1), node(false, "a", 1)],
+                false,
+                (None, None, false),
+            ),
+            (
+                [node(true, "a", 1), node(false, "b", 1), node(false, "b", 1)],
+                true,
+                (two, two, true),
+            ),
+            (
+                [node(false, "a", 1), node(true, "a", 1), node(false, "a", 1)],
+                false,
+                (two, None, false),
+            ),
+            (
+                [node(false, "a", 1), node(true, "a", 1), node(false, "a", 2)],
+                false,
+                (two, three, false),
+            ),
+            (
+                [node(false, "a", 3), node(true, "a", 1), node(false, "a", 2)],
+                false,
+                (two, None, false),
+            ),
+            (
+                [node(false, "a", 3), node(true, "b", 1), node(false, "a", 2)],
+                false,
+                (two, two, true),
+            ),
+        ] {
+            let member = |(id, digests): (u64, Value)| {
+                let files = json!({ "public.tls_cert": "", "public.tls_key": "" });
+                let files = json!({ "digests": digests, "keys": [], "files": files });
+                let address = PeerAddress { node_id: NodeId(id), address: format!("node{id}") };
+                (address, serde_json::from_value(files).unwrap())
+            };
+            let digests = serde_json::from_value(own.clone()).unwrap();
+            let found =
+                compare((NodeId(1), &digests), is_new, (2..).zip(others).map(member).collect());
+            let followed = found.reference.as_ref().map(|node| node.address.as_str());
+            let offering = found.certificate.as_ref().map(|offer| offer.address.as_str());
+            assert_eq!((followed, offering, found.differs), expected, "{own}");
+            assert_eq!(found.needs_restart, found.differs);
+        }
     }
 }

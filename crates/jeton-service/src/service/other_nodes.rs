@@ -72,6 +72,8 @@ impl NodeAnswers for Service {
                 let about = serde_json::from_slice(question).ok()?;
                 serde_json::to_vec(&self.access.answer_about_problems(about).await.ok()?).ok()
             }),
+            // The listener passes these to their own parts.
+            NodeTopic::Acme | NodeTopic::Account => Box::pin(async { None }),
             NodeTopic::Stalls => {
                 Box::pin(async move { serde_json::to_vec(&self.cluster.stalled_members()).ok() })
             }

@@ -17,6 +17,7 @@ use crate::certificates::acme::AcmeStatus;
 use crate::enforce::coordinator::Coordinator;
 use crate::mail::Mailer;
 use crate::mint::Minter;
+use crate::net::tls::ReloadingCertificate;
 use crate::peers::caller::NodeCaller;
 use crate::peers::node_files::Comparisons;
 use crate::people::sources::PeopleSources;
@@ -64,6 +65,11 @@ pub trait ServedCertificate: Debug + Send + Sync {
     /// Returns `true` if recipients see it, and it has signed itself.
     fn is_self_signed(&self) -> bool {
         false
+    }
+
+    /// Returns it if it comes from files, so that the nodes pass a renewal on.
+    fn of_files(&self) -> Option<&ReloadingCertificate> {
+        None
     }
 
     /// Returns how getting it goes, if the node does that itself.

@@ -5,7 +5,6 @@
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
-use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -13,9 +12,8 @@ use arc_swap::ArcSwapOption;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use jeton_core::token::TrustedKeys as _;
-use jeton_ledger::{NodeId, State};
+use jeton_ledger::State;
 use tokio::time::timeout;
-use zeroize::Zeroizing;
 
 use super::accounts::{AccountSources, Accounts, OperatorAccount};
 use super::attempt::{SignInAttempt, SignInTarget};
@@ -26,6 +24,7 @@ use super::settings::SignInSettings;
 use super::trial::LatestTrial;
 use crate::api::sign_in::{SignInOverview, SignInTest};
 use crate::mint::Minter;
+use crate::peers::calls::{NodeCalls, NodeTopic};
 
 const LOG_TARGET: &str = "jeton::sign_in::service";
 
@@ -38,23 +37,11 @@ const CHECKED_WITHIN: Duration = Duration::from_secs(4);
 
 type AccountResult = Result<AccountAnswer, SignInRefusal>;
 
-/// The answer of another node, in the future; `None` if it has not answered.
-pub(crate) type RelayedAnswer<'a> =
-    Pin<Box<dyn Future<Output = Option<Zeroizing<Vec<u8>>>> + Send + 'a>>;
-
-/// The other nodes of the cluster.
-pub(crate) trait AccountPeers: Send + Sync {
-    fn others(&self) -> Vec<NodeId>;
-
-    /// Sends `message` to [`SignIn::answer_peer`] of the node `to`.
-    fn relay(&self, to: NodeId, message: Vec<u8>, within: Duration) -> RelayedAnswer<'_>;
-}
-
 /// Signing in at one node. It is off until it is configured.
 pub struct SignIn {
     sources: AccountSources,
     configured: ArcSwapOption<ConfiguredSignIn>,
-    peers: OnceLock<Arc<dyn AccountPeers>>,
+    peers: OnceLock<Arc<dyn NodeCalls>>,
     trial: LatestTrial,
 }
 
@@ -75,7 +62,7 @@ impl SignIn {
     }
 
     /// Relays to `peers` the requests that this node cannot answer.
-    pub(crate) fn relay_to(&self, peers: Arc<dyn AccountPeers>) {
+    pub(crate) fn relay_to(&self, peers: Arc<dyn NodeCalls>) {
         self.peers.get_or_init(|| peers);
     }
 
@@ -192,13 +179,14 @@ impl SignIn {
         let ask = |to, request: &AccountRequest, within| {
             let message = serde_json::to_vec(&(request, client));
             async move {
-                let answer = peers.relay(to, message.ok()?, within).await?;
+                let answer =
+                    peers.call(&to, NodeTopic::Account, message.ok()?, within).await.ok()?;
                 Some((to, serde_json::from_slice::<Option<AccountResult>>(&answer).ok()?))
             }
         };
 
         let mut asked = FuturesUnordered::new();
-        for node in peers.others() {
+        for node in peers.members() {
             asked.push(ask(node, &AccountRequest::Ready, READY_WITHIN));
         }
         while let Some(readiness) = asked.next().await {

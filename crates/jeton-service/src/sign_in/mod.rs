@@ -43,7 +43,6 @@ pub(crate) use addresses::{OPERATOR_CALLBACK_PATH, USER_CALLBACK_PATH, is_alias}
 pub(crate) use attempt::{SignInAttempt, SignInTarget};
 pub use code::AccountCode;
 pub use dispatch::SignIn;
-pub(crate) use dispatch::{AccountPeers, RelayedAnswer};
 pub(crate) use oidc::Callback;
 pub use oidc::OidcProvider;
 pub(crate) use refusal::{NameObstacle, RefusedSignIn, SignInRefusal};

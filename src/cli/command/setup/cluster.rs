@@ -1,18 +1,20 @@
-//! `jeton setup` on a node of a cluster: `--join`, and fetching the files of the other nodes.
+//! `jeton setup` on a node of a cluster: `--join`, and following the other nodes.
 
 use std::net::SocketAddr;
 
 use clap::Args;
 use jeton_core::failure::Failure;
 use jeton_core::token::url::PublicUrl;
-use jeton_service::listeners::cluster::JoinLine;
+use jeton_openvpn::pki::read_certificates;
 use jeton_service::node::config::Config;
+use jeton_service::peers::node_files::SensitiveTopic;
 
 use crate::cli::join_line;
 use crate::cli::terminal::{output, question};
 use crate::setup::guided::SetupRequest;
 use crate::setup::guided::cluster::{
-    FollowPlan, JoinPlan, KeyName, NodeStart, StartOutcome, check_same_cluster,
+    FollowPlan, JoinPlan, KeyName, LocalServers, NodeStart, RejoinPlan, RestoredPki, StartOutcome,
+    check_same_cluster, is_joined,
 };
 
 /// The options of `jeton setup` for a cluster.
@@ -20,12 +22,12 @@ use crate::setup::guided::cluster::{
 #[command(next_help_heading = "Several nodes")]
 pub(super) struct NodeOptions {
     /// Make this machine another node of a cluster. `-` reads the line of `jeton cluster invite`
-    /// from stdin
+    /// from stdin. A VPN server on this machine is set up, too. A jeton.toml from a backup stays, if
+    /// the machine has no ledger
     #[arg(long, value_name = "LINE")]
     #[arg(conflicts_with_all = [
-        "undo", "openvpn", "pki", "certificates", "ca_key", "template", "vpn_port", "move_pool",
-        "several_devices", "one_device", "acme_directory", "acme_contact", "no_acme",
-        "organization",
+        "undo", "pki", "certificates", "ca_key", "template", "vpn_port", "several_devices",
+        "one_device", "acme_directory", "acme_contact", "no_acme", "organization",
     ])]
     join: Option<String>,
 
@@ -55,23 +57,43 @@ pub(super) struct NodeDialog<'a> {
     pub(super) may_ask: bool,
 }
 
+/// What the plan for a VPN server has to know from the steps for the cluster.
+#[derive(Default)]
+pub(super) struct ClusterNotes {
+    /// Whether the cluster has chosen where the HTTPS certificate comes from.
+    pub(super) keeps_certificate: bool,
+    /// What the administrator has to do, in paragraphs.
+    pub(super) left: Vec<String>,
+    /// What the administrator can do later, in paragraphs.
+    pub(super) later: Vec<String>,
+}
+
+/// `None` if the run is over, and otherwise the notes for the plan for a VPN server.
+type NextPlan = Result<Option<ClusterNotes>, Failure>;
+
 impl NodeOptions {
-    /// Does what a node of a cluster needs. Returns `false` if the plan for a VPN server is to follow.
-    pub(super) fn run(&self, dialog: &NodeDialog<'_>) -> Result<bool, Failure> {
+    /// Does what a node of a cluster needs.
+    pub(super) fn run(&self, dialog: &NodeDialog<'_>) -> NextPlan {
         let line = self.join.as_deref().map(join_line::read).transpose()?;
+        let addresses = (self.listen, self.address.as_deref());
         match (dialog.request.existing()?, line) {
-            (None, Some(line)) => self.join(&line, dialog).map(|()| true),
+            (None, Some(line)) => {
+                let plan = JoinPlan::new(dialog.request, &line, addresses)?;
+                dialog.check_url(Some(plan.url()))?;
+                self.join(&plan.notes(), &plan.steps(), || plan.carry_out(), dialog)
+            }
+            (Some(config), Some(line)) if RejoinPlan::is_needed(&config) => {
+                let plan = RejoinPlan::new(&dialog.request.layout, &config, &line, addresses)?;
+                self.join(&plan.notes(), &plan.steps(), || plan.carry_out(), dialog)
+            }
             (Some(config), Some(line)) => {
                 check_same_cluster(&config, &line, self.address.as_deref())?;
-                self.complete(&config, dialog).map(|()| true)
+                self.update_member(&config, dialog)
             }
             (Some(config), None) if config.cluster.listener.is_some() => {
-                if config.openvpn.config.is_empty() && !dialog.request.finds_server() {
-                    return self.complete(&config, dialog).map(|()| true);
-                }
-                self.follow_beside_server(&config, dialog)
+                self.update_member(&config, dialog)
             }
-            (_, None) if self.trust_key.is_empty() => Ok(false),
+            (_, None) if self.trust_key.is_empty() => Ok(Some(ClusterNotes::default())),
             (_, None) => Err(Failure::say(
                 "--trust-key takes a key from another node, but this machine is in no cluster",
                 "copy the public key into keys/trusted/profile, and reload jeton",
@@ -79,19 +101,113 @@ impl NodeOptions {
         }
     }
 
-    fn join(&self, line: &JoinLine, dialog: &NodeDialog<'_>) -> Result<(), Failure> {
+    fn join<'a>(
+        &self,
+        notes: &[String],
+        steps: &[String],
+        carry_out: impl FnOnce() -> Result<NodeStart<'a>, Failure>,
+        dialog: &NodeDialog<'_>,
+    ) -> NextPlan {
+        notes.iter().for_each(|note| dialog.say(note));
+        if !(dialog.agree)(steps)? {
+            return Ok(None);
+        }
+        let start = carry_out()?;
+        if NodeStart::is_unfinished(&dialog.request.layout) {
+            return self.finish_join(&start, dialog);
+        }
+        dialog.start(&start).map(|()| None)
+    }
+
+    fn update_member(&self, config: &Config, dialog: &NodeDialog<'_>) -> NextPlan {
         let layout = &dialog.request.layout;
-        let plan = JoinPlan::new(layout, line, self.listen, self.address.as_deref())?;
-        dialog.check_url(Some(plan.url()))?;
-        plan.notes().iter().for_each(|note| dialog.say(note));
-        if (dialog.agree)(&plan.steps())? { dialog.start(&plan.carry_out()?) } else { Ok(()) }
+        let mut start = NodeStart::new(layout, config.clone());
+        if NodeStart::is_unfinished(layout) {
+            let steps = [start.steps(), vec!["finish the join".to_owned()]].concat();
+            return if (dialog.agree)(&steps)? {
+                self.finish_join(&start, dialog)
+            } else {
+                Ok(None)
+            };
+        }
+
+        let is_joined = is_joined(config);
+        if !config.openvpn.config.is_empty() || !is_joined && dialog.request.finds_server() {
+            let notes = ClusterNotes { keeps_certificate: is_joined, ..ClusterNotes::default() };
+            return Ok((!self.follow_beside_server(config, dialog)?).then_some(notes));
+        }
+
+        let cas = config.ca_cert().map(read_certificates).unwrap_or_default();
+        let servers = is_joined.then(|| LocalServers::find(dialog.request, &cas)).transpose()?;
+        let Some(servers) = servers.filter(|servers| !servers.is_empty()) else {
+            return self.complete(config, dialog).map(|()| None);
+        };
+        servers.notes.iter().for_each(|note| dialog.say(note));
+        if !(dialog.agree)(&[servers.steps(), vec!["restart jeton".to_owned()]].concat())? {
+            return Ok(None);
+        }
+        if start.add_servers(&servers)? {
+            return self.finish_join(&start, dialog);
+        }
+        Ok(Some(dialog.until_started("Restart `jeton serve`")))
+    }
+
+    /// Starts a node that has joined with a VPN server or from a backup, and brings its settings and
+    /// its PKI up to date.
+    fn finish_join(&self, start: &NodeStart<'_>, dialog: &NodeDialog<'_>) -> NextPlan {
+        let (config, passphrase) = (start.config(), dialog.request.passphrase);
+        let has_server = !config.openvpn.config.is_empty();
+        let later = match start.carry_out(passphrase, |text| dialog.say(text))? {
+            StartOutcome::Ready(next) => next,
+            StartOutcome::NotStarted if has_server => {
+                return Ok(Some(dialog.until_started("Start `jeton serve`")));
+            }
+            outcome @ (StartOutcome::NotStarted | StartOutcome::LacksCopies(_)) => {
+                return dialog.report(start, outcome).map(|()| None);
+            }
+        };
+
+        // The blocks are first, because a blocked user may be able to connect until then.
+        let mut left = Vec::new();
+        if let Some(pki) = RestoredPki::read(config, passphrase)? {
+            if !pki.steps().is_empty() {
+                (dialog.agree)(&pki.steps())?;
+            }
+            left.extend(pki.apply_blocks(passphrase)?);
+            dialog.say(&pki.warning());
+        }
+
+        let plan = self.follow_plan(config, dialog)?;
+        if !plan.steps().is_empty() && (dialog.agree)(&plan.steps())? && !dialog.follow(&plan)? {
+            left.push("After the restart, run `jeton setup` here again.".to_owned());
+        }
+        if !plan.left().is_empty() {
+            left.extend(plan.left());
+            left.push(
+                "This machine's files may be older than the cluster's. Settle these differences here, \
+                 before you run `jeton setup` on another node."
+                    .to_owned(),
+            );
+        }
+        if left.is_empty() && !plan.has_no_answer() {
+            start.mark_finished()?;
+        }
+
+        if !has_server {
+            dialog.report(start, StartOutcome::Ready([left, later].concat()))?;
+            return Ok(None);
+        }
+        // A download may fail until the server has jeton's lines. The checks after that say why.
+        if matches!(start.test_download(passphrase), Ok(None)) {
+            dialog.show("A test download from this node has worked.")?;
+        }
+        Ok(Some(ClusterNotes { keeps_certificate: true, left, later }))
     }
 
     /// Finishes what an earlier run has left on a node without a VPN server, or else has it follow.
     fn complete(&self, config: &Config, dialog: &NodeDialog<'_>) -> Result<(), Failure> {
-        dialog.check_url(config.public_url.as_ref())?;
         if dialog.request.organization.is_some() {
-            let hint = format!("set `share.name` in {}, and restart jeton", config.name());
+            let hint = "run that on the node with the VPN server, and then `jeton setup` here";
             return Err(Failure::say("--organization needs a VPN server on this machine", hint));
         }
 
@@ -99,6 +215,7 @@ impl NodeOptions {
         let steps = start.steps();
         let is_running = start.is_running();
         if !is_running && steps.is_empty() {
+            dialog.check_url(config.public_url.as_ref())?;
             return dialog.start(&start);
         }
         if !is_running {
@@ -130,14 +247,13 @@ impl NodeOptions {
             plan.left().iter().for_each(|line| dialog.say(line));
             return Ok(());
         }
-        dialog.follow(&plan)?;
-        if !steps.is_empty() || self.join.is_some() {
+        if dialog.follow(&plan)? && (!steps.is_empty() || self.join.is_some()) {
             dialog.start(&start)?;
         }
         dialog.conclude(&plan)
     }
 
-    /// Has a node beside a VPN server take the keys of the others. Returns `true` if it had to.
+    /// Has a node beside a VPN server follow the others. Returns `true` if it had to.
     fn follow_beside_server(
         &self,
         config: &Config,
@@ -149,7 +265,7 @@ impl NodeOptions {
             Err(_) if self.trust_key.is_empty() => return Ok(false),
             Err(failure) => return Err(failure),
         };
-        self.confirm_keys(&mut plan, dialog)?;
+        self.confirm(&mut plan, dialog)?;
         if plan.steps().is_empty() {
             plan.left().iter().for_each(|line| dialog.say(line));
             return Ok(false);
@@ -160,7 +276,7 @@ impl NodeOptions {
         }
         let has_more = dialog.public_url.is_some() || dialog.request.organization.is_some();
         if self.trust_key.is_empty() || has_more {
-            dialog.say("This run was about keys only. Run it again for the rest.");
+            dialog.say("This run only followed the other nodes. Run it again for the VPN server.");
         }
         Ok(true)
     }
@@ -174,22 +290,32 @@ impl NodeOptions {
         for why in plan.unanswered() {
             output::warn(format_args!("{why}, so jeton could not compare its files"));
         }
-        self.confirm_keys(&mut plan, dialog)?;
+        if dialog.public_url != config.public_url.as_ref() {
+            dialog.check_url(plan.followed_url().as_ref())?;
+        }
+        self.confirm(&mut plan, dialog)?;
         Ok(plan)
     }
 
-    /// Takes the keys of `--trust-key`, and asks for each further one. `--yes` confirms none.
-    fn confirm_keys(
-        &self,
-        plan: &mut FollowPlan<'_>,
-        dialog: &NodeDialog<'_>,
-    ) -> Result<(), Failure> {
+    /// Takes what `--trust-key` and `--public-url` name, and asks about each further key and sensitive
+    /// setting. `--yes` confirms none of them.
+    fn confirm(&self, plan: &mut FollowPlan<'_>, dialog: &NodeDialog<'_>) -> Result<(), Failure> {
         let mut names = self.trust_key.clone();
-        plan.trust(&names)?;
+        let is_named =
+            dialog.public_url.is_some_and(|url| plan.followed_url().as_ref() == Some(url));
+        let mut topics = Vec::from_iter(is_named.then_some(SensitiveTopic::PublicUrl));
+        plan.confirm(&names, &topics)?;
         if !dialog.may_ask {
             return Ok(());
         }
 
+        for change in plan.unconfirmed_settings() {
+            dialog.say(&change.describe(plan.followed().unwrap_or_default()));
+            if question::confirm("A stolen node could offer this, too. Did you make that change?")?
+            {
+                topics.push(change.topic);
+            }
+        }
         for key in plan.unconfirmed_keys() {
             dialog.say(&format!(
                 "{} trusts the key {}. Whoever has that key can create links. Check it with `jeton \
@@ -204,7 +330,7 @@ impl NodeOptions {
                 _ => dialog.say("That is not its id."),
             }
         }
-        plan.trust(&names)
+        plan.confirm(&names, &topics)
     }
 }
 
@@ -222,16 +348,35 @@ impl NodeDialog<'_> {
             return Ok(());
         }
         Err(Failure::say(
-            "the links of the cluster begin with another address than --public-url",
-            "leave that option out; or change `public_url` in the jeton.toml of each node",
+            "the cluster has another public URL than --public-url",
+            "leave that option out; or first change the URL on the node with the VPN server",
         ))
     }
 
+    /// Returns the notes for a node that does not run with its VPN server before the `action`.
+    fn until_started(&self, action: &str) -> ClusterNotes {
+        let text = format!(
+            "{action}, and then run this, which applies the cluster's blocks to the PKI: jeton setup{}",
+            self.request.layout.config_option()
+        );
+        ClusterNotes { keeps_certificate: true, left: vec![text], later: Vec::new() }
+    }
+
     fn start(&self, start: &NodeStart<'_>) -> Result<(), Failure> {
-        match start.carry_out(self.request.passphrase, |text| self.say(text))? {
-            StartOutcome::Left(text) => self.say(&text),
-            StartOutcome::Ready { untested, next } => {
-                self.show(&match untested {
+        self.report(start, start.carry_out(self.request.passphrase, |text| self.say(text))?)
+    }
+
+    /// Tests a node that is ready, and says what to do next.
+    fn report(&self, start: &NodeStart<'_>, outcome: StartOutcome) -> Result<(), Failure> {
+        let option = self.request.layout.config_option();
+        match outcome {
+            StartOutcome::LacksCopies(text) => self.say(&text),
+            StartOutcome::NotStarted => self.say(&format!(
+                "Start jeton, and keep it running: jeton serve{option}\n\
+                 Then test it: jeton setup{option}"
+            )),
+            StartOutcome::Ready(next) => {
+                self.show(&match start.test_download(self.request.passphrase)? {
                     None => "Ready. A test download from this node has worked.".to_owned(),
                     Some(why) => format!("This node runs, but jeton tested no download: {why}."),
                 })?;
@@ -241,12 +386,18 @@ impl NodeDialog<'_> {
         Ok(())
     }
 
-    fn follow(&self, plan: &FollowPlan<'_>) -> Result<(), Failure> {
+    /// Carries out `plan`. Returns `false` if the service still has to be restarted.
+    fn follow(&self, plan: &FollowPlan<'_>) -> Result<bool, Failure> {
         if plan.steps().is_empty() {
-            return Ok(());
+            return Ok(true);
         }
-        plan.carry_out()?;
-        self.show("The service uses the new keys and files.")
+        let is_in_effect = plan.carry_out()?;
+        self.show(if is_in_effect {
+            "The service uses the new keys, files and settings."
+        } else {
+            "Restart `jeton serve` for its new settings."
+        })?;
+        Ok(is_in_effect)
     }
 
     /// Fails if this node still differs from the others.

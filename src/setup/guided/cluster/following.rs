@@ -1,7 +1,7 @@
-//! Gives a member the trusted keys and the files of the node that it follows.
+//! Gives a member the trusted keys, the files and the settings of the node that it follows.
 //!
 //! The service fetches them. This side chooses each path, takes only settings that name no file, and
-//! adds a key only on the administrator's word.
+//! adds a key or a sensitive setting only on the administrator's word.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,15 +9,20 @@ use std::time::Duration;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, Keyring};
 use jeton_core::os::durable;
+use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyId, KeyPurpose, TrustedKey, VerifyingKey};
 use jeton_openvpn::probe::routes::wait;
 use jeton_service::mint::signing::key_files::{self, Place};
 use jeton_service::node::config::Config;
-use jeton_service::peers::node_files::NodeComparison;
+use jeton_service::peers::node_files::{
+    FileSources, NodeComparison, NodeDigests, PUBLIC_URL, SensitiveTopic,
+};
 
-use super::file_changes::{FileChanges, NodePair, with_suffix};
+use super::file_changes::{FileChanges, NodeView, with_suffix};
 use super::key_changes::{KeyChanges, KeyName, KnownKeys};
-use super::settings_file::SettingsEdit;
+use super::setting_changes::SensitiveChange;
+use super::settings_file::{SettingsEdit, restart_service};
+use super::starting::NodeStart;
 use crate::client::other_nodes;
 use crate::setup::guided::systemd;
 use crate::setup::layout::Layout;
@@ -30,6 +35,8 @@ pub(crate) struct FollowPlan<'a> {
     layout: &'a Layout,
     config: &'a Config,
     comparison: NodeComparison,
+    own: FileSources,
+    digests: NodeDigests,
     keyring: Keyring,
     known: KnownKeys,
     keys: KeyChanges,
@@ -39,19 +46,23 @@ pub(crate) struct FollowPlan<'a> {
 }
 
 impl<'a> FollowPlan<'a> {
-    /// Compares the files of `config` with those of the other nodes. Trusts no new key yet.
+    /// Compares the files of `config` with those of the other nodes. Trusts no new key, and takes no
+    /// sensitive setting yet.
     pub(crate) fn new(layout: &'a Layout, config: &'a Config) -> Result<Self, Failure> {
-        let comparison = other_nodes::compare(config)?;
+        Self::from_comparison(layout, config, compare(layout, config)?)
+    }
+
+    pub(super) fn from_comparison(
+        layout: &'a Layout,
+        config: &'a Config,
+        comparison: NodeComparison,
+    ) -> Result<Self, Failure> {
         let keyring = Keyring::load(&config.keys.trusted)?;
         let own = config.file_sources();
         let digests = own.digests(&keyring);
-
         let reference = comparison.reference.as_ref();
-        let differences = reference.map(|node| digests.differences(&node.files.digests));
-        let differences = differences.unwrap_or_default();
-        let files = reference.map(|reference| {
-            FileChanges::new(&NodePair { layout, config, own: &own, reference }, &differences)
-        });
+        let are_files_equal =
+            reference.is_none_or(|node| digests.differences(&node.files.digests).is_empty());
 
         let for_links = keyring.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
         let known = KnownKeys {
@@ -60,23 +71,52 @@ impl<'a> FollowPlan<'a> {
             wanted: reference.map(|node| decoded(&node.files.keys)),
             offered: decoded(&comparison.keys),
         };
-        Ok(Self {
+        let mut plan = Self {
             layout,
             config,
             keyring,
-            keys: known.changes(&[])?,
             known,
-            files: files.unwrap_or_default(),
+            keys: KeyChanges::default(),
+            files: FileChanges::default(),
             is_outdated: comparison.trusted != digests.keys
-                || comparison.differs && differences.is_empty(),
+                || comparison.differs && are_files_equal,
             comparison,
-        })
+            own,
+            digests,
+        };
+        plan.confirm(&[], &[])?;
+        Ok(plan)
     }
 
-    /// Plans to trust the keys with `names`, and no other new key.
-    pub(crate) fn trust(&mut self, names: &[KeyName]) -> Result<(), Failure> {
+    /// Plans to trust the keys with `names` and to take the settings of `topics`, but no others that
+    /// need a confirmation.
+    pub(crate) fn confirm(
+        &mut self,
+        names: &[KeyName],
+        topics: &[SensitiveTopic],
+    ) -> Result<(), Failure> {
+        let node = NodeView {
+            layout: self.layout,
+            config: self.config,
+            own: &self.own,
+            digests: &self.digests,
+            reference: self.comparison.reference.as_ref(),
+            certificate: self.comparison.certificate.as_ref(),
+        };
+        self.files = FileChanges::new(&node, topics)?;
         self.keys = self.known.changes(names)?;
         Ok(())
+    }
+
+    /// Returns the public URL of the followed node.
+    pub(crate) fn followed_url(&self) -> Option<PublicUrl> {
+        let settings = &self.comparison.reference.as_ref()?.files.digests.settings;
+        settings.get(PUBLIC_URL)?.as_str()?.parse().ok()
+    }
+
+    /// Returns the settings that wait for the administrator.
+    pub(crate) fn unconfirmed_settings(&self) -> &[SensitiveChange] {
+        &self.files.unconfirmed
     }
 
     /// Returns the keys that the followed node trusts, and that wait for the administrator.
@@ -111,10 +151,18 @@ impl<'a> FollowPlan<'a> {
         });
         let only_here = self.keys.only_here.iter().map(|key| {
             let id = key.id();
+            if NodeStart::is_unfinished(self.layout) {
+                return format!(
+                    "{other} does not trust the key {id}. If you retired it after the backup, do that \
+                     here, too: jeton key retire {id}"
+                );
+            }
             format!("The key {id} was made here. On each other node: jeton setup --trust-key {id}")
         });
+        let settings = self.files.unconfirmed.iter();
+        let settings = settings.map(|one| format!("{}\n{}", one.describe(other), one.remedy()));
         let by_hand = self.files.left.iter().map(|text| format!("{text} Make them equal by hand."));
-        unconfirmed.chain(only_here).chain(by_hand).collect()
+        unconfirmed.chain(only_here).chain(settings).chain(by_hand).collect()
     }
 
     pub(crate) fn steps(&self) -> Vec<String> {
@@ -128,13 +176,37 @@ impl<'a> FollowPlan<'a> {
 
         let mut steps: Vec<_> = added.chain(removed).chain(self.files.steps.clone()).collect();
         if !steps.is_empty() || self.is_outdated {
-            steps.push("reload jeton".to_owned());
+            let restarts = self.needs_restart() && self.is_packaged();
+            steps.push(if restarts { "restart jeton" } else { "reload jeton" }.to_owned());
         }
         steps
     }
 
-    /// Carries out the plan, and checks that the running service has taken it.
-    pub(crate) fn carry_out(&self) -> Result<(), Failure> {
+    pub(super) const fn needs_restart(&self) -> bool {
+        self.files.needs_restart || self.is_outdated && self.comparison.needs_restart
+    }
+
+    fn is_packaged(&self) -> bool {
+        self.layout.service && systemd::is_running() && systemd::is_active("jeton")
+    }
+
+    /// Carries out the plan, and checks that the running service has taken it. Returns `false` if the
+    /// administrator still has to restart the service.
+    pub(crate) fn carry_out(&self) -> Result<bool, Failure> {
+        let edit = self.write()?;
+        let awaits_restart = self.needs_restart() && !self.is_packaged();
+        if !self.is_packaged() {
+            other_nodes::reload(self.config)?;
+        } else if self.needs_restart() {
+            restart_service(edit.as_ref())?;
+        } else {
+            systemd::run(&["reload"], &["jeton"])?;
+        }
+        self.wait_for_service(awaits_restart).map(|()| !awaits_restart)
+    }
+
+    /// Changes the keys, the files and jeton.toml. Returns the edit of the latter.
+    pub(super) fn write(&self) -> Result<Option<SettingsEdit>, Failure> {
         let settings = &self.files.settings;
         let edit = (!settings.is_empty()).then(|| SettingsEdit::new(self.config, settings));
         let edit = edit.transpose()?;
@@ -147,13 +219,7 @@ impl<'a> FollowPlan<'a> {
             let renamed = durable::rename(path, &with_suffix(path, ".old"));
             renamed.map_err(Failure::cannot("rename", path, "run this as root"))?;
         }
-
-        if self.layout.service && systemd::is_running() && systemd::is_active("jeton") {
-            systemd::run(&["reload"], &["jeton"])?;
-        } else {
-            other_nodes::reload(self.config)?;
-        }
-        self.wait_for_service()
+        Ok(edit)
     }
 
     fn add_key(&self, key: &VerifyingKey) -> Result<(), Failure> {
@@ -170,13 +236,18 @@ impl<'a> FollowPlan<'a> {
         written.map_err(Failure::cannot("write", &path, "run this as root"))
     }
 
-    fn wait_for_service(&self) -> Result<(), Failure> {
+    /// Returns `true` if a service that reports `now` has taken all that it can.
+    pub(super) fn is_in_effect(&self, now: &NodeComparison, awaits_restart: bool) -> bool {
         let kept = self.known.own.iter().filter(|key| !self.keys.remove.contains(key));
         let keys: BTreeSet<_> = kept.chain(&self.keys.add).map(|key| key.sha256()).collect();
-        let may_differ = !self.left().is_empty() || self.trusts_more();
+        let may_differ = awaits_restart || !self.left().is_empty() || self.trusts_more();
+        now.trusted == keys && (may_differ || !now.differs)
+    }
+
+    fn wait_for_service(&self, awaits_restart: bool) -> Result<(), Failure> {
         let is_done = || {
-            other_nodes::compare(self.config)
-                .is_ok_and(|now| now.trusted == keys && (may_differ || !now.differs))
+            compare(self.layout, self.config)
+                .is_ok_and(|now| self.is_in_effect(&now, awaits_restart))
         };
         wait(RELOADING, is_done);
         if is_done() {
@@ -194,6 +265,10 @@ impl<'a> FollowPlan<'a> {
         let mut all = self.known.own.iter().chain(&self.keys.add);
         all.any(|key| !wanted.contains(key) && !self.keys.remove.contains(key))
     }
+}
+
+fn compare(layout: &Layout, config: &Config) -> Result<NodeComparison, Failure> {
+    other_nodes::compare(config, NodeStart::is_unfinished(layout))
 }
 
 fn decoded<'a>(pems: impl IntoIterator<Item = &'a String>) -> Vec<VerifyingKey> {

@@ -15,11 +15,11 @@ use jeton_service::api::cluster::Invite;
 use jeton_service::certificates::ca::CertificateAuthority;
 use jeton_service::listeners::cluster::NodeAddress;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
-use jeton_service::node::config::{Config, ProfilesConfig};
+use jeton_service::node::config::{ClusterAddresses, Config, ProfilesConfig};
 use jeton_service::peers::node_files::Enclosures;
 use zeroize::Zeroizing;
 
-use super::settings_file::SettingsEdit;
+use super::settings_file::{SettingsEdit, listener_changes, restart_service};
 use crate::client::{AdminClient, members};
 use crate::setup::guided::{firewall, proxy, systemd};
 use crate::setup::layout::Layout;
@@ -77,7 +77,7 @@ pub(crate) fn invite(
 }
 
 /// Returns the address that `text` names. Rejects another address than the configured one.
-fn own_address(config: &Config, text: &str) -> Result<NodeAddress, Failure> {
+pub(super) fn own_address(config: &Config, text: &str) -> Result<NodeAddress, Failure> {
     let known = config.cluster.listener.as_ref().map(|listener| &listener.address);
     let address =
         NodeAddress::with_default_port(text, known.map_or(CLUSTER_PORT, NodeAddress::port))
@@ -95,7 +95,7 @@ fn own_address(config: &Config, text: &str) -> Result<NodeAddress, Failure> {
 }
 
 /// Returns the text of the CA's key; `None` if jeton has no CA.
-fn ca_key(
+pub(super) fn ca_key(
     config: &Config,
     passphrase: &PassphraseArgs,
     report: &impl Fn(&str),
@@ -141,14 +141,7 @@ fn open_listener(
         ));
     }
 
-    if let Err(failure) = systemd::run(&["restart"], &["jeton"]) {
-        // The links of this machine must work again. The first failure is the one to report.
-        if edit.is_some_and(|edit| edit.take_back().is_ok()) {
-            let _ = systemd::run(&["reset-failed"], &["jeton"]);
-            let _ = systemd::run(&["restart"], &["jeton"]);
-        }
-        return Err(failure);
-    }
+    restart_service(edit.as_ref())?;
     wait(RESTARTING, || {
         members::request(node).is_ok_and(|list| list.is_by_leader && !list.is_stale)
     });
@@ -157,12 +150,11 @@ fn open_listener(
 
 fn listener_settings(config: &Config, address: &NodeAddress) -> Result<SettingsEdit, Failure> {
     let listen = listener_for(address);
-    if proxy::is_taken(listen) {
-        return Err(port_is_taken(listen));
-    }
-    let changes =
-        [("cluster.address", address.to_string()), ("cluster.listen", listen.to_string())];
-    SettingsEdit::new(config, &changes.map(|(name, value)| (name.to_owned(), Some(value.into()))))
+    check_free(listen)?;
+    SettingsEdit::new(
+        config,
+        &listener_changes(&ClusterAddresses { listen, address: address.clone() }),
+    )
 }
 
 /// Returns where a node with `address` listens for the others.
@@ -170,11 +162,14 @@ pub(super) fn listener_for(address: &NodeAddress) -> SocketAddr {
     new_node::listen_at(address.host(), address.port())
 }
 
-pub(super) fn port_is_taken(listen: SocketAddr) -> Failure {
-    Failure::say(
+pub(super) fn check_free(listen: SocketAddr) -> Result<(), Failure> {
+    if !proxy::is_taken(listen) {
+        return Ok(());
+    }
+    Err(Failure::say(
         format!("another program listens on {listen}, so nothing was changed"),
         "stop it, or name another port: --address HOST:PORT",
-    )
+    ))
 }
 
 fn is_packaged_service(config: &Config) -> bool {

@@ -3,27 +3,34 @@
 use std::net::SocketAddr;
 
 use jeton_core::failure::Failure;
-use jeton_core::keyring;
+use jeton_core::keyring::{self, Keyring};
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{durable, random};
 use jeton_core::token::url::PublicUrl;
 use jeton_core::token::{KeyPurpose, SigningKey};
+use jeton_core::x509::Certificate;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::Identity;
-use jeton_service::listeners::cluster::{self, Authority, JoinLine, NodeAddress, NodeSupplies};
-use jeton_service::node::config::{Config, Environment};
+use jeton_service::listeners::cluster::{
+    self, Authority, JoinLine, NodeAddress, NodeSupplies, Welcome,
+};
+use jeton_service::node::config::{ClusterAddresses, Config, Environment};
 use jeton_service::node::startup::runtime;
-use jeton_service::peers::node_files::{InvitationTerms, LINKS_KEY, OWN_KEY_PREFIX};
+use jeton_service::peers::node_files::{
+    InvitationTerms, LINKS_KEY, OWN_KEY_PREFIX, PUBLIC_URL, is_own_key,
+};
 use zeroize::Zeroizing;
 
-use super::inviting::{listener_for, port_is_taken};
+use super::inviting::{check_free, listener_for};
+use super::local_servers::LocalServers;
 use super::node_settings::{CA_KEY, NodeSettings};
-use super::starting::{NodeStart, TEST_LINK};
-use crate::setup::guided::{firewall, proxy};
+use super::settings_file::listener_changes;
+use super::starting::{NodeStart, TEST_LINK, UNFINISHED};
+use crate::setup::certificate;
+use crate::setup::guided::{SetupRequest, firewall, proxy};
+use crate::setup::join::{self, Applicant};
 use crate::setup::layout::Layout;
-use crate::setup::ledger::draw_node_id;
 use crate::setup::staging::Staging;
-use crate::setup::{certificate, join};
 
 /// What `jeton setup --join` will do.
 pub(crate) struct JoinPlan<'a> {
@@ -32,6 +39,7 @@ pub(crate) struct JoinPlan<'a> {
     address: NodeAddress,
     url: PublicUrl,
     terms: InvitationTerms,
+    servers: LocalServers,
     settings: NodeSettings,
     /// The configuration as it will be.
     config: Config,
@@ -40,27 +48,29 @@ pub(crate) struct JoinPlan<'a> {
 impl<'a> JoinPlan<'a> {
     /// Asks the inviting node what this node will get. The invitation stays valid.
     pub(crate) fn new(
+        request: &'a SetupRequest<'_>,
+        line: &'a JoinLine,
+        (listen, address): (Option<SocketAddr>, Option<&str>),
+    ) -> Result<Self, Failure> {
+        let terms = terms(line)?;
+        let listener = addresses(line, listen, address)?;
+        check_free(listener.listen)?;
+        let cas: Vec<_> =
+            Certificate::parse_pem(terms.ca_certificates.as_bytes()).flatten().collect();
+        let servers = LocalServers::find(request, &cas)?;
+        Self::with_terms(&request.layout, line, terms, listener, servers)
+    }
+
+    pub(super) fn with_terms(
         layout: &'a Layout,
         line: &'a JoinLine,
-        listen: Option<SocketAddr>,
-        address: Option<&str>,
+        terms: InvitationTerms,
+        listener: ClusterAddresses,
+        servers: LocalServers,
     ) -> Result<Self, Failure> {
-        let terms = runtime()?.block_on(cluster::invitation_terms(line));
-        let terms = terms.map_err(|error| join::explain(&error, NodeId::default()))?;
-        let url =
-            terms.settings.get("public_url").and_then(|url| url.as_str()?.trim().parse().ok());
-        let url: PublicUrl = url.ok_or_else(join::bad_answer)?;
-
-        let port = listen.map_or_else(|| line.address.port(), |listen| listen.port());
-        let address = address.map(|text| NodeAddress::with_default_port(text, port)).transpose();
-        let address = address.map_err(|error| Failure::new(&error, "correct --address"))?;
-        let (_, address) = join::addresses(line, listen, address)?;
-        let listen = listen.unwrap_or_else(|| listener_for(&address));
-        if proxy::is_taken(listen) {
-            return Err(port_is_taken(listen));
-        }
-
-        let settings = NodeSettings::new(&terms, &url, (listen, &address), proxy::is_taken);
+        let url = public_url(&terms)?;
+        let own = listener_changes(&listener).into_iter().chain(servers.settings()).collect();
+        let settings = NodeSettings::new(&terms, &url, own, proxy::is_taken);
         let environment = Environment::from_variables(std::env::vars_os());
         let (config, faults) =
             Config::parse(&settings.to_toml(layout), &environment, &layout.path("jeton.toml"));
@@ -70,7 +80,7 @@ impl<'a> JoinPlan<'a> {
                 "run `jeton config check` there, and the same version of jeton on both nodes",
             ));
         }
-        Ok(Self { layout, line, address, url, terms, settings, config })
+        Ok(Self { layout, line, address: listener.address, url, terms, servers, settings, config })
     }
 
     pub(crate) const fn url(&self) -> &PublicUrl {
@@ -79,7 +89,7 @@ impl<'a> JoinPlan<'a> {
 
     /// Returns what was chosen and why, and what a firewall needs.
     pub(crate) fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
+        let mut notes = self.servers.notes.clone();
         if self.settings.is_behind_web_server {
             notes
                 .push("Another program has the port of the links, so jeton goes behind it.".into());
@@ -128,31 +138,19 @@ impl<'a> JoinPlan<'a> {
         if self.terms.to_copy.is_empty() {
             steps.extend(NodeStart::steps_for(self.layout, self.terms.has_test_link));
         }
+        steps.extend(self.servers.steps());
         steps
     }
 
     /// Joins the cluster and creates the node. Returns what starts it.
     pub(crate) fn carry_out(self) -> Result<NodeStart<'a>, Failure> {
-        let names = self.names();
-        let staging = Staging::begin(self.layout, &names)?;
-        let node_id = draw_node_id()?;
-        let runtime = runtime()?;
-        let version = env!("CARGO_PKG_VERSION");
-        let joining = cluster::join_with_files(self.line, node_id, &self.address, version);
-        let welcome = runtime.block_on(joining).map_err(|error| join::explain(&error, node_id))?;
-
-        let create = || {
-            runtime.block_on(join::write_member(&staging, self.line, &welcome, node_id))?;
-            self.write_files(&staging, welcome.supplies.as_ref().ok_or_else(join::bad_answer)?)?;
-            write_admin_key(&staging)?;
-            staging.write("jeton.toml", 0o644, &self.settings.to_toml(self.layout))?;
-            staging.publish(&names)
+        let applicant = Applicant { line: self.line, address: &self.address, wants_files: true };
+        let write = |staging: &Staging, welcome: &Welcome| {
+            self.write_files(staging, welcome.supplies.as_ref().ok_or_else(join::bad_answer)?)?;
+            write_admin_key(staging)?;
+            staging.write("jeton.toml", 0o644, &self.settings.to_toml(self.layout))
         };
-        create().map_err(|failure| {
-            let hint =
-                "nothing was created here. Fix that, and run this again with a new invitation";
-            Failure::say(failure.reason(), hint)
-        })?;
+        join::add_member(&applicant, self.layout, &self.names(), write, retry_hint)?;
 
         let config = Config::load(Some(&self.layout.path("jeton.toml")))?;
         Ok(NodeStart::new(self.layout, config).with_origins(self.terms.to_copy))
@@ -160,11 +158,12 @@ impl<'a> JoinPlan<'a> {
 
     /// Returns the files and directories to create, in the order in which they move. The ledger is
     /// first, so that an interrupted run never gets a new one. jeton.toml is last.
-    fn names(&self) -> Vec<&'static str> {
+    pub(super) fn names(&self) -> Vec<&'static str> {
         let mut places: Vec<_> = self.settings.files.iter().map(|file| file.place).collect();
         places.extend(self.settings.has_tls().then_some(LINKS_KEY.place));
         places.extend(self.terms.has_ca_key.then_some(CA_KEY));
         places.extend(self.terms.has_test_link.then_some(TEST_LINK));
+        places.extend((!self.servers.is_empty()).then_some(UNFINISHED));
 
         let mut names: Vec<_> = places.iter().filter_map(|place| place.split('/').next()).collect();
         names.sort_unstable();
@@ -173,13 +172,21 @@ impl<'a> JoinPlan<'a> {
     }
 
     /// Writes what the plan has named, and nothing else that was sent.
-    fn write_files(&self, staging: &Staging, supplies: &NodeSupplies) -> Result<(), Failure> {
+    pub(super) fn write_files(
+        &self,
+        staging: &Staging,
+        supplies: &NodeSupplies,
+    ) -> Result<(), Failure> {
         for file in &self.settings.files {
             let content = supplies.files.get(file.setting).and_then(|content| content.bytes());
             staging.write_bytes(file.place, 0o600, &content.ok_or_else(join::bad_answer)?)?;
         }
         if self.settings.has_tls() && !self.settings.files.contains(&&LINKS_KEY) {
             certificate::write(staging, &self.url, SystemClock.now())?;
+        }
+
+        if !self.servers.is_empty() {
+            staging.write(UNFINISHED, 0o644, "")?;
         }
 
         let enclosed = [
@@ -193,7 +200,42 @@ impl<'a> JoinPlan<'a> {
     }
 }
 
-fn write_admin_key(staging: &Staging) -> Result<(), Failure> {
+/// Asks the inviting node what an invitation gives. The invitation stays valid.
+pub(super) fn terms(line: &JoinLine) -> Result<InvitationTerms, Failure> {
+    let terms = runtime()?.block_on(cluster::invitation_terms(line));
+    terms.map_err(|error| join::explain(&error, NodeId::default()))
+}
+
+pub(super) fn public_url(terms: &InvitationTerms) -> Result<PublicUrl, Failure> {
+    let url = terms.settings.get(PUBLIC_URL).and_then(|url| url.as_str()?.trim().parse().ok());
+    url.ok_or_else(join::bad_answer)
+}
+
+/// Returns the addresses of a new node for the options `--listen` and `--address`.
+pub(super) fn addresses(
+    line: &JoinLine,
+    listen: Option<SocketAddr>,
+    address: Option<&str>,
+) -> Result<ClusterAddresses, Failure> {
+    let port = listen.map_or_else(|| line.address.port(), |listen| listen.port());
+    let address = address.map(|text| NodeAddress::with_default_port(text, port)).transpose();
+    let address = address.map_err(|error| Failure::new(&error, "correct --address"))?;
+    let (_, address) = join::addresses(line, listen, address)?;
+    Ok(ClusterAddresses { listen: listen.unwrap_or_else(|| listener_for(&address)), address })
+}
+
+/// The next run removes the learner that a failed one has left.
+pub(super) fn retry_hint(_: NodeId) -> String {
+    "nothing was created here. Fix that, and run this again with a new invitation".to_owned()
+}
+
+/// Returns `true` if `jeton setup --join` has created the node of `config`.
+pub(crate) fn is_joined(config: &Config) -> bool {
+    let keys = Keyring::load(&config.keys.trusted);
+    keys.is_ok_and(|keys| keys.iter().any(|(file, _)| is_own_key(file)))
+}
+
+pub(super) fn write_admin_key(staging: &Staging) -> Result<(), Failure> {
     let key = SigningKey::from_seed(&Zeroizing::new(random::bytes()?));
     let (trusted, signing) = (staging.path("keys/trusted"), staging.path("keys/signing"));
     let pair = keyring::write_new(&trusted, &signing, KeyPurpose::Admin, &key, None)?;
@@ -213,10 +255,20 @@ pub(crate) fn check_same_cluster(
     let identity = Identity::read(ledger).ok();
     let authority = identity.and_then(|known| Authority::read(ledger, known.ledger_id).ok()?);
     let is_same = authority.is_some_and(|authority| authority.fingerprint() == line.fingerprint);
+    check_repeated(config, is_same, &line.address, address)
+}
+
+/// Does that for a node that `is_same` cluster as the node at `inviter`, or not.
+pub(super) fn check_repeated(
+    config: &Config,
+    is_same: bool,
+    inviter: &NodeAddress,
+    address: Option<&str>,
+) -> Result<(), Failure> {
     let again = format!(
         "stop jeton, move the directory of {} and {} away, and run this again",
         config.name(),
-        ledger.display()
+        config.ledger.dir.display()
     );
 
     let Some(own) = config.cluster.listener.as_ref().filter(|_| is_same) else {
@@ -225,7 +277,7 @@ pub(crate) fn check_same_cluster(
             format!("nothing was changed. To give up the links and keys of this machine: {again}"),
         ));
     };
-    if own.address == line.address {
+    if own.address == *inviter {
         let hint = "run this on the new machine";
         return Err(Failure::say("this is the node that has made the invitation", hint));
     }

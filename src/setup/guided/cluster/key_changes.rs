@@ -156,6 +156,20 @@ mod tests {
     }
 
     #[test]
+    fn a_name_must_be_the_start_of_exactly_one_offered_key() {
+        let offered = keys(&[1, 2]);
+        let known = KnownKeys { own: Vec::new(), made_here: Vec::new(), wanted: None, offered };
+        let sha256 = keys(&[2])[0].sha256();
+        for (name, expected) in
+            [(sha256.as_str(), "Ok"), (&sha256[8..], "no node"), ("", "several")]
+        {
+            let result = known.changes(&[KeyName(name.to_owned())]).map(|changes| changes.add);
+            assert!(format!("{result:?}").contains(expected), "{result:?}");
+            assert!(result.is_err() || result.unwrap() == keys(&[2]));
+        }
+    }
+
+    #[test]
     fn a_name_has_at_least_the_digits_of_an_id() {
         for text in ["", "y", "3f2a9c0", "3f2a9c0g", &"a".repeat(65)] {
             assert!(text.parse::<KeyName>().is_err(), "{text}");

@@ -2,12 +2,15 @@
 //! setup` on a member.
 //!
 //! ```text
-//! inviting        opens the cluster listener, and reads the secrets of an invitation
-//! joining         creates a node from an invitation; `node_settings` writes its jeton.toml
-//! starting        starts that node, and downloads a profile from it
-//! following       gives a member the keys and files of the node that it follows
-//! key_changes     which trusted keys change for that; `file_changes` has the files
-//! settings_file   edits jeton.toml
+//! inviting          opens the cluster listener, and reads the secrets of an invitation
+//! joining           creates a node from an invitation; `node_settings` writes its jeton.toml
+//! rejoining         joins a machine whose jeton.toml and keys are from a backup
+//! local_servers     the cluster's VPN servers on a machine that joins
+//! restored_pki      applies the cluster's blocks to the PKI of such a machine
+//! starting          starts the node, and downloads a profile from it
+//! following         gives a member the keys, files and settings of the node that it follows
+//! key_changes       which trusted keys change for that; see also `file_changes`, `setting_changes`
+//! settings_file     edits jeton.toml
 //! ```
 
 mod file_changes;
@@ -15,12 +18,21 @@ mod following;
 mod inviting;
 mod joining;
 mod key_changes;
+mod local_servers;
 mod node_settings;
+mod rejoining;
+mod restored_pki;
+mod setting_changes;
 mod settings_file;
 mod starting;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use following::FollowPlan;
 pub(crate) use inviting::{CLUSTER_PORT, invite};
-pub(crate) use joining::{JoinPlan, check_same_cluster};
+pub(crate) use joining::{JoinPlan, check_same_cluster, is_joined};
 pub(crate) use key_changes::KeyName;
+pub(crate) use local_servers::LocalServers;
+pub(crate) use rejoining::RejoinPlan;
+pub(crate) use restored_pki::RestoredPki;
 pub(crate) use starting::{NodeStart, StartOutcome};

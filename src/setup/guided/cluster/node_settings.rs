@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use jeton_core::token::url::PublicUrl;
-use jeton_service::listeners::cluster::NodeAddress;
-use jeton_service::node::config::is_common_setting;
+use jeton_service::node::config::is_behind_local_proxy;
 use jeton_service::peers::node_files::{
-    FileReach, InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues,
+    InvitationTerms, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, SettingValues, SharedSetting,
+    section_of,
 };
 use serde_json::{Value, json};
 
+use super::setting_changes::SettingChange;
 use crate::setup::guided::proxy;
 use crate::setup::layout::Layout;
 use crate::setup::new_node;
@@ -40,17 +41,17 @@ pub(super) struct NodeSettings {
 
 impl NodeSettings {
     /// Takes from `terms` only settings that name no file or command, and chooses each path itself.
-    /// `is_taken` says whether another program listens at an address.
+    /// `own` has the settings of this machine. `is_taken` says whether another program listens at an address.
     pub(super) fn new(
         terms: &InvitationTerms,
         url: &PublicUrl,
-        (listen, address): (SocketAddr, &NodeAddress),
+        own: Vec<SettingChange>,
         is_taken: impl Fn(SocketAddr) -> bool,
     ) -> Self {
         let mut values = terms.settings.clone();
-        values.retain(|name, _| is_common_setting(name));
+        values.retain(|name, _| SharedSetting::named(name).is_some());
         let files = terms.files.iter().filter_map(|name| NodeFile::named_by(name));
-        let files = files.filter(|file| file.reach != FileReach::NoOne).collect();
+        let files = files.filter(|file| file.is_passed_on).collect();
         let mut new = Self { values, files, is_behind_web_server: false };
 
         let public = new.choose_public_listener(url, is_taken);
@@ -59,7 +60,7 @@ impl NodeSettings {
             new.set_places([&LINKS_CERTIFICATE, &LINKS_KEY]);
         } else {
             new.values.retain(|name, _| !name.starts_with("acme."));
-            new.files.retain(|file| !["acme", "public"].contains(&section(file.setting).0));
+            new.files.retain(|file| !["acme", "public"].contains(&section_of(file.setting)));
         }
         new.set_places(new.files.clone());
         for (name, place) in TO_COPY.iter().filter(|(name, _)| terms.to_copy.contains_key(*name)) {
@@ -73,8 +74,7 @@ impl NodeSettings {
         new.set("admin.listen", proxy::free_from(admin).to_string());
         new.set("keys.trusted", "keys/trusted");
         new.set("keys.signing", "keys/signing");
-        new.set("cluster.listen", listen.to_string());
-        new.set("cluster.address", address.to_string());
+        new.values.extend(own.into_iter().filter_map(|(name, value)| Some((name, value?))));
         new
     }
 
@@ -88,16 +88,17 @@ impl NodeSettings {
         let theirs = self.values.get("public.listen").and_then(Value::as_str);
         let theirs = theirs.and_then(|text| text.parse::<SocketAddr>().ok());
         let mut listen = new_node::listen(url);
-        match theirs.filter(|theirs| !theirs.ip().is_loopback()) {
-            Some(theirs) => listen.set_port(theirs.port()),
-            None if theirs.is_none() => {}
-            None => self.values.retain(|name, _| section(name).0 != "public"),
+        if let Some(theirs) = theirs.filter(|theirs| !theirs.ip().is_loopback()) {
+            listen.set_port(theirs.port());
+        }
+        if theirs.is_some_and(|theirs| is_behind_local_proxy(theirs, !self.has_tls(), url)) {
+            self.values.retain(|name, _| section_of(name) != "public");
         }
 
         if is_taken(listen) {
             listen = proxy::free_from(BEHIND_PROXY);
             self.is_behind_web_server = true;
-            self.values.retain(|name, _| section(name).0 != "public");
+            self.values.retain(|name, _| section_of(name) != "public");
             self.set("public.plain_http", true);
             self.set("public.trusted_proxies", json!(["127.0.0.1"]));
         }
@@ -121,7 +122,7 @@ impl NodeSettings {
     pub(super) fn to_toml(&self, layout: &Layout) -> String {
         let mut sections: BTreeMap<&str, String> = BTreeMap::new();
         for (name, value) in &self.values {
-            let (section, name) = section(name);
+            let (section, name) = name.split_once('.').unwrap_or(("", name));
             sections.entry(section).or_default().push_str(&format!("{name} = {value}\n"));
         }
         sections.entry("admin").or_default().push_str(layout.socket());
@@ -135,11 +136,6 @@ impl NodeSettings {
         }
         text + &layout.sections()
     }
-}
-
-/// Splits the name of a setting into its section, which may be empty, and the rest.
-fn section(name: &str) -> (&str, &str) {
-    name.split_once('.').unwrap_or(("", name))
 }
 
 #[cfg(test)]
@@ -158,11 +154,12 @@ mod tests {
         terms.files.extend(["profiles.template", "profiles.ca_cert"].map(String::from));
 
         let url = "https://192.0.2.9".parse().unwrap();
-        let own = ("0.0.0.0:7443".parse().unwrap(), &"node2:7443".parse().unwrap());
+        let own = vec![("cluster.listen".to_owned(), Some("192.0.2.2:7443".into()))];
         let new = NodeSettings::new(&terms, &url, own, |_| is_port_taken);
         let text = new.to_toml(&Layout::in_one(Path::new("/n")));
         let (config, faults) = Config::parse(&text, &Environment::default(), "/n/j.toml".as_ref());
         assert_eq!(faults, [], "{text}");
+        assert!(config.cluster.listener.is_some());
         config
     }
 
@@ -195,11 +192,33 @@ mod tests {
             (json!({ "public.listen": "192.0.2.1:8443" }), ("0.0.0.0:8443", false, 0)),
             (behind("0.0.0.0:8080", "192.0.2.7"), ("0.0.0.0:8080", true, 1)),
             (behind("127.0.0.1:8080", "127.0.0.1"), ("0.0.0.0:443", false, 0)),
+            (
+                json!({ "public.listen": "127.0.0.1:8443", "public.trusted_proxies": ["127.0.0.1"] }),
+                ("0.0.0.0:443", false, 0),
+            ),
         ] {
             let public = config(&settings, &[], false).public;
             let listen = public.listen.to_string();
             let found = (listen.as_str(), public.plain_http, public.trusted_proxies.len());
             assert_eq!(found, expected, "{settings}");
+        }
+    }
+
+    #[test]
+    fn names_the_ca_key_and_the_files_to_copy_only_if_the_terms_have_them() {
+        for (terms, expected) in [
+            (json!({}), [None, None]),
+            (json!({ "has_ca_key": true }), [Some("ca/ca.key"), None]),
+            (
+                json!({ "to_copy": { "profiles.pki": "/theirs", "log.audit": "/x" } }),
+                [None, Some("pki")],
+            ),
+        ] {
+            let (terms, url) =
+                (serde_json::from_value(terms).unwrap(), "https://a".parse().unwrap());
+            let values = NodeSettings::new(&terms, &url, Vec::new(), |_| false).values;
+            let found = ["profiles.ca_key", "profiles.pki"].map(|name| values.get(name)?.as_str());
+            assert_eq!((found, values.get("log.audit")), (expected, None));
         }
     }
 

@@ -4,13 +4,12 @@ use std::path::PathBuf;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
-use jeton_service::node::config::{Config, Environment, with_value, without_setting};
-use serde_json::Value;
+use jeton_service::node::config::{
+    ClusterAddresses, Config, Environment, with_value, without_setting,
+};
 
-use crate::setup::guided::managed;
-
-/// The name of a setting, and its new value; `None` removes the setting.
-pub(super) type SettingChange = (String, Option<Value>);
+use super::setting_changes::{SettingChange, describe};
+use crate::setup::guided::{managed, systemd};
 
 /// A change to `jeton.toml` that was checked, and can be taken back.
 pub(super) struct SettingsEdit {
@@ -41,11 +40,15 @@ impl SettingsEdit {
             None => without_setting(&text, name),
         });
         let new = edited.ok_or_else(|| by_hand("it has no line for a setting"))?;
-        let (_, faults) = Config::parse(&new, &Environment::default(), &file);
-        match faults.first() {
-            Some(fault) => Err(by_hand(&fault.to_string())),
-            None => Ok(Self { file, old, new }),
+        let parse = |text| Config::parse(text, &Environment::default(), &file);
+        let (changed, faults) = parse(&new);
+        if let Some(fault) = faults.first() {
+            return Err(by_hand(&fault.to_string()));
         }
+        if can_serve_links(&parse(&old).0) && !can_serve_links(&changed) {
+            return Err(by_hand("this node would need `public.tls_cert` and `public.tls_key`"));
+        }
+        Ok(Self { file, old, new })
     }
 
     pub(super) fn write(&self) -> Result<(), Failure> {
@@ -62,10 +65,25 @@ impl SettingsEdit {
     }
 }
 
-/// Returns a change as a step, such as ``set `profiles.passwords` to "none"``.
-pub(super) fn describe((name, value): &SettingChange) -> String {
-    match value {
-        Some(value) => format!("set `{name}` to {value}"),
-        None => format!("remove `{name}`"),
-    }
+const fn can_serve_links(config: &Config) -> bool {
+    config.public.plain_http || config.acme.is_some() || config.public.tls_cert.is_some()
+}
+
+/// Restarts the packaged service. If it does not start, takes `edit` back, so that the links of this
+/// machine work again.
+pub(super) fn restart_service(edit: Option<&SettingsEdit>) -> Result<(), Failure> {
+    systemd::run(&["restart"], &["jeton"]).inspect_err(|_| {
+        // The first failure is the one to report.
+        if edit.is_some_and(|edit| edit.take_back().is_ok()) {
+            let _ = systemd::run(&["reset-failed"], &["jeton"]);
+            let _ = systemd::run(&["restart"], &["jeton"]);
+        }
+    })
+}
+
+/// Returns the settings of the cluster listener.
+pub(super) fn listener_changes(listener: &ClusterAddresses) -> [SettingChange; 2] {
+    let ClusterAddresses { listen, address } = listener;
+    [("cluster.address", address.to_string()), ("cluster.listen", listen.to_string())]
+        .map(|(name, value)| (name.to_owned(), Some(value.into())))
 }

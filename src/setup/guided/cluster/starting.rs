@@ -1,4 +1,4 @@
-//! Starts a node that has no VPN server, and downloads a profile from it. Each step can be repeated.
+//! Starts a node that has joined, and downloads a profile from it. Each step can be repeated.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -7,13 +7,16 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::{durable, input};
+use jeton_core::text::shell;
 use jeton_core::token::AdminRole;
 use jeton_ledger::MemberRole;
 use jeton_openvpn::probe::routes::wait;
-use jeton_service::api::cluster::{Members, MembersChanged, NewMemberChange, Removal};
+use jeton_service::api::cluster::{MemberInfo, Members, MembersChanged, NewMemberChange, Removal};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::node::config::{Config, ProfilesConfig};
 
+use super::local_servers::LocalServers;
+use super::settings_file::{SettingsEdit, restart_service};
 use crate::client::health::{self, ProxyHeader};
 use crate::client::{AdminClient, members};
 use crate::setup::doctor;
@@ -22,6 +25,10 @@ use crate::setup::layout::Layout;
 
 /// The file with the token for the test, until a run has used it.
 pub(super) const TEST_LINK: &str = "test-link";
+
+/// An empty file that says that a join may have brought an old PKI or old settings with it, and that
+/// `jeton setup` has not yet brought them up to date.
+pub(super) const UNFINISHED: &str = "unfinished-join";
 
 /// How long a node may take to catch up before the command says that it waits, and after that.
 const QUIET_WAIT: Duration = Duration::from_secs(3);
@@ -37,14 +44,12 @@ pub(crate) struct NodeStart<'a> {
 
 /// What a start has come to.
 pub(crate) enum StartOutcome {
-    /// The node does not run before the administrator has done this.
-    Left(String),
-    Ready {
-        /// Why no profile was downloaded; `None` if one was.
-        untested: Option<String>,
-        /// What the administrator can do next, in paragraphs.
-        next: Vec<String>,
-    },
+    /// The node does not run before the administrator has copied this.
+    LacksCopies(String),
+    /// No service manager runs the node, so the administrator has to start it.
+    NotStarted,
+    /// The node is ready. The administrator can do this next, in paragraphs.
+    Ready(Vec<String>),
 }
 
 fn has_systemd(layout: &Layout) -> bool {
@@ -58,6 +63,43 @@ fn must_start(layout: &Layout) -> bool {
 impl<'a> NodeStart<'a> {
     pub(crate) const fn new(layout: &'a Layout, config: Config) -> Self {
         Self { layout, config, origins: BTreeMap::new() }
+    }
+
+    pub(crate) const fn config(&self) -> &Config {
+        &self.config
+    }
+
+    /// Returns `true` until [`NodeStart::mark_finished`] on a node that has joined with a VPN server or
+    /// from a backup.
+    pub(crate) fn is_unfinished(layout: &Layout) -> bool {
+        layout.path(UNFINISHED).exists()
+    }
+
+    pub(super) fn mark_unfinished(layout: &Layout) -> Result<(), Failure> {
+        let file = layout.path(UNFINISHED);
+        durable::replace(&file, 0o644, b"").map_err(Failure::cannot(
+            "write",
+            &file,
+            "run this as root",
+        ))
+    }
+
+    pub(crate) fn mark_finished(&self) -> Result<(), Failure> {
+        remove(&self.layout.path(UNFINISHED))
+    }
+
+    /// Names `servers` in the configuration of a node that joined without them. Returns `false` if the
+    /// administrator still has to restart the service.
+    pub(crate) fn add_servers(&mut self, servers: &LocalServers) -> Result<bool, Failure> {
+        let edit = SettingsEdit::new(&self.config, &servers.settings())?;
+        Self::mark_unfinished(self.layout)?;
+        edit.write()?;
+        self.config = Config::load(self.config.file.as_deref())?;
+        if has_systemd(self.layout) {
+            restart_service(Some(&edit)).map(|()| true)
+        } else {
+            Ok(!self.is_running())
+        }
     }
 
     pub(super) fn with_origins(self, origins: BTreeMap<String, String>) -> Self {
@@ -89,6 +131,7 @@ impl<'a> NodeStart<'a> {
         health::ask(&health::local(public), ProxyHeader::expected_by(public)).ok()
     }
 
+    /// Starts the node, and waits until it is ready.
     pub(crate) fn carry_out(
         &self,
         passphrase: &PassphraseArgs,
@@ -96,17 +139,14 @@ impl<'a> NodeStart<'a> {
     ) -> Result<StartOutcome, Failure> {
         let option = self.layout.config_option();
         if let Some(copies) = self.missing_copies() {
-            return Ok(StartOutcome::Left(format!("{copies}Then run: jeton setup{option}")));
+            return Ok(StartOutcome::LacksCopies(format!("{copies}Then run: jeton setup{option}")));
         }
         if must_start(self.layout) {
             // A unit that has failed too often in a row would not be started.
             let _ = systemd::run(&["reset-failed"], &["jeton"]);
             systemd::run(&["enable", "--now"], &["jeton"])?;
         } else if !has_systemd(self.layout) && !self.is_running() {
-            return Ok(StartOutcome::Left(format!(
-                "Start jeton, and keep it running: jeton serve{option}\n\
-                 Then test it: jeton setup{option}"
-            )));
+            return Ok(StartOutcome::NotStarted);
         }
         self.wait_until_ready(&report)?;
 
@@ -115,12 +155,11 @@ impl<'a> NodeStart<'a> {
         if let Some((node, list)) = node.as_ref().zip(list.as_ref()) {
             remove_earlier_attempts(node, list, &report)?;
         }
-        let untested = self.test_download(node.as_ref())?;
-        Ok(StartOutcome::Ready { untested, next: self.next_steps(list.as_ref()) })
+        Ok(StartOutcome::Ready(self.next_steps(list.as_ref())))
     }
 
     /// Returns what the administrator still has to copy, in lines.
-    fn missing_copies(&self) -> Option<String> {
+    pub(super) fn missing_copies(&self) -> Option<String> {
         let paths = self.config.profiles.iter().flat_map(ProfilesConfig::paths_to_copy);
         let line = |(setting, path): (&str, &Path)| {
             let what = match setting {
@@ -171,7 +210,10 @@ impl<'a> NodeStart<'a> {
     }
 
     /// Spends the link of the invitation. Returns why that shows nothing, if it does not.
-    fn test_download(&self, node: Option<&AdminClient>) -> Result<Option<String>, Failure> {
+    pub(crate) fn test_download(
+        &self,
+        passphrase: &PassphraseArgs,
+    ) -> Result<Option<String>, Failure> {
         let file = self.layout.path(TEST_LINK);
         if !file.exists() {
             let why = if self.config.ca_cert().is_some() {
@@ -185,7 +227,8 @@ impl<'a> NodeStart<'a> {
         let token = input::secret(&file, input::KEY_MAX).map_err(unreadable)?;
         let token = token.trim();
 
-        let reason = || node.and_then(|node| node.inspect(token, None).ok()?.reason);
+        let node = || AdminClient::open(&self.config, None, passphrase).ok();
+        let reason = || node()?.inspect(token, None).ok()?.reason;
         let untested = match doctor::download_here(&self.config, token)? {
             200 => None,
             // The link has expired since an earlier run, or `jeton doctor` has revoked it.
@@ -201,8 +244,7 @@ impl<'a> NodeStart<'a> {
                 ));
             }
         };
-        let removed = fs::remove_file(&file).and_then(|()| durable::sync_name(&file));
-        removed.map_err(Failure::cannot("remove", &file, "run this as its owner"))?;
+        remove(&file)?;
         Ok(untested)
     }
 
@@ -220,14 +262,49 @@ impl<'a> NodeStart<'a> {
             ));
         }
 
-        let all = list.map_or(&[][..], |list| &list.members);
-        let is_learner = all.iter().any(|one| one.is_this && one.role == MemberRole::Learner);
-        if is_learner {
-            let when = if all.len().is_multiple_of(2) { "After one more node" } else { "Now" };
-            next.push(format!("{when}, let the new nodes vote: jeton cluster promote --all"));
+        if let Some(list) = list {
+            let servers: Vec<_> = list.servers.iter().map(|server| server.name.as_str()).collect();
+            next.extend(membership_advice(&list.members, &servers));
         }
         next
     }
+}
+
+fn remove(file: &Path) -> Result<(), Failure> {
+    let removed = fs::remove_file(file).and_then(|()| durable::sync_name(file));
+    removed.map_err(Failure::cannot("remove", file, "run this as its owner"))
+}
+
+/// Says how a new learner becomes a voter. `servers` are the names of the known VPN servers.
+pub(super) fn membership_advice(members: &[MemberInfo], servers: &[&str]) -> Option<String> {
+    let own = members.iter().find(|one| one.is_this && one.role == MemberRole::Learner)?;
+    let mut silent = members
+        .iter()
+        .filter(|one| one.role == MemberRole::Voter && one.is_reachable == Some(false));
+    let (Some(dead), None) = (silent.next(), silent.next()) else {
+        let when = if members.len().is_multiple_of(2) { "After one more node" } else { "Now" };
+        return Some(format!("{when}, let the new nodes vote: jeton cluster promote --all"));
+    };
+
+    let mut text = format!(
+        "If this node replaces {} for good:\n  jeton cluster replace {} --by {}",
+        dead.address, dead.node_id, own.node_id
+    );
+    for server in servers.iter().filter(|name| name.starts_with(&format!("{}/", dead.node_id))) {
+        text += &format!("\n  jeton enforce remove {}", shell::operand(server));
+    }
+    Some(text)
+}
+
+/// Returns the unreachable learners that have this node's address.
+pub(super) fn earlier_attempts(members: &[MemberInfo]) -> impl Iterator<Item = &MemberInfo> {
+    let own = members.iter().find(|member| member.is_this);
+    members.iter().filter(move |other| {
+        own.is_some_and(|own| own.address == other.address)
+            && !other.is_this
+            && other.role == MemberRole::Learner
+            && other.is_reachable == Some(false)
+    })
 }
 
 /// Removes the learners that have this node's address. A run that failed after the cluster had added
@@ -237,14 +314,10 @@ fn remove_earlier_attempts(
     list: &Members,
     report: &impl Fn(&str),
 ) -> Result<(), Failure> {
-    let Some(own) = list.members.iter().find(|member| member.is_this) else { return Ok(()) };
-    for other in list.members.iter().filter(|other| !other.is_this && other.address == own.address)
-    {
-        if other.role == MemberRole::Learner && other.is_reachable == Some(false) {
-            let change = NewMemberChange::Remove(Removal { remove: vec![other.node_id] });
-            let _: MembersChanged = node.post(AdminRole::Admin, "cluster/changes", &change)?;
-            report(&format!("Removed the learner {}, which had this address.", other.node_id));
-        }
+    for other in earlier_attempts(&list.members) {
+        let change = NewMemberChange::Remove(Removal { remove: vec![other.node_id] });
+        let _: MembersChanged = node.post(AdminRole::Admin, "cluster/changes", &change)?;
+        report(&format!("Removed the learner {}, which had this address.", other.node_id));
     }
     Ok(())
 }

@@ -26,6 +26,10 @@ struct Line {
 }
 
 impl NodeCalls for Line {
+    fn knows_members(&self) -> bool {
+        true
+    }
+
     fn members(&self) -> Vec<PeerAddress> {
         vec![PeerAddress { node_id: self.node_id, address: "other:7443".to_owned() }]
     }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use futures_util::future::join_all;
 use jeton_core::os::clock::Clock;
 use jeton_core::text::plain_text::error_chain;
 use jeton_core::token::UnixSeconds;
@@ -27,11 +28,15 @@ use super::challenge::Responder;
 use super::error::{AcmeError, OrderEffect};
 use super::http::{AcmeConnector, RecordingClient, network_client};
 use super::order::OpenOrder;
-use super::peers::{AcmePeers, ChallengeNews, News};
+use super::peers::{ChallengeNews, News};
 use super::schedule::{self, AcmeStatus, DAY, HOUR, MINUTE, Schedule};
 use super::server::{self, AcmeServer};
 use super::store::{AcmeState, Renewable, StoredPair};
 use crate::net::tls::ReloadingCertificate;
+use crate::peers::calls::{NodeCalls, NodeTopic};
+
+/// How long to wait for another node's answer to news.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
 
 /// The most seconds between two checks of the clock and of the other nodes.
 const TICK: u64 = MINUTE;
@@ -50,7 +55,7 @@ pub struct Acme {
     clock: Arc<dyn Clock>,
     pub(super) connector: AcmeConnector,
     /// This node's id, and the other nodes.
-    cluster: Option<(NodeId, Arc<dyn AcmePeers>)>,
+    cluster: Option<(NodeId, Arc<dyn NodeCalls>)>,
     inner: Mutex<Inner>,
     pub(super) responder: Responder,
     changed: Notify,
@@ -74,7 +79,7 @@ impl Acme {
     pub fn open(
         settings: AcmeSettings,
         provisional: impl FnOnce() -> io::Result<Zeroizing<String>>,
-        cluster: Option<(NodeId, Arc<dyn AcmePeers>)>,
+        cluster: Option<(NodeId, Arc<dyn NodeCalls>)>,
         clock: Arc<dyn Clock>,
     ) -> io::Result<Self> {
         let state = settings.read_state()?;
@@ -279,11 +284,15 @@ impl Acme {
     async fn exchange(&self, challenge: ChallengeNews) -> bool {
         let Some((own, peers)) = &self.cluster else { return true };
         // A new node would order a second certificate, and no other node would answer its challenge.
-        let mut has_lowest_id = peers.are_known();
-        for (node, answer) in peers.tell(&self.news(challenge)).await {
-            let Some(news) = self.decode(&answer) else { continue };
+        let mut has_lowest_id = peers.knows_members();
+        let (nodes, own_news) = (peers.members(), self.news(challenge));
+        let calls = nodes
+            .iter()
+            .map(|to| peers.call(to, NodeTopic::Acme, own_news.to_vec(), ANSWERED_WITHIN));
+        for (node, answer) in nodes.iter().zip(join_all(calls).await) {
+            let Some(news) = answer.ok().and_then(|answer| self.decode(&answer)) else { continue };
             self.merge(news);
-            has_lowest_id &= *own < node;
+            has_lowest_id &= *own < node.node_id;
         }
         has_lowest_id
     }

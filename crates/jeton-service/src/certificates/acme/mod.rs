@@ -19,7 +19,6 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 pub use self::manager::Acme;
-pub use self::peers::{AcmePeers, PeerAnswers};
 pub use self::schedule::AcmeStatus;
 pub use self::server::check_settings;
 

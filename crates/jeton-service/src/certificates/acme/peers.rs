@@ -3,29 +3,11 @@
 //! A node sends all that it knows, and the other node does the same. Each keeps the later
 //! state and the later certificate. None of it enters the ledger.
 
-use std::fmt::Debug;
-use std::future::Future;
-use std::pin::Pin;
-
-use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::order::ChallengeResponse;
 use super::store::{AcmeState, StoredPair};
-
-/// The answer of each node that has answered.
-pub type PeerAnswers<'a> =
-    Pin<Box<dyn Future<Output = Vec<(NodeId, Zeroizing<Vec<u8>>)>> + Send + 'a>>;
-
-/// The other nodes of a cluster.
-pub trait AcmePeers: Debug + Send + Sync {
-    /// Sends `message` to all nodes, which pass it to [`Acme::answer`](super::Acme::answer).
-    fn tell<'a>(&'a self, message: &'a [u8]) -> PeerAnswers<'a>;
-
-    /// Returns `false` until a node that has joined has learned who the members are.
-    fn are_known(&self) -> bool;
-}
 
 #[derive(Deserialize, Serialize)]
 pub(super) struct News {

@@ -1,4 +1,4 @@
-//! The routes by which `jeton cluster invite` and `jeton setup` add and mend nodes. Only the local
+//! The routes by which `jeton cluster invite` and `jeton setup` add and update nodes. Only the local
 //! socket has them, and they are not part of the API.
 
 use actix_web::HttpRequest;
@@ -43,15 +43,15 @@ async fn invite(
 }
 
 /// No admin token opens this route. Its callers, root and the service's user, can ask the other
-/// nodes themselves.
+/// nodes themselves. The body is `true` for a node that has just joined, and otherwise `null`.
 async fn compare(
     request: HttpRequest,
     listener: Data<AdminListener>,
     payload: Payload,
 ) -> Result<Json<NodeComparison>, AdminError> {
     admit_this_machine(&request, &listener)?;
-    read::<()>(payload, REQUEST_LEN_MAX).await?;
-    Ok(Json(listener.service.fetch_node_files().await))
+    let is_new: Option<bool> = read(payload, REQUEST_LEN_MAX).await?;
+    Ok(Json(listener.service.fetch_node_files(is_new.unwrap_or_default()).await))
 }
 
 /// Reloads a node that no service manager runs. Returns `false` if that is not possible.

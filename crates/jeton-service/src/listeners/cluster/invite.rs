@@ -201,8 +201,85 @@ impl fmt::Debug for JoinLine {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, Ordering};
+
     use super::super::tests::AnyAdmin;
     use super::*;
+
+    #[derive(Debug, Default)]
+    struct Revocable(AtomicBool);
+
+    impl Sponsor for Arc<Revocable> {
+        fn is_revoked(&self) -> bool {
+            self.0.load(Ordering::Relaxed)
+        }
+
+        fn joined(&self, _node_id: NodeId, _address: &NodeAddress) {}
+    }
+
+    fn with_ca_key() -> Enclosures {
+        Enclosures { ca_key: Some("CAKEY".to_owned().into()), test_link: None }
+    }
+
+    #[tokio::test]
+    async fn revoking_an_operator_ends_their_invitations_and_no_others() {
+        let (invites, operator) = (Invites::default(), Arc::new(Revocable::default()));
+        let [open, taken, other] = [1, 2, 3].map(|byte| Secret::new([byte; 32]));
+        for secret in [&open, &taken] {
+            invites.open(secret, Box::new(Arc::clone(&operator)), with_ca_key()).unwrap();
+        }
+        invites.open(&other, Box::new(AnyAdmin), Enclosures::default()).unwrap();
+
+        let under_way = invites.take(&taken).unwrap();
+        operator.0.store(true, Ordering::Relaxed);
+        invites.give_back(under_way);
+        assert!(invites.take(&taken).is_none() && invites.take(&open).is_none());
+        assert!(invites.take(&other).unwrap().enclosures.ca_key.is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_enclosed_key_stays_in_memory_for_900_seconds_and_is_never_shown() {
+        let invites = Invites::default();
+        invites.open(&Secret::new([1; 32]), Box::new(AnyAdmin), with_ca_key()).unwrap();
+        assert!(!format!("{invites:?}").contains("CAKEY"));
+        for (seconds, left) in [(899, 1), (1, 0)] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            invites.forget_ended();
+            assert_eq!(invites.0.lock().len(), left);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn expired_invitations_do_not_count_toward_the_limit() {
+        let invites = Invites::default();
+        let open = |byte| invites.open(&Secret::new([byte; 32]), Box::new(AnyAdmin), with_ca_key());
+        (0..100).try_for_each(open).unwrap();
+        tokio::time::advance(Invites::LIFETIME).await;
+        assert_eq!(open(100), Ok(()));
+    }
+
+    #[tokio::test]
+    async fn every_byte_of_the_secret_counts_and_only_its_hash_is_kept() {
+        let (invites, secret) = (Invites::default(), Secret::new([1; 32]));
+        invites.open(&secret, Box::new(AnyAdmin), with_ca_key()).unwrap();
+        assert!(!invites.0.lock().contains_key(&[1; 32]));
+        assert_eq!(format!("{secret:?}"), "Secret");
+        for at in 0..32 {
+            let mut bytes = [1; 32];
+            bytes[at] = 0;
+            assert!(invites.take(&Secret::new(bytes)).is_none(), "{at}");
+        }
+        assert_eq!(invites.take(&secret).unwrap().enclosures.ca_key, with_ca_key().ca_key);
+    }
+
+    #[test]
+    fn a_secret_has_exactly_32_bytes() {
+        for (len, is_valid) in [(0, false), (31, false), (32, true), (33, false)] {
+            let text = BASE64_URL_SAFE_NO_PAD.encode(vec![7; len]);
+            assert_eq!(text.parse::<Secret>().is_ok(), is_valid, "{len}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_invitation_is_valid_once_and_for_15_minutes() {

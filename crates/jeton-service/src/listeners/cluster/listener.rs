@@ -1,6 +1,5 @@
-//! The requests at the cluster listener: `POST /raft`, `/issuing`, `/acme`, `/account` and the path
-//! of each [`NodeTopic`] from nodes with a certificate, and `POST /invitation` and `/join` from
-//! invited nodes.
+//! The requests at the cluster listener: `POST /raft`, `/issuing` and the path of each
+//! [`NodeTopic`] from nodes with a certificate, and `POST /invitation` and `/join` from invited nodes.
 //!
 //! The listener only authenticates the sender of a message. The ledger knows who is a member.
 //! So a removed node can still connect, and its requests are refused. One that lies can stop any node
@@ -13,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use futures_util::future::OptionFuture;
 use futures_util::stream;
 use http_body_util::combinators::BoxBody;
 use http_body_util::{BodyExt as _, Empty, Full, LengthLimitError, Limited, StreamBody};
@@ -32,8 +32,8 @@ use super::welcome::{self, NodeSupplies, TrustedKeyFile, Welcome};
 use crate::certificates::acme::Acme;
 use crate::certificates::issuing::IssuingPeers;
 use crate::net::connection_limit::Slot;
-use crate::peers::calls::{NODE_QUESTION_LEN_MAX, NodeAnswers, NodeTopic};
-use crate::peers::node_files::FileSources;
+use crate::peers::calls::{NodeAnswers, NodeTopic};
+use crate::peers::node_files::{FileSources, InvitationTerms};
 use crate::sign_in::SignIn;
 
 /// The path to which nodes send messages.
@@ -41,15 +41,6 @@ pub(super) const MESSAGE_PATH: &str = "/raft";
 
 /// The path to which nodes send questions about certificates.
 pub(super) const ISSUING_PATH: &str = "/issuing";
-
-/// The path to which nodes send news about the certificate of the links.
-pub(super) const ACME_PATH: &str = "/acme";
-
-/// The path to which nodes relay the requests of users who sign in.
-pub(super) const ACCOUNT_PATH: &str = "/account";
-
-/// The most bytes of such a request.
-const ACCOUNT_REQUEST_LEN_MAX: usize = 128 * 1024;
 
 /// The most bytes of a question from a node that is no member.
 const QUESTION_LEN_MAX: usize = 16 * 1024;
@@ -131,14 +122,8 @@ impl ClusterListener {
         let response = match (request.method(), path, caller) {
             (&Method::POST, MESSAGE_PATH, Some(caller)) => self.receive(caller, request).await,
             (&Method::POST, ISSUING_PATH, Some(caller)) => self.answer(caller, request).await,
-            (&Method::POST, ACME_PATH, Some(caller)) => self.share_news(caller, request).await,
-            (&Method::POST, ACCOUNT_PATH, Some(caller)) => {
-                self.serve_account(caller, request).await
-            }
             // Answered without reading the body.
-            (&Method::POST, MESSAGE_PATH | ISSUING_PATH | ACME_PATH | ACCOUNT_PATH, None) => {
-                Err(StatusCode::FORBIDDEN)
-            }
+            (&Method::POST, MESSAGE_PATH | ISSUING_PATH, None) => Err(StatusCode::FORBIDDEN),
             (&Method::POST, welcome::TERMS_PATH, _) => self.show_terms(request, slot).await,
             (&Method::POST, welcome::JOIN_PATH, _) => self.join(request, slot).await,
             _ => Err(StatusCode::NOT_FOUND),
@@ -174,30 +159,6 @@ impl ClusterListener {
         Ok(Response::new(whole(answer)))
     }
 
-    /// Exchanges news about the certificate of the links. A node that gets none has no news.
-    async fn share_news(self: Arc<Self>, caller: NodeId, request: Request<Incoming>) -> Handled {
-        if !self.is_member(caller) {
-            return Err(StatusCode::FORBIDDEN);
-        }
-        let news = read(request.into_body(), MESSAGE_LEN_MAX, MESSAGE_TIME).await?;
-        let answer = match &self.acme {
-            Some(acme) => acme.answer(&news).await,
-            None => None,
-        };
-        Ok(Response::new(whole(answer.map_or_else(|| vec![0], |answer| answer.to_vec()))))
-    }
-
-    /// Answers a user's request that a member has relayed.
-    async fn serve_account(self: Arc<Self>, caller: NodeId, request: Request<Incoming>) -> Handled {
-        if !self.is_member(caller) {
-            return Err(StatusCode::FORBIDDEN);
-        }
-        let sign_in = self.sign_in.as_ref().ok_or(StatusCode::NOT_FOUND)?;
-        let message = read(request.into_body(), ACCOUNT_REQUEST_LEN_MAX, MESSAGE_TIME).await?;
-        let answer = sign_in.answer_peer(&message).await.ok_or(StatusCode::BAD_REQUEST)?;
-        Ok(Response::new(whole(answer)))
-    }
-
     /// Answers a question of another member's service.
     async fn answer_member(
         self: Arc<Self>,
@@ -206,10 +167,19 @@ impl ClusterListener {
         request: Request<Incoming>,
     ) -> Handled {
         let caller = caller.filter(|node| self.is_member(*node)).ok_or(StatusCode::FORBIDDEN)?;
-        let answers = self.answers.as_ref().ok_or(StatusCode::NOT_FOUND)?;
-        let question = read(request.into_body(), NODE_QUESTION_LEN_MAX, MESSAGE_TIME).await?;
-        let answer = answers.answer(caller, topic, &question).await;
-        Ok(Response::new(whole(answer.ok_or(StatusCode::SERVICE_UNAVAILABLE)?)))
+        let question = read(request.into_body(), topic.question_len_max(), MESSAGE_TIME).await?;
+        let answer = if topic == NodeTopic::Acme {
+            // A node that orders no certificate has no news.
+            let news = OptionFuture::from(self.acme.as_ref().map(|acme| acme.answer(&question)));
+            news.await.flatten().map_or_else(|| vec![0], |news| news.to_vec())
+        } else if topic == NodeTopic::Account {
+            let sign_in = self.sign_in.as_ref().ok_or(StatusCode::NOT_FOUND)?;
+            sign_in.answer_peer(&question).await.ok_or(StatusCode::BAD_REQUEST)?
+        } else {
+            let answers = self.answers.as_ref().ok_or(StatusCode::NOT_FOUND)?;
+            answers.answer(caller, topic, &question).await.ok_or(StatusCode::SERVICE_UNAVAILABLE)?
+        };
+        Ok(Response::new(whole(answer)))
     }
 
     fn is_member(&self, node: NodeId) -> bool {
@@ -218,7 +188,13 @@ impl ClusterListener {
 
     async fn show_terms(self: Arc<Self>, request: Request<Incoming>, slot: Arc<Slot>) -> Handled {
         let body = read(request.into_body(), welcome::REQUEST_LEN_MAX, JOIN_REQUEST_TIME).await?;
-        respond(tokio::task::spawn_blocking(move || self.admission().terms(&body, &slot)).await)
+        let terms = tokio::task::spawn_blocking(move || {
+            let terms = self.admission().terms(&body, &slot)?;
+            let keys =
+                (self.trusted)().iter().filter_map(TrustedKeyFile::sha256_for_links).collect();
+            Ok(InvitationTerms { keys, ..terms })
+        });
+        respond(terms.await)
     }
 
     async fn join(self: Arc<Self>, request: Request<Incoming>, slot: Arc<Slot>) -> Handled {

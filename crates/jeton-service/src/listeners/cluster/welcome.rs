@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use jeton_core::keyring;
+use jeton_core::token::KeyPurpose;
 use jeton_ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -82,6 +84,14 @@ pub struct TrustedKeyFile {
     pub purpose: String,
     /// The key, PEM.
     pub pem: String,
+}
+
+impl TrustedKeyFile {
+    /// Returns the SHA-256 of the key, if it is for links.
+    pub(super) fn sha256_for_links(&self) -> Option<String> {
+        let key = keyring::decode_public(&self.pem).ok()?;
+        (self.purpose == KeyPurpose::Profile.as_str()).then(|| key.sha256())
+    }
 }
 
 /// Why a node is not admitted.

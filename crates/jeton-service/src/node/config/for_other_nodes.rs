@@ -1,65 +1,120 @@
 //! The part of a configuration that the other nodes of a cluster need, too.
 
+use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use jeton_core::os::input;
 use jeton_core::profile::Passwords;
+use jeton_core::token::url::PublicUrl;
 use serde_json::Value;
 
-use super::Config;
 use super::document::{Environment, Settings};
 use super::profiles::{ControlKey, ProfilesConfig};
 use super::setting::{FromSetting, Raw, list};
-use crate::peers::node_files::{FileSources, NodeFile, SettingValues};
+use super::{Config, EXAMPLE};
+use crate::certificates::acme::LETS_ENCRYPT;
+use crate::peers::node_files::{
+    FileSources, NodeFile, PUBLIC_URL, SettingValues, SharedSetting, Sharing, ValueKind, section_of,
+};
 
-/// The settings that a new node takes over, by type. None of them names a file or a command.
-const TEXTS: &str = "public_url public.listen share.name share.contact acme.directory acme.contact \
-    acme.eab_key_id acme.challenge sign_in.issuer sign_in.client_id sign_in.name_claim \
-    sign_in.subject_claim sign_in.groups_claim";
-const FLAGS: &str = "public.plain_http public.proxy_protocol acme.agree_to_terms \
-    sign_in.adopt_existing sign_in.trust_email";
-const LISTS: &str = "public.trusted_proxies share.languages sign_in.users sign_in.viewers \
-    sign_in.operators sign_in.admins sign_in.scopes sign_in.trusted_audiences";
-const NUMBERS: &str = "cluster.max_staleness_s cluster.election_timeout_ms sign_in.devices \
-    sign_in.certificate_days limits.connections limits.head_time_s limits.handshake_time_s \
-    limits.keep_alive_s limits.unread_time_s limits.stop_time_s limits.rate_burst \
-    limits.rate_per_second limits.rate_clients limits.cached_tokens limits.cached_dead_tokens \
-    limits.cached_profiles";
-
-/// The settings of `[profiles]` that name no file.
-const OF_PROFILES: &str = "profiles.source profiles.passwords profiles.certificate_days \
-    profiles.common_name profiles.duplicate_cn";
-
-/// Returns `true` if a node may take the value of the setting `name` from another node.
-pub fn is_common_setting(name: &str) -> bool {
-    let mut names = [TEXTS, FLAGS, LISTS, NUMBERS, OF_PROFILES].into_iter().flat_map(names_in);
-    names.any(|known| known == name)
-}
-
-fn names_in(names: &'static str) -> impl Iterator<Item = &'static str> {
-    names.split_whitespace()
+/// Returns `true` if a program on the node's own machine receives its requests first, such as a web
+/// server or OpenVPN's `port-share`. The settings for proxies then apply to that machine only.
+pub fn is_behind_local_proxy(listen: SocketAddr, is_plain_http: bool, url: &PublicUrl) -> bool {
+    let host = url.host();
+    let is_local = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    listen.ip().is_loopback() && (is_plain_http || !is_local)
 }
 
 impl Config {
     /// Returns the settings and the paths of the files that the other nodes need.
     pub fn file_sources(&self) -> FileSources {
         let text = self.file.as_ref().and_then(|file| input::text(file, input::SETTINGS_MAX).ok());
-        let environment = Environment::from_variables(std::env::vars_os());
+        self.sources_for(
+            &text.unwrap_or_default(),
+            &Environment::from_variables(std::env::vars_os()),
+        )
+    }
+
+    /// Does the same for the `text` and the `environment` from which this configuration was read.
+    pub fn sources_for(&self, text: &str, environment: &Environment) -> FileSources {
+        let mut copied = written_settings(text, environment);
+        copied.extend(self.profiles.iter().flat_map(profile_settings));
         let paths = self.common_paths().into_iter();
         let to_copy = self.profiles.iter().flat_map(ProfilesConfig::paths_to_copy);
         FileSources {
+            config_file: self.file.clone(),
             files: paths
                 .filter_map(|(name, path)| Some((NodeFile::named_by(name)?, path?)))
                 .collect(),
-            profile_settings: self.profiles.as_ref().map(profile_settings).unwrap_or_default(),
-            other_settings: written_settings(&text.unwrap_or_default(), &environment),
+            compared: self.compared_settings(&copied),
+            copied,
+            certificate: None,
             to_copy: to_copy
                 .map(|(name, path)| (name.to_owned(), path.display().to_string()))
                 .collect(),
             has_server: !self.openvpn.config.is_empty(),
             has_private_keys: self.keys.signing.is_some(),
         }
+    }
+
+    /// Returns the compared ones of the `copied` settings, in a form that is equal wherever their
+    /// effect is.
+    fn compared_settings(&self, copied: &SettingValues) -> SettingValues {
+        let mut defaults = written_settings(EXAMPLE, &Environment::default());
+        defaults.insert("acme.directory".to_owned(), LETS_ENCRYPT.into());
+
+        let files = NodeFile::ALL
+            .iter()
+            .filter(|file| ["share", "acme"].contains(&section_of(file.setting)));
+        let mut values: SettingValues =
+            files.map(|file| (file.setting.to_owned(), Value::Null)).collect();
+        for setting in SharedSetting::ALL {
+            let name = setting.name;
+            let value = match setting.sharing {
+                Sharing::PerMachine => None,
+                Sharing::OfProfiles => copied.get(name).cloned(),
+                Sharing::Compared | Sharing::Confirmed(_) => {
+                    let value = copied.get(name).and_then(|value| self.in_effect(setting, value));
+                    Some(
+                        value.filter(|value| defaults.get(name) != Some(value)).unwrap_or_default(),
+                    )
+                }
+            };
+            values.extend(value.map(|value| (name.to_owned(), value)));
+        }
+
+        let (listen, is_plain) = (self.public.listen, self.public.plain_http);
+        let has_local_proxy = self
+            .public_url
+            .as_ref()
+            .is_some_and(|url| is_behind_local_proxy(listen, is_plain, url));
+        values.retain(|name, _| match section_of(name) {
+            "public" => !has_local_proxy,
+            "acme" => !is_plain,
+            _ => true,
+        });
+        values
+    }
+
+    /// Returns the `written` value of `setting` in one spelling; `None` if its section is off.
+    fn in_effect(&self, setting: &SharedSetting, written: &Value) -> Option<Value> {
+        let mut value = match (section_of(setting.name), setting.name) {
+            ("acme", _) if self.acme.is_none() => return None,
+            ("sign_in", _) if self.sign_in.is_none() => return None,
+            (_, PUBLIC_URL) => self.public_url.as_ref()?.to_string().into(),
+            (_, "public.trusted_proxies") => {
+                self.public.trusted_proxies.iter().map(ToString::to_string).collect()
+            }
+            _ => written.clone(),
+        };
+        if setting.kind == ValueKind::Set
+            && let Value::Array(elements) = &mut value
+        {
+            elements.sort_by_key(ToString::to_string);
+            elements.dedup();
+        }
+        Some(value)
     }
 
     fn common_paths(&self) -> Vec<(&'static str, Option<PathBuf>)> {
@@ -137,20 +192,20 @@ fn profile_settings(profiles: &ProfilesConfig) -> SettingValues {
     values.into_iter().map(|(name, value)| (format!("profiles.{name}"), value)).collect()
 }
 
-/// Returns the settings for a new node that the file with `text`, or a variable, sets.
+/// Returns the shared settings outside of `[profiles]` that the file with `text`, or a variable, sets.
 fn written_settings(text: &str, environment: &Environment) -> SettingValues {
     let mut settings = Settings::read(text, environment, Path::new(""));
     let mut values = SettingValues::new();
-    let mut add = |names: &'static str,
-                   take: fn(&mut Settings<'_>, &'static str) -> Option<Value>| {
-        for name in names_in(names) {
-            values.extend(take(&mut settings, name).map(|value| (name.to_owned(), value)));
-        }
-    };
-    add(TEXTS, |settings, name| settings.take::<String>(name).map(Value::from));
-    add(FLAGS, |settings, name| settings.take::<bool>(name).map(Value::from));
-    add(LISTS, |settings, name| settings.take(name).map(|TextList(texts)| texts.into()));
-    add(NUMBERS, |settings, name| settings.take::<NonZeroU32>(name).map(|n| n.get().into()));
+    for &SharedSetting { name, kind, sharing } in SharedSetting::ALL {
+        let value = match kind {
+            _ if sharing == Sharing::OfProfiles => None,
+            ValueKind::Text => settings.take::<String>(name).map(Value::from),
+            ValueKind::Flag => settings.take::<bool>(name).map(Value::from),
+            ValueKind::Number => settings.take::<NonZeroU32>(name).map(|count| count.get().into()),
+            ValueKind::List | ValueKind::Set => settings.take(name).map(|TextList(all)| all.into()),
+        };
+        values.extend(value.map(|value| (name.to_owned(), value)));
+    }
     values
 }
 
@@ -169,9 +224,8 @@ mod tests {
     use jeton_core::keyring::Keyring;
     use serde_json::json;
 
-    use super::super::EXAMPLE;
     use super::*;
-    use crate::peers::node_files::Enclosures;
+    use crate::peers::node_files::{Difference, Enclosures};
 
     #[test]
     fn each_common_setting_exists_and_names_no_file() {
@@ -179,14 +233,14 @@ mod tests {
         let mut settings = Settings::read(EXAMPLE, &environment, Path::new(""));
         Config::read(&mut settings, Path::new(""));
         let known: Vec<_> = settings.known().collect();
-        for name in [TEXTS, FLAGS, LISTS, NUMBERS, OF_PROFILES].into_iter().flat_map(names_in) {
-            assert!(known.contains(&name) && NodeFile::named_by(name).is_none(), "{name}");
+        for SharedSetting { name, .. } in SharedSetting::ALL {
+            assert!(known.contains(name) && NodeFile::named_by(name).is_none(), "{name}");
         }
         for file in NodeFile::ALL {
             assert!(known.contains(&file.setting), "{}", file.setting);
         }
         for name in ["mail.sendmail", "profiles.ca_key", "openvpn.config", "log.audit"] {
-            assert!(!is_common_setting(name), "{name}");
+            assert_eq!(SharedSetting::named(name), None);
         }
     }
 
@@ -201,6 +255,81 @@ mod tests {
             "public.plain_http": true,
         });
         assert_eq!(json!(written_settings(text, &environment)), expected);
+    }
+
+    const URL: &str = "public_url = 'https://vpn.example.com'\n";
+    const SIGN_IN: &str = "sign_in.issuer = 'https://id.example.com'\nsign_in.client_id = 'j'\n";
+    const ACME: &str = "acme.agree_to_terms = true\n";
+
+    fn sources(text: &str) -> FileSources {
+        let text =
+            if text.contains("public_url") { text.to_owned() } else { format!("{URL}{text}") };
+        let (config, faults) = Config::parse(&text, &Environment::default(), "/none/j".as_ref());
+        assert_eq!(faults, [], "{text}");
+        config.sources_for(&text, &Environment::default())
+    }
+
+    fn differing(own: &FileSources, other: &FileSources) -> String {
+        let [own, other] = [own, other].map(|sources| sources.digests(&Keyring::default()));
+        match own.differences(&other).as_slice() {
+            [] => String::new(),
+            [Difference::Settings(names)] => names.join(" "),
+            others => format!("{others:?}"),
+        }
+    }
+
+    #[test]
+    fn settings_differ_only_if_their_effect_does_and_they_are_not_about_the_machine() {
+        let proxy = "public.plain_http = true\npublic.trusted_proxies = ['127.0.0.1']\n";
+        let local_proxy = format!("{proxy}public.listen = '127.0.0.1:8080'");
+        let admins = |list: &str| format!("{SIGN_IN}sign_in.admins = [{list}]");
+        for (own, other, expected) in [
+            ("public_url = 'https://links.example.com'", "", "public_url"),
+            ("public_url = 'https://vpn.example.com/'", "", ""),
+            ("share.name = 'A'", "", "share.name"),
+            ("share.languages = ['de', 'en']", "share.languages = ['en', 'de']", "share.languages"),
+            ("limits.rate_burst = 7", "", "limits.rate_burst"),
+            ("limits.rate_burst = 1000\ncluster.max_staleness_s = 10", "", ""),
+            ("limits.connections = 7\npublic.listen = '192.0.2.1:8443'", "", ""),
+            ("cluster.election_timeout_ms = 900", "", "cluster.election_timeout_ms"),
+            (proxy, ACME, "public.plain_http public.trusted_proxies"),
+            (&local_proxy, ACME, ""),
+            ("public.listen = '127.0.0.1:8443'", "public.trusted_proxies = ['192.0.2.7']", ""),
+            (
+                "public.trusted_proxies = ['192.0.2.7/32']",
+                "public.trusted_proxies = ['192.0.2.7']",
+                "",
+            ),
+            (ACME, "", "acme.agree_to_terms"),
+            (&format!("{ACME}acme.directory = '{LETS_ENCRYPT}'"), ACME, ""),
+            ("acme.agree_to_terms = false\nacme.contact = 'a@example.com'", "", ""),
+            ("sign_in.devices = 9", "", ""),
+            (SIGN_IN, "", "sign_in.client_id sign_in.issuer"),
+            (&admins("'group:a'"), SIGN_IN, "sign_in.admins"),
+            (&admins("'group:a', 'group:b'"), &admins("'group:b', 'group:a', 'group:a'"), ""),
+            ("share.logo = 'unreadable.png'", "", ""),
+        ] {
+            let (one, two) = (sources(own), sources(other));
+            assert_eq!([differing(&one, &two), differing(&two, &one)], [expected; 2], "{own}");
+        }
+    }
+
+    #[test]
+    fn a_reload_shares_only_the_settings_that_it_applies() {
+        let new = sources(&format!("{SIGN_IN}share.name = 'New'\nshare.contact = 'help'"));
+        let running = sources("share.name = 'Old'").reloaded(new.clone());
+        assert_eq!(differing(&running, &new), "share.contact share.name");
+        assert_eq!((&running.copied["share.name"], running.copied.len()), (&json!("Old"), 4));
+    }
+
+    /// jeton 0.4.0 compares each entry of `files`, but has none for the logo itself.
+    #[test]
+    fn the_logo_is_compared_where_an_older_node_does_not_look() {
+        let logo = tempfile::NamedTempFile::new().unwrap();
+        let with_logo = sources(&format!("share.logo = '{}'", logo.path().display()));
+        let digests = with_logo.digests(&Keyring::default());
+        assert!(digests.files.is_empty() && digests.settings["share.logo"].is_string());
+        assert!(differing(&with_logo, &sources("")).contains("logo"));
     }
 
     /// Each file holds its own name, and the CA's certificate shares a file with its key.
@@ -229,6 +358,7 @@ mod tests {
 
         let sources = config.file_sources();
         let (terms, for_new_node) = sources.for_new_node(&Enclosures::default()).unwrap();
+        assert_eq!(terms.ca_certificates, block("CERTIFICATE", "CACERT"));
         assert_eq!(Vec::from_iter(terms.secrets), ["profiles.tls_crypt", "public.tls_key"]);
         for files in [for_new_node, sources.for_member(&Keyring::default()).files] {
             let bytes = files.values().flat_map(|file| file.bytes().unwrap().to_vec());

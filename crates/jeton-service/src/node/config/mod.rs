@@ -42,6 +42,7 @@ use rustix::process::geteuid;
 
 use crate::certificates::acme::AcmeSettings;
 use crate::mail::{MailConfig, Mailer};
+use crate::net::tls::CertificateStore;
 use crate::sign_in::SignInSettings;
 use crate::texts::share::ShareConfig;
 use document::Settings;
@@ -51,7 +52,7 @@ pub use cluster::{ClusterAddresses, ClusterConfig};
 pub use document::Environment;
 pub use editing::{with_setting, with_value, without_setting};
 pub use error::{ConfigError, ConfigFault, Origin};
-pub use for_other_nodes::is_common_setting;
+pub use for_other_nodes::is_behind_local_proxy;
 pub use limits::Limits;
 pub use log::{LogConfig, LogFormat, LogLevel};
 pub use openvpn::OpenVpnConfig;
@@ -195,7 +196,15 @@ impl Config {
         }
         let ordered = self.acme.as_ref().map(AcmeSettings::certificate_file);
         let ordered = ordered.filter(|file| file.try_exists().unwrap_or(true));
-        ordered.or_else(|| self.public.tls_cert.clone())
+        ordered.or_else(|| self.received_certificate()).or_else(|| self.public.tls_cert.clone())
+    }
+
+    /// Returns the file with the certificate and key from another node, if the public listener
+    /// presents those instead of `public.tls_cert`.
+    pub fn received_certificate(&self) -> Option<PathBuf> {
+        let own = self.public.tls_cert.as_deref().filter(|_| self.acme.is_none())?;
+        let store = CertificateStore::new(&self.ledger.dir, self.public_url.as_ref()?.host());
+        store.file_replacing(own).map(Path::to_owned)
     }
 
     /// Returns the users who, like root, may change what the node trusts: the one that runs this

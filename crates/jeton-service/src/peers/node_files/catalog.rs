@@ -5,6 +5,8 @@ use jeton_core::x509;
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
+use super::settings::section_of;
+
 /// A file that a setting names.
 #[derive(Debug, Eq, PartialEq)]
 pub struct NodeFile {
@@ -13,19 +15,9 @@ pub struct NodeFile {
     pub place: &'static str,
     /// What messages call it. A node has at most one file with each title.
     pub title: &'static str,
-    pub reach: FileReach,
-    /// Whether it goes into profiles, so that nodes compare it.
-    pub(super) is_compared: bool,
+    /// `false` for a part of a PKI, which the administrator copies.
+    pub is_passed_on: bool,
     part: FilePart,
-}
-
-/// Who gets a file. Each value includes the readers of the values before it.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum FileReach {
-    /// It is part of a PKI, which the administrator copies.
-    NoOne,
-    NewNodes,
-    Members,
 }
 
 /// What is taken from a file. A file of certificates may also hold a private key, which stays.
@@ -39,51 +31,32 @@ enum FilePart {
 }
 
 pub const TEMPLATE: NodeFile =
-    in_profiles("profiles.template", "client-template.txt", "template", FilePart::All);
+    passed_on("profiles.template", "client-template.txt", "template", FilePart::All);
 
 pub const CA_CERTIFICATE: NodeFile =
-    in_profiles("profiles.ca_cert", "ca/ca.crt", "CA certificate", FilePart::Certificates);
+    passed_on("profiles.ca_cert", "ca/ca.crt", "CA certificate", FilePart::Certificates);
 
-pub const LINKS_CERTIFICATE: NodeFile = NodeFile {
-    reach: FileReach::Members,
-    ..for_new_nodes(
-        "public.tls_cert",
-        "tls/cert.pem",
-        "certificate of the links",
-        FilePart::Certificates,
-    )
-};
+pub const LINKS_CERTIFICATE: NodeFile =
+    passed_on("public.tls_cert", "tls/cert.pem", "HTTPS certificate", FilePart::Certificates);
 
-pub const LINKS_KEY: NodeFile = NodeFile {
-    reach: FileReach::Members,
-    ..for_new_nodes(
-        "public.tls_key",
-        "tls/key.pem",
-        "key of the links' certificate",
-        FilePart::PrivateKey,
-    )
-};
+pub const LINKS_KEY: NodeFile = passed_on(
+    "public.tls_key",
+    "tls/key.pem",
+    "key of the HTTPS certificate",
+    FilePart::PrivateKey,
+);
 
-const fn for_new_nodes(
+const fn passed_on(
     setting: &'static str,
     place: &'static str,
     title: &'static str,
     part: FilePart,
 ) -> NodeFile {
-    NodeFile { setting, place, title, reach: FileReach::NewNodes, is_compared: false, part }
-}
-
-const fn in_profiles(
-    setting: &'static str,
-    place: &'static str,
-    title: &'static str,
-    part: FilePart,
-) -> NodeFile {
-    NodeFile { setting, place, title, reach: FileReach::Members, is_compared: true, part }
+    NodeFile { setting, place, title, is_passed_on: true, part }
 }
 
 const fn tls_key(setting: &'static str) -> NodeFile {
-    in_profiles(setting, "control-channel.key", "TLS key", FilePart::OpenVpnKey)
+    passed_on(setting, "control-channel.key", "TLS key", FilePart::OpenVpnKey)
 }
 
 impl NodeFile {
@@ -97,19 +70,19 @@ impl NodeFile {
         Self {
             setting: "profiles.pki",
             place: "pki/ca.crt",
-            reach: FileReach::NoOne,
+            is_passed_on: false,
             ..CA_CERTIFICATE
         },
         LINKS_CERTIFICATE,
         LINKS_KEY,
-        for_new_nodes("share.logo", "logo", "logo", FilePart::All),
-        for_new_nodes(
+        passed_on("share.logo", "logo", "logo", FilePart::All),
+        passed_on(
             "acme.ca_file",
             "acme-roots.pem",
-            "roots of the ACME server",
+            "root certificate of the ACME server",
             FilePart::Certificates,
         ),
-        for_new_nodes(
+        passed_on(
             "acme.eab_key_file",
             "acme-eab.key",
             "key of the ACME account",
@@ -119,6 +92,11 @@ impl NodeFile {
 
     pub fn named_by(setting: &str) -> Option<&'static Self> {
         Self::ALL.iter().find(|file| file.setting == setting)
+    }
+
+    /// Returns `true` if the file goes into profiles.
+    pub fn is_in_profiles(&self) -> bool {
+        section_of(self.setting) == "profiles"
     }
 
     /// Returns the part of the file's `bytes` that may leave the node.

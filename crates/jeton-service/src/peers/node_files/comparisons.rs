@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use arc_swap::ArcSwap;
 use jeton_ledger::NodeId;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use super::digests::NodeDigests;
 use super::sources::FileSources;
@@ -18,4 +19,6 @@ pub(crate) struct Comparisons {
     /// This node's files. A reload replaces them.
     pub(crate) sources: ArcSwap<FileSources>,
     pub(crate) known: Mutex<KnownDigests>,
+    /// Starts the next comparison early, because a node has a renewed HTTPS certificate.
+    pub(crate) renewal_seen: Notify,
 }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::catalog::NodeFile;
+use super::settings::{needs_restart, section_of};
 
 /// Values of settings, by names such as `share.name`.
 pub type SettingValues = BTreeMap<String, Value>;
@@ -15,21 +16,27 @@ pub type SettingValues = BTreeMap<String, Value>;
 /// The setting that says which other settings and files a node needs.
 const SOURCE: &str = "profiles.source";
 
-/// What decides which links a node accepts, and what its profiles contain. It holds no secret.
+/// What a node has of the things that all nodes share. It holds no secret.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub struct NodeDigests {
     /// The SHA-256 of each trusted key for links.
     pub keys: BTreeSet<String>,
-    /// By the setting that names the file.
+    /// The files that go into profiles, by the settings that name them.
     pub files: BTreeMap<String, FileDigest>,
-    /// The other settings of `[profiles]`.
+    /// The compared settings, with `null` for a default. Any other file is here as its SHA-256,
+    /// because jeton 0.4.0 would report it as a difference in `files`.
+    ///
+    /// Only settings that both nodes list are compared. A node leaves out those that do not apply to
+    /// its machine, and an older jeton lists fewer.
     pub settings: SettingValues,
+    /// `None` unless the node has an HTTPS certificate from files.
+    pub certificate: Option<CertificateDigest>,
     /// Whether the node's machine has a VPN server.
     pub has_server: bool,
     /// Whether the node has private keys, and was not made by `jeton setup --join`.
     pub is_original: bool,
-    /// When one of the files or keys last changed, in Unix seconds.
+    /// When one of the files, the keys or `jeton.toml` last changed, in Unix seconds.
     pub changed_at: u64,
 }
 
@@ -39,6 +46,29 @@ pub struct FileDigest {
     pub path: String,
     /// `None` if the node cannot read it.
     pub sha256: Option<String>,
+}
+
+/// The HTTPS certificate that a node presents. Times are in Unix seconds.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct CertificateDigest {
+    pub sha256: String,
+    pub not_before: u64,
+    pub not_after: u64,
+    pub signer: CertificateSigner,
+    /// Whether it has expired, or is for another host.
+    pub is_refused: bool,
+    /// Whether users see it, and not the certificate of a proxy.
+    pub is_public: bool,
+}
+
+/// Who has signed a certificate, from worst to best.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CertificateSigner {
+    /// It is the self-signed placeholder that jeton creates.
+    Jeton,
+    Itself,
+    Ca,
 }
 
 /// One way in which a node differs from the node that it follows.
@@ -54,6 +84,19 @@ pub enum Difference {
     Settings(Vec<String>),
     /// Profiles come from another kind of source, so their files cannot be compared.
     Source,
+}
+
+impl Difference {
+    /// Returns `true` if a reload would not end this difference.
+    pub(crate) fn needs_restart(&self) -> bool {
+        match self {
+            Self::File { own, wanted } => {
+                own.or(*wanted).is_some_and(|file| needs_restart(file.setting))
+            }
+            Self::Settings(names) => names.iter().any(|name| needs_restart(name)),
+            Self::MissingKeys(_) | Self::ExtraKeys(_) | Self::Source => false,
+        }
+    }
 }
 
 impl NodeDigests {
@@ -79,21 +122,28 @@ impl NodeDigests {
         if !extra.is_empty() {
             found.push(Difference::ExtraKeys(extra));
         }
-        if self.settings.get(SOURCE) != reference.settings.get(SOURCE) {
+
+        let has_same_source = self.settings.get(SOURCE) == reference.settings.get(SOURCE);
+        if has_same_source {
+            let mut titles = BTreeSet::new();
+            let files = NodeFile::ALL.iter().filter(|file| titles.insert(file.title));
+            found.extend(files.filter_map(|file| self.file_difference(reference, file.title)));
+        } else {
             found.push(Difference::Source);
-            return found;
         }
 
-        let mut titles = BTreeSet::new();
-        let files = NodeFile::ALL.iter().filter(|file| titles.insert(file.title));
-        found.extend(files.filter_map(|file| self.file_difference(reference, file.title)));
-
-        // A setting that only the other node sends is of a newer jeton.
-        let differs = |(name, own): &(&String, &Value)| {
-            reference.settings.get(*name).is_some_and(|wanted| wanted != *own)
-        };
-        let names: Vec<_> =
-            self.settings.iter().filter(differs).map(|(name, _)| name.clone()).collect();
+        let mut names = Vec::new();
+        for (name, own) in &self.settings {
+            let Some(wanted) = reference.settings.get(name).filter(|wanted| *wanted != own) else {
+                continue;
+            };
+            if let Some(file) = NodeFile::named_by(name) {
+                let [own, wanted] = [own, wanted].map(|sha256| (!sha256.is_null()).then_some(file));
+                found.push(Difference::File { own, wanted });
+            } else if has_same_source || section_of(name) != "profiles" {
+                names.push(name.clone());
+            }
+        }
         if !names.is_empty() {
             found.push(Difference::Settings(names));
         }
@@ -165,6 +215,52 @@ mod tests {
         }
         assert_eq!(node(|_| ()).differences(&digest(None)), []);
         assert_eq!(node(|_| ()).differences(&setting("profiles.newer", json!(1))), []);
+    }
+
+    #[test]
+    fn compares_a_setting_or_another_file_only_if_both_nodes_list_it() {
+        let logo = Some("share.logo");
+        let settings = || Some(Difference::Settings(vec!["share.name".into()]));
+        for (name, own, wanted, expected) in [
+            ("share.name", json!("A"), json!("A"), None),
+            ("share.name", json!("A"), json!("B"), settings()),
+            ("share.name", json!(null), json!("B"), settings()),
+            ("share.name", json!("A"), json!(null), settings()),
+            ("share.logo", json!(null), json!(null), None),
+            ("share.logo", json!("a"), json!("b"), Some(file(logo, logo))),
+            ("share.logo", json!(null), json!("b"), Some(file(None, logo))),
+            ("share.logo", json!("a"), json!(null), Some(file(logo, None))),
+        ] {
+            let (own, wanted) = (setting(name, own), setting(name, wanted));
+            assert_eq!(own.differences(&wanted), Vec::from_iter(expected), "{own:?}");
+            let older = node(|_| ());
+            assert_eq!([own.differences(&older), older.differences(&own)].concat(), []);
+        }
+    }
+
+    #[test]
+    fn another_source_hides_only_the_differences_of_profiles() {
+        let mut own = setting("share.name", json!("A"));
+        own.files.clear();
+        own.settings.insert(SOURCE.into(), json!("directory"));
+        own.settings.insert("profiles.certificate_days".into(), json!(1));
+        let expected = [Difference::Source, Difference::Settings(vec!["share.name".into()])];
+        assert_eq!(own.differences(&setting("share.name", json!("B"))), expected);
+    }
+
+    #[test]
+    fn knows_which_differences_need_a_restart() {
+        let settings =
+            |names: &[&str]| Difference::Settings(names.iter().map(|&it| it.into()).collect());
+        for (difference, expected) in [
+            (missing("k"), false),
+            (file(None, Some("profiles.template")), false),
+            (file(Some("share.logo"), None), true),
+            (settings(&["sign_in.users"]), false),
+            (settings(&["sign_in.users", "public_url"]), true),
+        ] {
+            assert_eq!(difference.needs_restart(), expected, "{difference:?}");
+        }
     }
 
     fn missing(key: &str) -> Difference {

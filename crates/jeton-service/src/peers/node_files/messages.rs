@@ -6,6 +6,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use super::catalog::{LINKS_CERTIFICATE, LINKS_KEY};
 use super::digests::{NodeDigests, SettingValues};
 
 /// The routes of `jeton cluster invite` and `jeton setup`. Only the local socket has them.
@@ -56,6 +57,12 @@ pub struct InvitationTerms {
     pub to_copy: BTreeMap<String, String>,
     pub has_ca_key: bool,
     pub has_test_link: bool,
+    /// The CA certificates of the profiles, PEM, by which the node recognizes the cluster's VPN
+    /// servers. jeton 0.4.0 sends none.
+    pub ca_certificates: String,
+    /// The SHA-256 of each trusted key for links, by which a restored node recognizes its cluster.
+    /// jeton 0.4.0 sends none.
+    pub keys: BTreeSet<String>,
 }
 
 /// What a node passes on to another member.
@@ -80,6 +87,29 @@ pub struct NodeComparison {
     pub differs: bool,
     /// The SHA-256 of each key for links that the running service trusts.
     pub trusted: BTreeSet<String>,
+    /// Whether the running service differs in a setting that only a restart applies.
+    #[serde(default)]
+    pub needs_restart: bool,
+    /// The HTTPS certificate that this node should present instead of its own.
+    #[serde(default)]
+    pub certificate: Option<OfferedCertificate>,
+}
+
+/// The HTTPS certificate of the node at `address`.
+#[derive(Deserialize, Serialize)]
+pub struct OfferedCertificate {
+    pub address: String,
+    pub chain: FileContent,
+    pub key: FileContent,
+}
+
+impl MemberFiles {
+    /// Takes the HTTPS certificate out of the files of the node at `address`.
+    pub(crate) fn take_certificate(&mut self, address: &str) -> Option<OfferedCertificate> {
+        let chain = self.files.remove(LINKS_CERTIFICATE.setting)?;
+        let key = self.files.remove(LINKS_KEY.setting)?;
+        Some(OfferedCertificate { address: address.to_owned(), chain, key })
+    }
 }
 
 #[derive(Deserialize, Serialize)]

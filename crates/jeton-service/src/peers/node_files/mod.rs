@@ -1,11 +1,13 @@
 //! The files and settings that all nodes need in order to deliver the same profiles.
 //!
 //! ```text
-//! catalog       each such file, and who may get it
-//! digests       what nodes compare, and which node the others follow
-//! sources       where this node has them
-//! comparisons   what the service knows of the other nodes
-//! messages      what a new node and a member get
+//! catalog             each such file
+//! settings            each such setting, and what happens to it after the join
+//! digests             what nodes compare, and which node the others follow
+//! https_certificate   which node's HTTPS certificate the others should present
+//! sources             where this node has them
+//! comparisons         what the service knows of the other nodes
+//! messages            what a new node and a member get
 //! ```
 //!
 //! The service sends only files of the catalog. Neither the key of the CA nor a key that mints is
@@ -14,14 +16,20 @@
 mod catalog;
 mod comparisons;
 mod digests;
+mod https_certificate;
 mod messages;
+mod settings;
 mod sources;
 
-pub use catalog::{CA_CERTIFICATE, FileReach, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, TEMPLATE};
+pub use catalog::{CA_CERTIFICATE, LINKS_CERTIFICATE, LINKS_KEY, NodeFile, TEMPLATE};
 pub(crate) use comparisons::{Comparisons, KnownDigests};
-pub use digests::{Difference, FileDigest, NodeDigests, SettingValues};
+pub use digests::{
+    CertificateDigest, CertificateSigner, Difference, FileDigest, NodeDigests, SettingValues,
+};
 pub use messages::{
     COMPARISON_PATH, Enclosures, FileContent, FileContents, INVITATION_PATH, InvitationTerms,
-    MemberFiles, NodeComparison, RELOAD_PATH, ReferenceNode,
+    MemberFiles, NodeComparison, OfferedCertificate, RELOAD_PATH, ReferenceNode,
 };
+pub(crate) use settings::ValueKind;
+pub use settings::{PUBLIC_URL, SensitiveTopic, SharedSetting, Sharing, needs_restart, section_of};
 pub use sources::{FileSources, OWN_KEY_PREFIX, is_own_key};

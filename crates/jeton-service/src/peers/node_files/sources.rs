@@ -11,9 +11,10 @@ use jeton_core::os::{durable, input};
 use jeton_core::token::KeyPurpose;
 use zeroize::Zeroizing;
 
-use super::catalog::{self, FileReach, NodeFile};
-use super::digests::{FileDigest, NodeDigests, SettingValues};
+use super::catalog::{self, CA_CERTIFICATE, NodeFile};
+use super::digests::{CertificateDigest, FileDigest, NodeDigests, SettingValues};
 use super::messages::{Enclosures, FileContent, FileContents, InvitationTerms, MemberFiles};
+use super::settings::needs_restart;
 
 /// A trusted key whose file has a name with this start is for this node only. No new node gets it.
 pub const OWN_KEY_PREFIX: &str = "this-node-";
@@ -24,13 +25,17 @@ pub fn is_own_key(file: &Path) -> bool {
 }
 
 /// The settings of a node, and the paths of its files.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct FileSources {
+    /// The path of `jeton.toml`.
+    pub config_file: Option<PathBuf>,
     pub files: Vec<(&'static NodeFile, PathBuf)>,
-    /// The settings of `[profiles]` that name no file.
-    pub profile_settings: SettingValues,
-    /// The other settings that a new node gets.
-    pub other_settings: SettingValues,
+    /// The settings that a new node gets.
+    pub copied: SettingValues,
+    /// The settings as [`NodeDigests`] has them, with `null` in place of each file's SHA-256.
+    pub compared: SettingValues,
+    /// The HTTPS certificate that the service presents.
+    pub certificate: Option<CertificateDigest>,
     /// The paths that hold the keys of users, or belong to those, by setting.
     pub to_copy: BTreeMap<String, String>,
     pub has_server: bool,
@@ -42,24 +47,46 @@ impl FileSources {
         self.files.iter().find(|(known, _)| *known == file).map(|(_, path)| path.as_path())
     }
 
+    /// Returns what is in effect after a service with these sources has reloaded the `new` ones.
+    pub(crate) fn reloaded(&self, mut new: Self) -> Self {
+        for (values, running) in
+            [(&mut new.copied, &self.copied), (&mut new.compared, &self.compared)]
+        {
+            values.retain(|name, _| !needs_restart(name));
+            values.extend(running.clone().into_iter().filter(|(name, _)| needs_restart(name)));
+        }
+        new
+    }
+
     /// Returns the digests of the files as they are now, and of the trusted `keys`.
     pub fn digests(&self, keys: &Keyring) -> NodeDigests {
-        let compared = || self.files.iter().filter(|(file, _)| file.is_compared);
-        let mut files = BTreeMap::new();
+        let is_compared =
+            |file: &NodeFile| file.is_in_profiles() || self.compared.contains_key(file.setting);
+        let compared = || self.files.iter().filter(|(file, _)| is_compared(file));
+        let (mut files, mut settings) = (BTreeMap::new(), self.compared.clone());
         for (file, path) in compared() {
+            let name = file.setting.to_owned();
             let sha256 = read(file, path).ok().map(|content| catalog::digest(&content));
-            let digest = FileDigest { path: path.display().to_string(), sha256 };
-            files.insert(file.setting.to_owned(), digest);
+            if file.is_in_profiles() {
+                files.insert(name, FileDigest { path: path.display().to_string(), sha256 });
+            } else if let Some(sha256) = sha256 {
+                settings.insert(name, sha256.into());
+            } else {
+                // The node reports a file that it cannot read itself.
+                settings.remove(&name);
+            }
         }
 
         let for_links = || keys.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
         // The time of the directory also shows that a key was removed.
         let key_dirs = for_links().map(|(path, _)| durable::parent(path));
         let paths = compared().map(|(_, path)| path.as_path()).chain(key_dirs);
+        let paths = paths.chain(self.config_file.as_deref());
         NodeDigests {
             keys: for_links().map(|(_, trusted)| trusted.key.sha256()).collect(),
             files,
-            settings: self.profile_settings.clone(),
+            settings,
+            certificate: self.certificate.clone(),
             has_server: self.has_server,
             is_original: self.has_private_keys && !keys.iter().any(|(path, _)| is_own_key(path)),
             changed_at: paths.filter_map(changed_at).max().unwrap_or_default(),
@@ -68,7 +95,7 @@ impl FileSources {
 
     /// Returns what another member may fetch. A file that cannot be read is left out.
     pub(crate) fn for_member(&self, keys: &Keyring) -> MemberFiles {
-        let files = self.within(FileReach::Members).filter_map(|(file, path)| {
+        let files = self.passed_on().filter_map(|(file, path)| {
             Some((file.setting.to_owned(), FileContent::new(&read(file, path).ok()?)))
         });
         let for_links = keys.iter().filter(|(_, key)| key.purpose == KeyPurpose::Profile);
@@ -84,9 +111,11 @@ impl FileSources {
         &self,
         enclosures: &Enclosures,
     ) -> Result<(InvitationTerms, FileContents), Failure> {
-        let settings = self.other_settings.clone().into_iter().chain(self.profile_settings.clone());
+        let ca = self.files.iter().find(|(file, _)| file.title == CA_CERTIFICATE.title);
+        let ca = ca.and_then(|(file, path)| read(file, path).ok()).unwrap_or_default();
         let mut terms = InvitationTerms {
-            settings: settings.collect(),
+            settings: self.copied.clone(),
+            ca_certificates: String::from_utf8_lossy(&ca).into_owned(),
             to_copy: self.to_copy.clone(),
             has_ca_key: enclosures.ca_key.is_some(),
             has_test_link: enclosures.test_link.is_some(),
@@ -94,7 +123,7 @@ impl FileSources {
         };
 
         let mut contents = FileContents::new();
-        for (file, path) in self.within(FileReach::NewNodes) {
+        for (file, path) in self.passed_on() {
             let content = read(file, path).map_err(|error| {
                 Failure::say(
                     format!("the inviting node cannot read {}: {error}", path.display()),
@@ -110,8 +139,8 @@ impl FileSources {
         Ok((terms, contents))
     }
 
-    fn within(&self, reach: FileReach) -> impl Iterator<Item = &(&'static NodeFile, PathBuf)> {
-        self.files.iter().filter(move |(file, _)| file.reach >= reach)
+    fn passed_on(&self) -> impl Iterator<Item = &(&'static NodeFile, PathBuf)> {
+        self.files.iter().filter(|(file, _)| file.is_passed_on)
     }
 }
 

@@ -1,10 +1,13 @@
-//! The problems of nodes that accept other links, or deliver other profiles, than the rest. Pure.
+//! The problems of nodes whose keys, files or settings differ from those of the rest. Pure.
 
 use jeton_core::problem::{Level, Problem};
+use jeton_core::token::UnixSeconds;
 use jeton_ledger::{MemberList, MemberStatus};
 
 use crate::peers::calls::NodeCallError;
 use crate::peers::node_files::{Difference, KnownDigests, NodeDigests, TEMPLATE};
+
+const NODES_DIFFER: &str = "nodes-differ";
 
 /// The most keys that one problem names, and the most characters of another node's text.
 const KEYS_NAMED: usize = 5;
@@ -40,7 +43,39 @@ pub(super) fn problems(known: &KnownDigests, list: &MemberList) -> Vec<Problem> 
         let differences = digests.differences(wanted);
         problems.extend(differences.iter().map(|one| describe(one, member, digests, reference)));
     }
+    problems.extend(certificate_problems(&nodes, (reference, wanted)));
     problems
+}
+
+/// Names each node that has not taken the best HTTPS certificate by itself. Another public URL
+/// explains another certificate.
+fn certificate_problems(
+    nodes: &[(&MemberStatus, &NodeDigests)],
+    (reference, wanted): (&MemberStatus, &NodeDigests),
+) -> Vec<Problem> {
+    let all = nodes.iter().map(|(member, digests)| (member.node_id, *digests));
+    let best = NodeDigests::best_certificate(all, (reference.node_id, wanted));
+    let holder = best.and_then(|(id, _)| nodes.iter().find(|(member, _)| member.node_id == id));
+    let Some(((_, best), (holder, _))) = best.zip(holder) else { return Vec::new() };
+
+    let mut problems = Vec::new();
+    for (member, digests) in nodes.iter().filter(|(_, one)| one.has_public_url_of(wanted)) {
+        if let Some(own) = digests.certificate.as_ref().filter(|own| own.should_yield_to(best)) {
+            let cause = format!(
+                "{} has another HTTPS certificate than {}, valid until {}",
+                name(member),
+                holder.address,
+                UnixSeconds::new(own.not_after)
+            );
+            problems
+                .push(Problem::warning(cause).named(NODES_DIFFER).with_remedy(run_setup(member)));
+        }
+    }
+    problems
+}
+
+fn run_setup(member: &MemberStatus) -> String {
+    format!("run `jeton setup` on {}", member.address)
 }
 
 fn name(member: &MemberStatus) -> String {
@@ -55,7 +90,7 @@ fn describe(
     reference: &MemberStatus,
 ) -> Problem {
     let (node, other) = (name(member), &reference.address);
-    let mut remedy = format!("run `jeton setup` on {}", member.address);
+    let mut remedy = run_setup(member);
     let (level, cause) = match difference {
         Difference::MissingKeys(keys) => (
             Level::Fault,
@@ -64,6 +99,11 @@ fn describe(
         Difference::ExtraKeys(keys) => {
             remedy += &format!(". For a new key of yours: `jeton setup --trust-key ID` on {other}");
             (Level::Fault, format!("{node} trusts {}, whose links {other} refuses", key_ids(keys)))
+        }
+        Difference::File { own: Some(file), .. } | Difference::File { wanted: Some(file), .. }
+            if !file.is_in_profiles() =>
+        {
+            (Level::Warning, format!("{node} has another {} than {other}", file.title))
         }
         Difference::File { own, wanted } => {
             let title = own.or(*wanted).map_or("file", |file| file.title);
@@ -85,7 +125,7 @@ fn describe(
             (Level::Warning, format!("{node} has another `profiles.source` than {other}"))
         }
     };
-    Problem::new(level, cause).named("nodes-differ").with_remedy(remedy)
+    Problem::new(level, cause).named(NODES_DIFFER).with_remedy(remedy)
 }
 
 fn key_ids(keys: &[String]) -> String {
@@ -102,8 +142,10 @@ fn shortened(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use jeton_ledger::{MemberRole, NodeId};
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -154,6 +196,131 @@ mod tests {
         let cause = "at node2:7443 has another TLS key than node1:7443: /etc/tc.key\n";
         assert!(found[0].contains(cause) && found.len() == 1, "{found:?}");
         assert_eq!(lines(nodes(), 1), [""; 0]);
+    }
+
+    /// Returns a node that has `changes` in place of the usual fields.
+    fn node(changes: &Value) -> Result<NodeDigests, NodeCallError> {
+        let mut node = json!({
+            "keys": ["11111111aa"],
+            "files": { "profiles.template": file("t"), "profiles.ca_cert": file("c") },
+            "settings": {
+                "profiles.source": "issue", "public_url": "https://a", "share.name": null,
+                "share.logo": null,
+            },
+            "certificate": certificate(10),
+        });
+        for (name, value) in changes.as_object().unwrap() {
+            match value.as_object() {
+                Some(more) => node[name].as_object_mut().unwrap().extend(more.clone()),
+                None => node[name] = value.clone(),
+            }
+        }
+        Ok(serde_json::from_value(node).unwrap())
+    }
+
+    fn file(sha256: &str) -> Value {
+        json!({ "path": format!("/etc/{sha256}"), "sha256": sha256 })
+    }
+
+    fn certificate(issued_at: u64) -> Value {
+        json!({
+            "sha256": issued_at.to_string(), "not_before": issued_at, "not_after": 86_400,
+            "signer": "ca", "is_refused": false, "is_public": true,
+        })
+    }
+
+    /// Returns the problems of two nodes: the first has the VPN server, and the second `changes`.
+    fn with_second(changes: &Value) -> Vec<String> {
+        lines(vec![node(&json!({ "has_server": true })), node(changes)], 2)
+    }
+
+    #[test]
+    fn each_difference_has_its_level_its_cause_and_the_node_on_which_to_fix_it() {
+        const SETUP: &str = "run `jeton setup` on node2:7443";
+        let trust =
+            format!("{SETUP}. For a new key of yours: `jeton setup --trust-key ID` on node1:7443");
+        let setting = |name: &str, value: &str| json!({ "settings": { name: value } });
+        for (changes, level, cause, remedy) in [
+            (
+                json!({ "keys": ["11111111aa", "22222222bb"] }),
+                "error",
+                "trusts the key 22222222 in keys/trusted, whose links node1:7443 refuses",
+                trust.as_str(),
+            ),
+            (
+                json!({ "files": { "profiles.ca_cert": file("x") } }),
+                "error",
+                "has another CA certificate than node1:7443: /etc/x",
+                SETUP,
+            ),
+            (
+                json!({ "files": { "profiles.template": file("x") } }),
+                "warning",
+                "has another template than node1:7443: /etc/x",
+                SETUP,
+            ),
+            (setting("share.logo", "x"), "warning", "has another logo than node1:7443", SETUP),
+            (
+                json!({ "settings": { "public_url": "https://b", "share.name": "B" }, "certificate": certificate(20) }),
+                "warning",
+                "has other settings than node1:7443: public_url, share.name in jeton.toml",
+                SETUP,
+            ),
+            (
+                setting("profiles.source", "directory"),
+                "warning",
+                "has another `profiles.source` than node1:7443",
+                "give both the same [profiles], and reload them",
+            ),
+            (
+                json!({ "certificate": certificate(5) }),
+                "warning",
+                "has another HTTPS certificate than node1:7443, valid until 1970-01-02T00:00:00Z",
+                SETUP,
+            ),
+        ] {
+            let node = "node 0000000000000002 at node2:7443";
+            let expected = format!("{level}: nodes-differ: {node} {cause}\nhint: {remedy}");
+            assert_eq!(with_second(&changes), [expected]);
+        }
+    }
+
+    #[test]
+    fn equal_nodes_and_a_node_of_the_last_release_raise_nothing() {
+        assert_eq!(with_second(&json!({})), [""; 0]);
+        let mut older = node(&json!({ "certificate": null })).unwrap();
+        older.settings.retain(|name, _| name.starts_with("profiles."));
+        for has_server in [false, true] {
+            let older = Ok(NodeDigests { has_server, ..older.clone() });
+            assert_eq!(lines(vec![node(&json!({})), older], 2), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn names_the_followed_node_if_another_has_the_renewed_certificate() {
+        let found = with_second(&json!({ "certificate": certificate(20) }));
+        let cause = "at node1:7443 has another HTTPS certificate than node2:7443";
+        assert!(found[0].contains(cause) && found[0].ends_with("on node1:7443"), "{found:?}");
+        assert_eq!(found.len(), 1);
+    }
+
+    #[test]
+    fn says_none_for_a_missing_file() {
+        let without = NodeDigests { files: BTreeMap::new(), ..digests(&[], "", false) };
+        let found = lines(vec![Ok(digests(&[], "a", true)), Ok(without)], 2);
+        assert!(found[0].starts_with("error") && found[0].contains("than node1:7443: none\n"));
+    }
+
+    #[test]
+    fn limits_the_text_that_another_node_chooses() {
+        let keys = |count| Vec::from_iter((0..count).map(|digit: u8| digit.to_string().repeat(64)));
+        assert_eq!(key_ids(&keys(2)), "the keys 00000000, 11111111 in keys/trusted");
+        assert!(key_ids(&keys(5)).ends_with(", 44444444 in keys/trusted"));
+        assert!(key_ids(&keys(6)).ends_with(", 44444444 and more in keys/trusted"));
+
+        let long = json!({ "path": "x".repeat(999), "sha256": "x" });
+        let found = with_second(&json!({ "files": { "profiles.template": long } }));
+        assert!(found[0].contains(&format!(": {}\n", "x".repeat(200))), "{found:?}");
     }
 
     #[test]

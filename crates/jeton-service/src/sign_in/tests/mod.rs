@@ -17,10 +17,12 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use futures_util::future::BoxFuture;
 use jeton_core::keyring::{Keyring, encode_any_private};
 use jeton_core::os::clock::ManualClock;
 use jeton_core::profile::{IssuedProfiles, Passwords, SharedFiles};
 use jeton_core::token::{KeyPurpose, SigningKey, TrustedKey, UserName};
+use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::volatile::VolatileLedger;
 use jeton_ledger::{AccessChange, AccountHash, Ledger as _, NodeId, RegistryChange};
 use parking_lot::Mutex;
@@ -36,6 +38,7 @@ use super::*;
 use crate::certificates::ca::{CertificateAuthority, NewAuthority};
 use crate::certificates::issuing::Issuer;
 use crate::mint::Minter;
+use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::people::sources::PeopleSources;
 use crate::redeem::Redeemer;
 use crate::redeem::cache::CacheSizes;
@@ -125,18 +128,32 @@ impl ProviderTransport for Mutex<FakeProvider> {
 }
 
 /// A node that never answers, and the node that mints.
+#[derive(Debug)]
 struct TwoPeers(Arc<SignIn>);
 
-impl AccountPeers for TwoPeers {
-    fn others(&self) -> Vec<NodeId> {
-        vec![NodeId(1), NodeId(2)]
+impl NodeCalls for TwoPeers {
+    fn members(&self) -> Vec<PeerAddress> {
+        [1, 2].map(|id| PeerAddress { node_id: NodeId(id), address: String::new() }).into()
     }
 
-    fn relay(&self, to: NodeId, message: Vec<u8>, _: Duration) -> RelayedAnswer<'_> {
-        if to == NodeId(1) {
+    fn knows_members(&self) -> bool {
+        true
+    }
+
+    fn call<'a>(
+        &'a self,
+        to: &'a PeerAddress,
+        topic: NodeTopic,
+        message: Vec<u8>,
+        _: Duration,
+    ) -> BoxFuture<'a, Result<AnswerBytes, NodeCallError>> {
+        assert_eq!(topic.path(), "/account");
+        if to.node_id == NodeId(1) {
             return Box::pin(std::future::pending());
         }
-        Box::pin(async move { self.0.answer_peer(&message).await.map(Into::into) })
+        Box::pin(async move {
+            self.0.answer_peer(&message).await.map(Into::into).ok_or(NodeCallError::NoAnswer)
+        })
     }
 }
 

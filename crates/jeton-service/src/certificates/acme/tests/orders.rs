@@ -5,8 +5,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use jeton_core::os::clock::{Clock as _, ManualClock};
 use jeton_ledger::NodeId;
+use jeton_ledger::raft::PeerAddress;
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -15,9 +17,8 @@ use tokio::time::sleep;
 use super::mock_server::{Fault, MockClient, MockServer, problem};
 use super::{START, settings};
 use crate::certificates::acme::schedule::{DAY, HOUR, MINUTE, WEEK};
-use crate::certificates::acme::{
-    Acme, AcmePeers, AcmeSettings, AcmeStatus, ChallengeMethod, PeerAnswers,
-};
+use crate::certificates::acme::{Acme, AcmeSettings, AcmeStatus, ChallengeMethod};
+use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 
 const ALWAYS: u32 = u32::MAX;
 
@@ -39,7 +40,7 @@ impl Site {
         self.start_node_in(None)
     }
 
-    fn start_node_in(&self, cluster: Option<(NodeId, Arc<dyn AcmePeers>)>) -> Acme {
+    fn start_node_in(&self, cluster: Option<(NodeId, Arc<dyn NodeCalls>)>) -> Acme {
         let provisional = || {
             let made = rcgen::generate_simple_self_signed(["vpn.test".to_owned()]).unwrap();
             Ok((made.signing_key.serialize_pem() + &made.cert.pem()).into())
@@ -353,12 +354,22 @@ async fn shows_the_whole_link_of_a_refusal() {
 #[derive(Debug)]
 struct SilentNodes(bool);
 
-impl AcmePeers for SilentNodes {
-    fn tell<'a>(&'a self, _: &'a [u8]) -> PeerAnswers<'a> {
-        Box::pin(std::future::ready(Vec::new()))
+impl NodeCalls for SilentNodes {
+    fn members(&self) -> Vec<PeerAddress> {
+        vec![PeerAddress { node_id: NodeId(2), address: String::new() }]
     }
 
-    fn are_known(&self) -> bool {
+    fn call<'a>(
+        &'a self,
+        _: &'a PeerAddress,
+        _: NodeTopic,
+        _: Vec<u8>,
+        _: Duration,
+    ) -> BoxFuture<'a, Result<AnswerBytes, NodeCallError>> {
+        Box::pin(async { Err(NodeCallError::NoAnswer) })
+    }
+
+    fn knows_members(&self) -> bool {
         self.0
     }
 }
