@@ -4,19 +4,24 @@ import json
 import re
 import shutil
 import tempfile
+import threading
 from pathlib import Path
 
 import installers
 import vpn
 from fixtures import Case
 from machine import NAME, Machine
-from processes import must, wait_until
+from processes import must, run, wait_until
 from test_guides import BLOCK, made_by, section
 from tiers import long_story
 from web import REST
 
-NODES = ("node1", "node2", "node3")
+NODES = ("node1", "node2", "node3", "node4")
 HOSTS = "".join(f"192.0.2.{at} {name}.example.com\n" for at, name in enumerate(NODES, 1))
+LINKS = "links.example.com"
+# One more than root revokes in a day on the word of the service.
+LEAVERS = [f"leaver{letter}" for letter in "abcdefghijk"]
+BACKUP = "/var/backups/jeton-2026-12-21.tar.gz"
 TEMPLATE = "/etc/openvpn/server/client-template.txt"
 
 
@@ -24,32 +29,46 @@ def block_of(heading):
     return BLOCK.findall(section("cluster.md", heading))[0][2]
 
 
+def commands_of(heading):
+    """Returns each command of a section's first block, with the node on which to run it."""
+    return re.findall(r"(?m)^(node\d)# (.+?)(?:   .*)?$", block_of(heading))
+
+
+def with_leavers(directory):
+    server = installers.angristan(directory)
+    for user in LEAVERS:
+        server.add(user)
+
+
 class ThreeMachines(Case):
     def setUp(self):
         vpn.require_tunnel()
-        self.machines = {name: Machine(self) for name in NODES}
+        self.machines = {name: Machine(self) for name in NODES[:3]}
         self.first, self.second, self.third = self.machines.values()
         # The switch is in the third machine, which stays on.
         self.third.must("ip link add switch up type bridge")
         for at, machine in enumerate(self.machines.values(), 1):
-            peer = ["peer", "name", "eth0", "netns", machine.pid]
-            must(["ip", "link", "add", f"port{at}", "netns", self.third.pid, "type", "veth", *peer])
-            self.third.must(f"ip link set port{at} master switch up")
-            machine.must(f"ip address add 192.0.2.{at}/24 dev eth0; ip link set eth0 up")
-            machine.must("cat >> /etc/hosts", input=HOSTS)
-            machine.install_jeton()
+            self.plug_in(at, machine)
 
         server = self.first.file("/etc/openvpn/server")
-        shutil.copytree(made_by(installers.angristan), server, dirs_exist_ok=True)
+        shutil.copytree(made_by(with_leavers), server, dirs_exist_ok=True)
         server.chmod(0o755)
         self.first.must("systemctl start openvpn-server@server")
-        self.first.must(f"jeton setup --yes --restart-openvpn --public-url https://{NAME}")
+        self.first.must(f"jeton setup --yes --restart-openvpn --no-acme --public-url https://{NAME}")
+        ((_, command),) = commands_of("Give the links their own host name")
+        self.first.must(f"{command} --yes --no-acme")
+
+    def plug_in(self, at, machine):
+        peer = ["peer", "name", "eth0", "netns", machine.pid]
+        must(["ip", "link", "add", f"port{at}", "netns", self.third.pid, "type", "veth", *peer])
+        self.third.must(f"ip link set port{at} master switch up")
+        machine.must(f"ip address add 192.0.2.{at}/24 dev eth0; ip link set eth0 up")
+        machine.must("cat >> /etc/hosts", input=f"{HOSTS}127.0.0.1 {LINKS}\n")
+        machine.install_jeton()
 
     def follow_the_five_commands(self):
         """Returns what each command has printed."""
-        commands = re.findall(
-            r"(?m)^(node\d)# (.+?)(?:   .*)?$", block_of("From one node to three")
-        )
+        commands = commands_of("From one node to three")
         self.assertEqual(len(commands), 5)
         said = [""]
         for name, command in commands:
@@ -77,20 +96,24 @@ class ThreeMachines(Case):
             self.first.must("cat /etc/jeton/tls/cert.pem")
         )
 
+    def curl(self, token):
+        url = f'url = "https://{LINKS}:8443{REST}?token={token}"'
+        return self.third.run("curl -sSf --cacert links.pem --config -", input=url)
+
     def download(self, token):
         """Returns the profile that a link gives through HAProxy, if it gives one."""
-        url = f'url = "https://{NAME}:8443{REST}?token={token}"'
-        return self.third.run("curl -sf --cacert links.pem --config -", input=url).stdout
+        return self.curl(token).stdout
 
     def mint(self, user, uses):
         minted = self.first.must(f"jeton mint --user {user} --uses {uses} --format json")
         return json.loads(minted)["token"]
 
-    def assert_connects(self, profile):
+    def connects(self, profile, machine):
         file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.ovpn"
         file.write_text(profile)
-        network = ["nsenter", "--target", self.first.pid, "--net"]
-        must([*network, "bash", "-c", vpn.SOURCE + vpn.connects(file, "--tls-exit")])
+        network = ["nsenter", "--target", machine.pid, "--net"]
+        script = vpn.SOURCE + vpn.connects(file, "--tls-exit")
+        return run([*network, "bash", "-c", script]).returncode == 0
 
     def differences(self, machine):
         return re.findall("(?m)nodes-differ: (.*)$", machine.run("jeton status").stdout)
@@ -114,8 +137,49 @@ class ThreeMachines(Case):
         self.assertEqual([self.differences(one) for one in self.machines.values()], [[]] * 3)
         self.assertEqual(self.third.must("jeton setup 2>&1"), "Nothing needs to change.\n")
 
+    def follow_a_new_organization(self):
+        said = self.first.must("jeton setup --yes --no-acme --organization 'Example Ltd'")
+        self.assertNotIn("503", said)
+        wait_until("the differences", lambda: len(self.differences(self.third)) == 2)
+        for machine in self.second, self.third:
+            self.assertIn("restart jeton", machine.must("jeton setup --yes"))
+        wait_until("equal nodes", lambda: not self.differences(self.first))
+
+    def restart_each_node_under_load(self):
+        token, errors, stop = self.mint("load", 100000), [], threading.Event()
+
+        def keep_downloading():
+            while not stop.is_set():
+                errors.append(self.curl(token).stderr)
+
+        client = threading.Thread(target=keep_downloading)
+        client.start()
+        try:
+            for machine in self.machines.values():
+                machine.must("systemctl restart jeton")
+        finally:
+            stop.set()
+            client.join()
+        self.assertEqual(set(errors), {""}, f"{errors}\n{self.third.last_log_lines()}")
+
+    def replace_the_first_machine(self, backup):
+        """Follows the guide on a new machine. Returns that, and what `setup` has printed."""
+        fourth = self.machines["node4"] = Machine(self)
+        self.plug_in(4, fourth)
+        fourth.file(BACKUP).write_bytes(backup)
+        (_, invite), *restoring, (_, join), replace, remove = commands_of("Replace the first machine")
+        line = self.second.must(invite)
+        for name, command in restoring:
+            self.machines[name].must(command)
+        said = fourth.must(f"{join} --yes 2>&1", input=line)
+        for name, command in replace, remove:
+            printed = re.search(re.sub("DEAD|NEW", r"\\w{16}", command), said)
+            self.assertTrue(printed, said)
+            self.machines[name].must(printed[0])
+        return fourth, said
+
     @long_story
-    def test_five_commands_make_three_voters_that_survive_the_loss_of_the_first(self):
+    def test_five_commands_make_three_voters_that_survive_the_loss_of_the_first_and_replace_it(self):
         _, second, _, third, promoted = self.follow_the_five_commands()
         for said in second, third:
             self.assertIn("A test download from this node has worked.", said)
@@ -129,16 +193,34 @@ class ThreeMachines(Case):
         )
 
         self.mend_a_new_key_and_template()
+        self.first.must(f"tar -czf {BACKUP} /etc/jeton /etc/openvpn")
+        backup = self.first.file(BACKUP).read_bytes()
+        self.follow_a_new_organization()
         self.start_haproxy()
+        self.restart_each_node_under_load()
         three = self.mint("mira", 3)
         profiles = [self.download(three) for _ in range(5)]
         self.assertEqual([bool(profile) for profile in profiles], [True] * 3 + [False] * 2)
         for profile in profiles[:3]:
             self.assertIn("verb 4", profile)
-            self.assert_connects(profile)
+            self.assertTrue(self.connects(profile, self.first))
 
+        self.first.must(f"jeton user block {' '.join(LEAVERS)}")
         later = self.mint("noor", 100)
+        before_block = self.download(later)
         self.first.must("ip link set eth0 down")
         wait_until("links without node1", lambda: all(self.download(later) for _ in range(3)))
         self.assertIn("noor", self.third.run("jeton user block noor --wait 0 2>&1").stdout)
         self.assertEqual([self.download(later) for _ in range(3)], [""] * 3)
+
+        fourth, said = self.replace_the_first_machine(backup)
+        self.assertRegex(said, r"(?s)leaverk .*revocations .* are lost.*Example Ltd")
+        index = fourth.must("cat /etc/openvpn/server/easy-rsa/pki/index.txt")
+        self.assertCountEqual(re.findall(r"(?m)^R.*CN=(\w+)", index), LEAVERS)
+        self.assertFalse(self.connects(before_block, fourth))
+        self.assertTrue(self.connects(profiles[0], fourth))
+        self.assertIn("mira is out", self.third.must("jeton user block mira"))
+        self.assertFalse(self.connects(profiles[0], fourth))
+        self.assertEqual(self.differences(fourth), [])
+        api = "jeton admin-link --format header | curl -sf -H @- http://127.0.0.1:8444/api/v1/status"
+        self.assertTrue(json.loads(fourth.must(api))["can_mint"])
