@@ -105,8 +105,8 @@ pub(crate) struct MintArgs {
     #[arg(long)]
     dry_run: bool,
 
-    /// Kind of profile: user-locked (asks for the user's password), autologin (needs no password)
-    /// or server-locked (for any user, with a password)
+    /// Kind of profile: user-locked (with a password if the server asks for one), autologin (needs
+    /// no password) or server-locked (for any user, with a password)
     #[arg(long, value_name = "KIND", default_value_t)]
     profile_type: ProfileKind,
 
@@ -217,7 +217,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let mailing = args.mailing.open(args.csv.as_deref(), &orders, args.language, global)?;
     if args.dry_run {
         last_days::preview(&last_days);
-        return dry_run::show(&orders, args.format, now).and(blocked.conclude());
+        return dry_run::show(&orders, args.format, now).and_then(|()| blocked.conclude());
     }
 
     let minter = args.minter.open(global)?;

@@ -224,11 +224,7 @@ impl AdminError {
                 "no_profile_token",
                 "check that the link is complete and that jeton trusts its key",
             ),
-            Self::Blocked => (
-                "blocked",
-                "an admin can unblock the user, whose name may differ in letter case: `jeton user \
-                 unblock`",
-            ),
+            Self::Blocked => ("blocked", "an admin can unblock the user: `jeton user unblock`"),
             Self::Dead(Refusal::AccessEnded) => {
                 ("access_ended", "an admin can change the date: `jeton user set NAME --until`")
             }

@@ -194,9 +194,7 @@ fn leavers(table: &StaffTable) -> String {
 }
 
 #[test]
-fn a_row_that_contradicts_itself_is_both_staff_and_disabled() {
-    const NAMED: &str = "--status-column Job --active Active --leaving Gone";
-    let both = format!("{NAMED} --leaving-date-column Exit");
+fn a_leaver_who_is_on_leave_is_both_staff_and_disabled() {
     for (headings, cells, options, expected) in [
         (
             "Status,Employment status",
@@ -242,6 +240,17 @@ fn a_row_that_contradicts_itself_is_both_staff_and_disabled() {
             "lars: Enabled",
         ),
         ("Enabled,Manager status", "true,|true,|false,On leave", "", "lars: Enabled"),
+    ] {
+        let text = table(headings, cells);
+        assert_eq!(leavers(&read(&text, &given(options)).expect(&text)), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_leaver_with_a_status_named_as_active_is_both_staff_and_disabled() {
+    const NAMED: &str = "--status-column Job --active Active --leaving Gone";
+    let both = format!("{NAMED} --leaving-date-column Exit");
+    for (headings, cells, options, expected) in [
         (
             "Job,Exit",
             "Active,|Active,2023-04-30|Gone,2025-11-30",
