@@ -5,7 +5,7 @@ use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{AccountHash, BindingRefusal, RegistryChange, State};
 use thiserror::Error;
 
-use super::invitation::are_links_revoked;
+use super::person::are_links_revoked;
 use crate::certificates::ca::COMMON_NAME_LEN_MAX;
 
 /// The name of the command line in the audit log, if it has no login name.

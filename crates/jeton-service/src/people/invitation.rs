@@ -8,11 +8,11 @@
 //! expired link as mailed to a placeholder, and then removes the placeholder again.
 
 use jeton_core::text::mail_address::MailAddress;
-use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
+use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{RegistryChange, State, TokenRecord, TokenState, TokenUse, UserSettings};
 
 use super::device::DAY_S;
-use super::person::{Person, UserLink};
+use super::person::{Person, UserLink, are_links_revoked};
 use super::view::People;
 use crate::api::users::Invitation;
 
@@ -69,18 +69,6 @@ pub(super) fn visible_settings(
         invited_at: stored.invited_at.filter(is_visible),
         ..stored.clone()
     }
-}
-
-/// Returns `true` if any link that `user` got at `issued_at` is revoked, as after a block.
-pub(super) fn are_links_revoked(state: &State, user: &UserName, issued_at: UnixSeconds) -> bool {
-    state.is_revoked(&TokenRecord {
-        token: TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) },
-        kind: ProfileKind::default(),
-        user: user.clone(),
-        issued_at,
-        expires_at: issued_at,
-        uses: UseLimit::ONCE,
-    })
 }
 
 impl Person {

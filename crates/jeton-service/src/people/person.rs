@@ -1,6 +1,6 @@
 //! A user, with links, devices and settings.
 
-use jeton_core::token::{UnixSeconds, UserName};
+use jeton_core::token::{KeyId, Nonce, ProfileKind, TokenId, UnixSeconds, UseLimit, UserName};
 use jeton_ledger::{
     DeviceId, LastDayState, State, TokenRecord, TokenState, TokenUse, UserSettings,
 };
@@ -49,6 +49,18 @@ impl UserLink {
 /// Returns `true` if `user` is blocked, or if the user's last day has taken effect.
 pub(crate) fn must_be_out(state: &State, user: &UserName) -> bool {
     state.access().blocked().contains(user) || state.registry().user(user).is_some_and(has_ended)
+}
+
+/// Returns `true` if any link that `user` got at `issued_at` is revoked, as after a block.
+pub(super) fn are_links_revoked(state: &State, user: &UserName, issued_at: UnixSeconds) -> bool {
+    state.is_revoked(&TokenRecord {
+        token: TokenId { key_id: KeyId([0; 4]), nonce: Nonce([0; 16]) },
+        kind: ProfileKind::default(),
+        user: user.clone(),
+        issued_at,
+        expires_at: issued_at,
+        uses: UseLimit::ONCE,
+    })
 }
 
 fn has_ended(settings: &UserSettings) -> bool {

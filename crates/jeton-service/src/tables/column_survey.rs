@@ -8,6 +8,7 @@ use jiff::civil::Date;
 
 use super::account_state::{AccountState, DisabledMark, answer};
 use super::column_names::key;
+use super::excerpts::excerpt;
 use super::leaver_question::{Candidate, LeaverQuestion, ValueMeaning};
 use super::leaving_day::LeavingDay;
 use super::people::is_blank;
@@ -17,7 +18,6 @@ use super::status_words::{
     HeadingTopic, asks_if_staff, is_about_employment, sounds_like_absence, sounds_like_answer,
     sounds_like_leaver, sounds_like_staff,
 };
-use super::table_error::excerpt;
 use crate::api::staff::QuestionKind;
 
 /// The most different values of a column that are remembered. A status has fewer.

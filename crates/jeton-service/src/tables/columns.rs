@@ -14,11 +14,12 @@ use super::column_names::{
     self as names, ADDRESS_AS_LOGIN, EMAIL, FIRST_NAME, FULL_NAME, LANGUAGE, LAST_NAME, OPTIONS,
     WRITTEN, key,
 };
+use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
 use super::leaving_day::LeavingDay;
 use super::people_table::PeopleTable;
 use super::status_words::HeadingTopic;
-use super::table_error::{FirstFew, LineError, TableError, excerpt, listed, warning};
+use super::table_error::{FirstFew, LineError, TableError, warning};
 use crate::mint::Order;
 use crate::mint::access_end::AccessEnd;
 use crate::mint::expiry::{Expiry, ExpiryError};

@@ -4,7 +4,7 @@ use std::fmt;
 
 use jeton_core::text::shell;
 
-use super::table_error::{excerpt, listed};
+use super::excerpts::{excerpt, listed};
 use crate::api::staff::{ColumnQuestion, QuestionKind};
 
 /// The most values that the question shows of a column, if there are several candidates.

@@ -9,6 +9,7 @@ mod cell_rows;
 mod column_names;
 mod column_survey;
 mod columns;
+mod excerpts;
 pub mod fuzzing;
 mod heading;
 mod leaver_question;

@@ -7,7 +7,8 @@ use super::account_state::{AccountColumns, DirectoryEntry};
 use super::appearance::{Appearance, CellAddress, CellOrigin};
 use super::cell_rows::{TableLine, TableLines};
 use super::column_names::{is_in, is_known, key};
-use super::table_error::{TableError, excerpt};
+use super::excerpts::excerpt;
+use super::table_error::TableError;
 use crate::texts::cell::without_apostrophe;
 
 /// The labels of a row of totals in Excel and LibreOffice, as [`key`] returns them.

@@ -13,12 +13,11 @@ use super::account_state::{AccountColumns, AccountState};
 use super::appearance::{CellAddress, CellOrigin};
 use super::cell_rows::TableLine;
 use super::column_names::{key, may_be_user};
+use super::excerpts::{excerpt, listed};
 use super::heading::{Heading, TableOptions};
 use super::people::{LineKind, People, is_blank, user_name};
 use super::spreadsheet::Spreadsheet;
-use super::table_error::{
-    CellProblem, FirstFew, LEN_MAX, LineError, TableError, excerpt, listed, warning,
-};
+use super::table_error::{CellProblem, FirstFew, LEN_MAX, LineError, TableError, warning};
 use super::{user_column, workbook};
 use crate::names::without_domain;
 

@@ -11,11 +11,12 @@ use super::account_state::answer;
 use super::appearance::CellAddress;
 use super::cell_rows::TableLine;
 use super::column_names::{is_about_person, is_own_expiry, key};
+use super::excerpts::excerpt;
 use super::leaving_day::LeavingDay;
 use super::people::is_blank;
 use super::people_table::PeopleTable;
 use super::status_words::{HeadingTopic, sounds_like_absence, sounds_like_leaver};
-use super::table_error::{LineError, TableError, excerpt};
+use super::table_error::{LineError, TableError};
 use crate::names::plain_letters;
 
 /// What the administrator says about the columns of a staff list.

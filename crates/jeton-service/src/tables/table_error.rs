@@ -6,6 +6,7 @@ use jeton_core::problem::Problem;
 use thiserror::Error;
 
 use super::appearance::CellAddress;
+use super::excerpts::{excerpt, listed};
 use super::leaver_question::LeaverQuestion;
 use crate::api::staff::{ColumnQuestion, LIST_LEN_MAX, QuestionKind, STAFF_MAX};
 
@@ -24,12 +25,6 @@ pub(super) const CELLS_MAX: usize = 1 << 14;
 
 /// The number of errors, names or lines that a message has. Further ones are only counted.
 const NAMED_MAX: usize = 5;
-
-/// The most columns that a message lists.
-const LISTED_MAX: usize = 40;
-
-/// The most characters of a cell that a message repeats.
-const EXCERPT_LEN_MAX: usize = 60;
 
 /// The most characters of the reason why a cell is refused, which may repeat the cell.
 const REASON_LEN_MAX: usize = 300;
@@ -348,22 +343,4 @@ impl<T: fmt::Display> FirstFew<T> {
 /// Returns the remark that warns of `cause`.
 pub(super) fn warning(cause: String) -> String {
     Problem::warning(cause).to_remark()
-}
-
-/// Returns the start of a text from the table, for a message.
-pub(super) fn excerpt(text: &str) -> String {
-    let mut characters = text.chars();
-    let start: String = characters.by_ref().take(EXCERPT_LEN_MAX).collect();
-    if characters.next().is_some() { start + "..." } else { start }
-}
-
-/// Returns the names of columns or sheets, for a message.
-pub(super) fn listed(names: &[String]) -> String {
-    let mut names = names.iter().filter(|name| !name.is_empty());
-    let first = names.by_ref().take(LISTED_MAX).map(|name| format!("`{}`", excerpt(name)));
-    let first = first.collect::<Vec<_>>().join(", ");
-    match names.count() {
-        0 => first,
-        more => format!("{first} and {more} more"),
-    }
 }

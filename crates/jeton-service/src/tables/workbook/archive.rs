@@ -9,7 +9,8 @@ use quick_xml::Reader;
 use quick_xml::events::Event;
 use zip::ZipArchive;
 
-use crate::tables::table_error::{LEN_MAX, TableError, excerpt};
+use crate::tables::excerpts::excerpt;
+use crate::tables::table_error::{LEN_MAX, TableError};
 
 /// The most files in a workbook. One with a hundred sheets has some hundred.
 pub(super) const PARTS_MAX: usize = 2_000;
