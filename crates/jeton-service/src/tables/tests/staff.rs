@@ -250,11 +250,12 @@ fn a_leaver_who_is_on_leave_is_both_staff_and_disabled() {
 fn a_leaver_with_a_status_named_as_active_is_both_staff_and_disabled() {
     const NAMED: &str = "--status-column Job --active Active --leaving Gone";
     let both = format!("{NAMED} --leaving-date-column Exit");
+    let both = both.as_str();
     for (headings, cells, options, expected) in [
         (
             "Job,Exit",
             "Active,|Active,2023-04-30|Gone,2025-11-30",
-            &both,
+            both,
             "ben: Exit but Job, lars: Job",
         ),
         (
@@ -263,7 +264,7 @@ fn a_leaver_with_a_status_named_as_active_is_both_staff_and_disabled() {
             NAMED,
             "ben: Exit but Job, lars: Job",
         ),
-        ("Job,Exit", "Active,|Active,2030-01-01|Gone,2030-01-01", &both, "lars: Job"),
+        ("Job,Exit", "Active,|Active,2030-01-01|Gone,2030-01-01", both, "lars: Job"),
         (
             "Job,Enabled",
             "Active,true|Active,false|Gone,true",
