@@ -57,7 +57,7 @@ def install(site: Site) -> dict[str, int]:
     site.add(f"management {site.dir / 'run/management'} unix", f"status {site.dir / 'run/status'}")
     site.start_vpn()
     site.init("--issue")
-    site.edit("crl = ", "", of=site.config)
+    site.edit("(audit|crl) = ", "", of=site.config)
     said(site.run("chown", "-R", f"{SERVICE}:{SERVICE}", site.config.parent / "ledger"), 0)
     site.config.parent.chmod(0o755)
     site.program = site.public_program()
