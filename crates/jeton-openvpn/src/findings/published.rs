@@ -36,6 +36,10 @@ const REFRESH: Duration = Duration::from_secs(30);
 /// How often to look whether an OpenVPN process has started or ended.
 const SEARCH_EVERY: Duration = Duration::from_millis(1_500);
 
+/// How long a new process may take until it executes OpenVPN. A script that waits for longer, and then
+/// replaces itself without starting any process, is found at the next [`REFRESH`].
+const STARTING_MAX: Duration = Duration::from_secs(2);
+
 /// For how many seconds after root last looked an inspection counts as current, if the node cannot see
 /// the files.
 const TRUSTED_S: u64 = 120;
@@ -110,6 +114,8 @@ pub struct Publisher {
     pkis: Arc<[PkiIndex]>,
     /// The OpenVPN processes, and when they were looked for.
     processes: Option<(Vec<ProcessId>, Instant)>,
+    /// The newest process id of the machine, and since when it has been the newest.
+    newest_pid: Option<(u32, Instant)>,
 }
 
 impl Publisher {
@@ -127,6 +133,7 @@ impl Publisher {
             pki_reader: PkiReader::default(),
             pkis: Arc::default(),
             processes: None,
+            newest_pid: None,
         }
     }
 
@@ -171,11 +178,33 @@ impl Publisher {
         if self.processes.as_ref().is_some_and(|(_, at)| at.elapsed() < SEARCH_EVERY) {
             return false;
         }
+        // A search reads a file of each process, which would be most of the cost of being idle.
+        if !self.has_new_process()
+            && let Some((ids, at)) = &mut self.processes
+            && ids.iter().all(|id| id.running().is_some())
+        {
+            *at = Instant::now();
+            return false;
+        }
         let processes = ServerProcess::configured_by(&[]);
         let ids: Vec<_> = processes.iter().map(|(process, _)| process.id()).collect();
         let has_changed = self.processes.as_ref().is_none_or(|(before, _)| *before != ids);
         self.processes = Some((ids, Instant::now()));
         has_changed
+    }
+
+    /// Returns `false` if the machine has not started any process for [`STARTING_MAX`].
+    fn has_new_process(&mut self) -> bool {
+        // Source: the last field of /proc/loadavg in proc(5).
+        let line = input::bytes(Path::new("/proc/loadavg"), input::KEY_MAX).unwrap_or_default();
+        let line = String::from_utf8_lossy(&line);
+        let Some(pid) = line.split_whitespace().last().and_then(|pid| pid.parse::<u32>().ok())
+        else {
+            return true;
+        };
+        self.newest_pid.take_if(|(known, _)| *known != pid);
+        let (_, since) = self.newest_pid.get_or_insert_with(|| (pid, Instant::now()));
+        since.elapsed() < STARTING_MAX
     }
 
     /// Returns how soon [`refresh`](Self::refresh) has to run again although no file changes: no event

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use crate::api::enforcement::{
     AdoptionRequest, DesiredState, DesiredStateQuery, EnforcementReport, ServerFacts,
 };
-use crate::wake::{POLL, RECHECK, Waiter};
+use crate::wake::{POLL, RECHECK, SLOW_RECHECK, Waiter};
 
 /// How long to wait before a request to a node or a management socket is repeated.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -286,16 +286,16 @@ fn keep_restored(
     mut waiter: Waiter,
 ) {
     while !waiter.is_stopped() {
-        let has_work_left = waiter.watch(|| {
+        // Each round wakes this thread, so the longer pauses count only while no round begins.
+        let pause = waiter.watch(|| {
             if source.is_paused() {
-                return false;
+                return SLOW_RECHECK;
             }
             let mut target = target.lock();
             target.restore(SystemClock.now());
-            target.has_work_left()
+            if target.has_work_left() { POLL } else { RECHECK + POLL }
         });
-        // Each round wakes this thread, so this limit counts only while a node does not answer.
-        waiter.wait(if has_work_left { POLL } else { RECHECK + POLL });
+        waiter.wait(pause);
     }
 }
 

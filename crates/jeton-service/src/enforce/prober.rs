@@ -15,7 +15,7 @@ use jeton_openvpn::server::VpnServer;
 use super::enforcer::instance_names;
 use super::{probe_leftovers, server_identity};
 use crate::api::probe::{ProbeJob, ProbeQuery, ProbeResult};
-use crate::wake::{RECHECK, Waiter};
+use crate::wake::{HELPER_RECHECK, Waiter};
 
 /// How long an acceptance is held back. If an installer has just overwritten the CRL file, the node
 /// learns in this time that jeton has restored the file, and asks for another probe.
@@ -52,7 +52,7 @@ impl<S: ProbeSource> Prober<'_, S> {
                 for job in jobs.into_iter().take(room) {
                     threads.push(scope.spawn(move || observe(&job, &self.carry_out(&job))));
                 }
-                waiter.wait(RECHECK);
+                waiter.wait(HELPER_RECHECK);
             }
         });
     }

@@ -35,6 +35,9 @@ pub use waiter::Waiter;
 /// How often the tasks that enforce revocations look although no event has come.
 pub const RECHECK: Duration = Duration::from_secs(5);
 
+/// The same for the prober and the reporter of tunnels, which enforce nothing unless they are told to.
+pub const HELPER_RECHECK: Duration = Duration::from_secs(15);
+
 /// The same for all other tasks.
 pub const SLOW_RECHECK: Duration = Duration::from_secs(60);
 

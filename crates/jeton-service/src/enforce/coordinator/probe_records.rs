@@ -12,10 +12,10 @@ use super::probe_schedule::{ProbeSchedule, ProbeSubject};
 use super::remote_schedule::RemoteSchedule;
 use crate::api::enforcement::ServerFacts;
 use crate::api::probe::{ProbeStatus, RemoteStatus};
-use crate::wake::RECHECK;
+use crate::wake::HELPER_RECHECK;
 
 /// After how long without a query the prober of `jeton enforce` counts as stopped.
-const PROBER_GONE_AFTER: Duration = RECHECK.saturating_add(Duration::from_secs(3));
+const PROBER_GONE_AFTER: Duration = HELPER_RECHECK.saturating_add(Duration::from_secs(3));
 
 /// How long a probe waits for the files of the other servers, to which a `remote` may lead.
 pub(super) const WAIT_FOR_OTHERS: Duration = Duration::from_secs(2);

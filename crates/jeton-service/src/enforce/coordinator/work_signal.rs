@@ -2,7 +2,7 @@
 //! of `jeton enforce` through a long poll.
 //!
 //! There is one version for all kinds of work. The loops fetch the work itself by their own requests,
-//! and do so every five seconds anyway. So a lost announcement only delays it.
+//! and do so every few seconds anyway. So a lost announcement only delays it.
 
 use std::time::{Duration, Instant};
 

@@ -22,7 +22,7 @@ use crate::api::connections::{
     Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel, TunnelKey,
 };
 use crate::api::enforcement::RevokedBy;
-use crate::wake::{RECHECK, Waiter};
+use crate::wake::{HELPER_RECHECK, Waiter};
 
 /// How long to wait after the node has not taken a report. Nodes of 0.2.0 take none.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -104,7 +104,7 @@ impl ConnectionReporter {
                 self.ask_at = Instant::now() + ASK_EVERY;
                 waiter.sleep(RETRY_AFTER);
             }
-            waiter.wait(RECHECK.min(self.ask_at.saturating_duration_since(Instant::now())));
+            waiter.wait(HELPER_RECHECK.min(self.ask_at.saturating_duration_since(Instant::now())));
         }
     }
 

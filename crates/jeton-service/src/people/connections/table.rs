@@ -27,7 +27,7 @@ pub(super) const CURRENT_FOR: Duration = Duration::from_secs(150);
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// After how long without a report no request waits for a reporter any more.
-const REPORTER_GONE_AFTER: Duration = wake::RECHECK.saturating_add(Duration::from_secs(2));
+const REPORTER_GONE_AFTER: Duration = wake::HELPER_RECHECK.saturating_add(Duration::from_secs(2));
 
 /// The most names that are remembered. The ledger has the times of the names that are dropped.
 const NAMES_MAX: usize = 200_000;
