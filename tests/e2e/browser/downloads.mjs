@@ -42,8 +42,8 @@ async function renew(page) {
 async function revoke(page) {
   await confirm(row(page, 'alice'), /^revoke/i);
   const dialog = await outcome(page);
-  // No VPN server runs in this test, so nothing can be confirmed.
-  assert.match(await dialog.innerText(), /^the device alice\S+ (can STILL connect|is revoked, but).*server\.conf/s);
+  // No VPN server runs in this test, and a stopped one reads the CRL before it admits a client.
+  assert.match(await dialog.innerText(), /^the device alice\S+ is out/);
   await close(dialog);
   await row(page, 'alice').waitFor({ state: 'hidden' });
   await page.getByLabel('State').selectOption('All');

@@ -94,8 +94,17 @@ function answerWith(page, verdict) {
   return page.route('**/api/v1/verdicts', (route) => route.fulfill({ json }));
 }
 
+/** Makes the first answer to a block `unchecked`, because the page asks no further after `out`. */
+function doubtAtFirst(page) {
+  return page.route('**/api/v1/users/erik/blocked', async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...(await response.json()), verdict: 'unchecked' } });
+  });
+}
+
 async function blockWithEachAnswer(page, { adminUrl }) {
   await page.goto(`${adminUrl}/users`);
+  await doubtAtFirst(page);
   const ways = [{ cause: 'old CRL', remedy: 'restart' }];
   for (const [verdict, expected] of [
     [{ verdict: 'open', summary: 'erik is in', open_ways: ways }, /^erik is in\s+Still open.*old CRL.*restart/is],
@@ -108,7 +117,7 @@ async function blockWithEachAnswer(page, { adminUrl }) {
     await close(dialog);
     await unblock(page);
   }
-  await page.unroute('**/api/v1/verdicts');
+  await page.unrouteAll();
 }
 
 /** Asserts that the way in comes first. */
