@@ -41,7 +41,7 @@ pub(crate) fn open(
 ) -> Result<NewAuthority, Failure> {
     let certificate = ca_certificate_file(dir);
     let Some(key) = key else {
-        let what = format!("found no private key beside {}", certificate.display());
+        let what = format!("found no private key next to {}", certificate.display());
         return Err(Failure::say(what, "name it with --ca-key FILE"));
     };
     let passphrase = passphrase.opening(key).map_err(CaError::from)?;

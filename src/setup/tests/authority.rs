@@ -182,7 +182,7 @@ fn says_which_file_of_the_parent_is_missing() {
     let reason = |pki| open_parent(&machine, pki).err().unwrap().reason().to_owned();
     assert_has(&reason(""), "ca.crt is missing");
     assert_has(&reason("pki"), "private/ca.key is missing");
-    assert_has(&reason("pki/ca.crt"), "no private key beside");
+    assert_has(&reason("pki/ca.crt"), "no private key next to");
     let key = machine.path("named.key");
     assert!(Parent::open(&machine.path("pki"), Some(&key), &Passphrase::none(), NOW).is_ok());
 }
