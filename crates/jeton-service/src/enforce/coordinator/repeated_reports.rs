@@ -1,4 +1,4 @@
-//! The reports that a single node keeps in memory. Pure.
+//! The reports that a single node keeps in memory.
 //!
 //! A server repeats its report every ten seconds to show that it is alive. Other nodes need that in the
 //! log. A single node does not, and would sync its disk for nothing.
