@@ -123,6 +123,11 @@ impl Access {
         let took = began.elapsed();
         if closing > 0 {
             connections.refresh().await;
+            // Only this list may show them as closed, and a verdict counts what is noted here.
+            let lists = connections.tunnels(None);
+            if let Ok(owners) = self.view(ViewScope::Devices, possible_owners(&lists)).await {
+                self.close_tunnels(&TunnelSurvey::new(&owners, &lists), &[]);
+            }
         }
         (took, if is_alert || is_waiting { judge_every } else { Duration::MAX })
     }
