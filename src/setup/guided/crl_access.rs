@@ -82,7 +82,7 @@ impl ClosedDirectories {
             Err(Failure::say(what, format!("nothing was changed; {hint}, and run this again")))
         };
         let by_hand = || {
-            let dirs: Vec<_> = self.dirs.iter().map(|dir| shell::path(dir).to_string()).collect();
+            let dirs: Vec<_> = self.dirs.iter().map(|dir| shell::path(dir)).collect();
             format!("check that no key there is readable, run `chmod o+x {}`", dirs.join(" "))
         };
 
@@ -96,7 +96,7 @@ impl ClosedDirectories {
         if keys.is_empty() {
             return Ok(());
         }
-        let words: Vec<_> = keys.iter().map(|key| shell::path(key).to_string()).collect();
+        let words: Vec<_> = keys.iter().map(|key| shell::path(key)).collect();
         refusal(
             format!("{} could then read {}", self.user, wording::paths(&keys)),
             format!("run `chown root {0} && chmod 600 {0}`", words.join(" ")),

@@ -110,8 +110,8 @@ impl Outage {
 
         let keepalive = last("keepalive").and_then(|line| line.arg(1)?.parse().ok());
         let pushes = options.iter().filter(|option| option.name() == "push");
-        let pushed = pushes.flat_map(|option| readable_options(option.value()));
-        let timeout = pushed.filter(|option| option.name() == "ping-restart").last();
+        let mut pushed = pushes.flat_map(|option| readable_options(option.value()));
+        let timeout = pushed.rfind(|option| option.name() == "ping-restart");
         let timeout = keepalive.or_else(|| timeout?.value().parse().ok());
         Self::Timeout(timeout.unwrap_or(CLIENT_TIMEOUT_S))
     }

@@ -161,9 +161,10 @@ pub(super) fn choose(
             Ok("common_name = \"per-download\"")
         }
         Naming::User => {
-            let is_avoidable = is_chosen_by_jeton && facts.rule.is_none();
-            let level = if is_avoidable { "warning: " } else { "" };
-            remarks.push(format!("{level}{}", facts.one_device()));
+            if is_chosen_by_jeton {
+                let level = if facts.rule.is_none() { "warning: " } else { "" };
+                remarks.push(format!("{level}{}", facts.one_device()));
+            }
             Ok("common_name = \"user\"")
         }
         Naming::SharedUser => {

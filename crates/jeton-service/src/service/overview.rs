@@ -11,7 +11,7 @@ impl Service {
         let sign_in = self.sign_in.overview().await;
         let provider_error = sign_in.as_ref().and_then(|provider| provider.problem.clone());
         let problems = self.problems(&members, &self.full_survey(people, provider_error).await);
-        let problems = without_consequences(problems, &self.coordinator.standings());
+        let problems = without_consequences(&problems, &self.coordinator.standings());
 
         Overview {
             version: env!("CARGO_PKG_VERSION").to_owned(),

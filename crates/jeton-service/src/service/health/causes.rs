@@ -12,7 +12,7 @@ use crate::enforce::coordinator::ServerStanding;
 
 /// Returns `problems` without those that follow from another one. A warning never hides a fault.
 pub(crate) fn without_consequences(
-    problems: Vec<Problem>,
+    problems: &[Problem],
     servers: &[ServerStanding],
 ) -> Vec<Problem> {
     let is_explained = |effect: &Problem| {
@@ -98,7 +98,7 @@ mod tests {
                 ..server("a.conf")
             };
             let found =
-                without_consequences(problems(all), &[failing, server("/etc/openvpn/b.conf")]);
+                without_consequences(&problems(all), &[failing, server("/etc/openvpn/b.conf")]);
             assert_eq!(found, problems(shown.unwrap_or(all)), "{all}");
         }
     }
