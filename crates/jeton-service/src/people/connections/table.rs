@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::api::connections::{
-    Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel,
+    Closing, ConnectionOrders, ConnectionReport, SocketLoss, SocketState, Tunnel, TunnelKey,
 };
 use crate::people::ClientNames;
 use crate::wake;
@@ -28,6 +28,9 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// After how long without a report no request waits for a reporter any more.
 const REPORTER_GONE_AFTER: Duration = wake::HELPER_RECHECK.saturating_add(Duration::from_secs(2));
+
+/// How long a closed tunnel stays listed, so that it is counted. A TCP server drops it at once.
+const CLOSED_FOR: Duration = Duration::from_secs(5);
 
 /// The most names that are remembered. The ledger has the times of the names that are dropped.
 const NAMES_MAX: usize = 200_000;
@@ -62,6 +65,8 @@ struct ReportingServer {
     orders: Vec<Closing>,
     /// The latest list, and when it arrived.
     tunnels: Option<(Arc<[Tunnel]>, Instant)>,
+    /// The tunnels that were closed within [`CLOSED_FOR`], and when each was first reported so.
+    closed: BTreeMap<TunnelKey, (Tunnel, Instant)>,
     naming: TunnelNames,
     /// What the management socket last did, and when.
     socket: Option<(SocketState, Instant)>,
@@ -88,11 +93,27 @@ impl ReportingServer {
             is_wanted: false,
             orders: Vec::new(),
             tunnels: None,
+            closed: BTreeMap::new(),
             naming: TunnelNames::default(),
             socket: None,
             loss: None,
             has_duplicate_cn: false,
         }
+    }
+
+    /// Stores a list, with the recently closed tunnels that it lacks.
+    fn set_tunnels(&mut self, mut tunnels: Vec<Tunnel>, now: Instant) {
+        self.closed.retain(|_, (_, at)| now.duration_since(*at) < CLOSED_FOR);
+        let mut dropped = self.closed.clone();
+        for tunnel in &tunnels {
+            let Some(key) = tunnel.key() else { continue };
+            dropped.remove(&key);
+            if tunnel.is_closed {
+                self.closed.entry(key).or_insert_with(|| (tunnel.clone(), now));
+            }
+        }
+        tunnels.extend(dropped.into_values().map(|(tunnel, _)| tunnel));
+        self.tunnels = Some((tunnels.into(), now));
     }
 
     fn current_tunnels(&self) -> Option<&Arc<[Tunnel]>> {
@@ -152,7 +173,7 @@ impl ConnectionTable {
             }
             let names = tunnels.iter().filter_map(|tunnel| tunnel.name.clone());
             last_listed.extend(names.map(|name| (name, now)));
-            server.tunnels = Some((tunnels.into(), heard_at));
+            server.set_tunnels(tunnels, heard_at);
             *lists += 1;
         }
         if server.orders.is_empty() || report.is_answer {
@@ -310,7 +331,7 @@ mod tests {
         };
         assert_eq!(report(false), ConnectionOrders::List(false));
 
-        let tunnel = crate::api::connections::TunnelKey { id: 1, since: 2 };
+        let tunnel = TunnelKey { id: 1, since: 2 };
         let closing = Closing { tunnel, is_final: true };
         table.close("udp.conf", closing);
         table.close("udp.conf", closing);
@@ -318,6 +339,22 @@ mod tests {
         assert_eq!(report(true), ConnectionOrders::List(true));
         assert_eq!(report(false), ConnectionOrders::Close(vec![closing]));
         assert_eq!(report(true), ConnectionOrders::List(false));
+    }
+
+    #[test]
+    fn keeps_a_closed_tunnel_for_a_while_after_the_server_has_dropped_it() {
+        let tunnel =
+            |id, is_closed| Tunnel { id: Some(id), since: Some(1), is_closed, ..Tunnel::default() };
+        let (mut server, start) = (ReportingServer::new(), Instant::now());
+        for (after, listed, expected) in [
+            (Duration::ZERO, vec![tunnel(1, true), tunnel(2, false)], 2),
+            (CLOSED_FOR / 4, vec![tunnel(1, true)], 1),
+            (CLOSED_FOR / 2, vec![], 1),
+            (CLOSED_FOR, vec![], 0),
+        ] {
+            server.set_tunnels(listed, start + after);
+            assert_eq!(server.current_tunnels().unwrap().len(), expected, "after {after:?}");
+        }
     }
 
     #[test]
