@@ -482,7 +482,8 @@ def a_colleague_who_logs_in_with_the_blocked_name(site: Site) -> None:
     assert block(site, "tom", 0)["verdict"] == "unchecked"
     assert colleague.passes_ping()
     run_as_printed(site, faults(site, "blocked-login-in-use")[0]["remedy"])
-    assert block(site, "tom", 0)["verdict"] == "out"
+    answer = block(site, "tom", 0)
+    assert answer["verdict"] == "out", answer
 
 
 def a_management_socket_that_is_gone(site: Site) -> None:

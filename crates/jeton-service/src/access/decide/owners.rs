@@ -71,7 +71,10 @@ impl<'a> TunnelOwners<'a> {
 
         // Where several people can share a certificate, only the login shows who uses it.
         let is_personal = !list.has_duplicate_cn && list.naming != TunnelNames::Login;
-        match by_name.persons().find(|person| person.has_access(self.people.now)) {
+        let holder = by_name.persons().find(|person| person.has_access(self.people.now));
+        match holder {
+            // The revocation closes it, and the server lists it for five more seconds.
+            Some(holder) if is_personal && is_revoked(holder, tunnel) => by_name,
             Some(holder) if is_personal => TunnelOwner::Colleague { holder, logins },
             Some(_) | None => TunnelOwner::Among(logins),
         }
@@ -113,6 +116,11 @@ impl<'a> TunnelOwners<'a> {
         let related = related.filter(|other| counts(other.relation));
         related.filter_map(|other| self.people.user(other.user)).collect()
     }
+}
+
+/// Returns `true` if `tunnel` has the common name of a revoked device of `holder`.
+fn is_revoked(holder: &Person, tunnel: &Tunnel) -> bool {
+    holder.revoked_devices().any(|device| tunnel.name == Some(device.name()))
 }
 
 impl<'a> TunnelOwner<'a> {

@@ -92,6 +92,16 @@ fn a_blocked_login_closes_a_colleagues_tunnel_only_where_profiles_can_be_shared(
 }
 
 #[test]
+fn revoking_the_colleagues_device_answers_the_doubt_about_a_blocked_login() {
+    let mut scene = Scene::new();
+    let name = scene.office.view().user(&user("olga")).unwrap().devices[0].name();
+    scene.connect(with_login(&name, "mira"));
+    assert_eq!(claim(&scene), "a colleague's");
+    scene.revoke_olgas_device();
+    assert_eq!(claim(&scene), "another's");
+}
+
+#[test]
 fn a_certificate_protects_a_tunnel_only_while_its_user_has_access() {
     let mut scene = scene_with(&[], CommonName, with_login("olga", "mira"));
     assert_eq!(scene.case("olga").reasons.connected.len(), 1);
