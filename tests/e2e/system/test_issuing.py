@@ -95,9 +95,14 @@ class Devices(Beside):
         self.assertEqual(len(set(names)), 3)
         wait_until("three clients", lambda: self.connected() == names)
 
-        for number, is_typo in (7, True), (2, False):
-            done = world.jeton("revoke", "--downloads", f"{token.id}/{number}")
-            self.assertEqual((done.returncode, "warning" in done.stderr), (0, is_typo), done.stderr)
+        revoke = ("revoke", "--downloads")
+        typo = world.jeton(*revoke, f"{token.id}/7")
+        self.assertEqual((typo.returncode, "warning" in typo.stderr), (0, True), typo.stderr)
+        # Once jeton has found the status file, it sees a tunnel that it has no socket to close.
+        wait_until(
+            "the verdict about the tunnel",
+            lambda: "alice is still connected" in world.jeton(*revoke, f"{token.id}/2").stderr,
+        )
         serial = f"{self.issued()[f'{token.id}/2']['serial']}"
         wait_until("the revoked certificate", lambda: serial in vpn.crl_text(self.crl))
         clients[1].terminate()

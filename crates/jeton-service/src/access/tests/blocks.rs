@@ -41,7 +41,7 @@ async fn a_block_stops_the_users_clients_and_no_other() {
     let info = node.block("mira").await;
     assert_eq!(info.summary.unwrap(), "mira is out: 1 device revoked, 1 connection closed");
     assert_eq!((info.known, info.certificates, info.was_blocked), (Some(true), 1, false));
-    assert_eq!((info.issued_until, info.since), (Some(day(0)), info.position));
+    assert_eq!((info.issued_until, info.since), (Some(day(0)), Some(1)));
     assert_eq!(node.closed(), [(miras, true)]);
     assert_eq!(node.problems().await, [""; 0]);
 
@@ -182,12 +182,9 @@ async fn a_list_of_tunnels_outweighs_the_remark_of_a_server() {
     revoke_device(&*site.ledger, DeviceRef::Jeton(id)).await.unwrap();
     let judged = [Judged::Device(user("mira"), DeviceId::Jeton(id))];
 
-    for (partial_at, expected) in [(0, Out), (1, Unchecked)] {
-        let partial = Disconnection {
-            position: RevocationPosition(partial_at),
-            tunnels: 0,
-            is_partial: true,
-        };
+    let revoked_at = site.ledger.copy().state.access().last_real_position();
+    for (position, expected) in [(RevocationPosition(0), Out), (revoked_at, Unchecked)] {
+        let partial = Disconnection { position, tunnels: 0, is_partial: true };
         let remark = |facts: &mut ServerFacts| {
             facts.tunnels_left = Some("another login".to_owned());
             facts.disconnections.push(partial);
