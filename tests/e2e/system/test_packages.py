@@ -8,7 +8,7 @@ from pathlib import Path
 import vpn
 from fixtures import Case
 from machine import NAME, PACKAGING, Machine, package
-from processes import ROOT, must, run
+from processes import ROOT, must, run, wait_until
 from test_guides import Guide
 
 # A system call that the unit does not allow ends the node, instead of failing.
@@ -72,6 +72,24 @@ class Package(Case):
         self.must("systemctl stop jeton.socket jeton")
         self.machine.install_jeton()
         self.assertEqual(self.machine.run("systemctl is-active jeton").stdout, "inactive\n")
+
+    def test_warnings_and_errors_have_their_priority_in_the_journal(self):
+        def journal(unit, priority):
+            return self.must(f"journalctl --quiet --output cat --priority {priority} _SYSTEMD_UNIT={unit}.service")
+
+        self.must(f"{INIT} systemctl start jeton; jeton user allow-autologin alice")
+        self.must("rm /etc/jeton/tls/cert.pem; echo damaged > /etc/jeton/tls/cert.pem; systemctl reload jeton")
+        wait_until("a warning", lambda: "cert.pem" in journal("jeton", "warning"))
+        self.assertNotIn("INFO", journal("jeton", "warning"))
+        self.assertRegex(journal("jeton", "info..info"), r"(?m)^\S+ +INFO ")
+        self.assertNotRegex(journal("jeton", "debug"), r"(?m)^<\d>")
+
+        # A command that fails, and a service that goes on after an error.
+        self.must("echo '[oops' >> /etc/jeton/jeton.toml; systemctl start jeton-enforce")
+        for unit in "jeton-enforce", "jeton-grant":
+            wait_until(f"an error of {unit}", lambda unit=unit: "\nhint: " in journal(unit, "err"))
+        redirected = "systemd-run --wait --quiet sh -c 'jeton status 2> /root/said'; cat /root/said"
+        self.assertRegex(self.machine.run(redirected).stdout, r"\Aerror: ")
 
     def test_systemd_can_own_the_port_and_the_key(self):
         self.must(
