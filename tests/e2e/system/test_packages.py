@@ -79,7 +79,7 @@ class Package(Case):
 
         self.must(f"{INIT} systemctl start jeton; jeton user allow-autologin alice")
         self.must("rm /etc/jeton/tls/cert.pem; echo damaged > /etc/jeton/tls/cert.pem; systemctl reload jeton")
-        wait_until("a warning", lambda: "cert.pem" in journal("jeton", "warning"))
+        wait_until("a warning", lambda: "new certificate rejected" in journal("jeton", "warning"))
         self.assertNotIn("INFO", journal("jeton", "warning"))
         self.assertRegex(journal("jeton", "info..info"), r"(?m)^\S+ +INFO ")
         self.assertNotRegex(journal("jeton", "debug"), r"(?m)^<\d>")
