@@ -17,7 +17,7 @@ from collections import Counter
 from contextlib import suppress
 from pathlib import Path
 
-from sites import URL, Site, said
+from sites import URL, Site, Word, said
 from user_jobs import NAME, process_seconds
 
 SHARE_MAX = 0.002
@@ -65,7 +65,7 @@ def install(site: Site) -> dict[str, int]:
 
     started = {"serve": site.serve(*UNLIMITED, *AS_SERVICE)}
     for words in ["enforce"], ["config", "grant", "--follow"]:
-        command = [site.program, *words, "--config", site.config]
+        command: list[Word] = [site.program, *words, "--config", site.config]
         started[" ".join(words)] = site.start(words[0], *command)
     return {name: one.process.pid for name, one in started.items()}
 
