@@ -107,6 +107,7 @@ impl Maintenance {
             asked_at: None,
             warmed_at: None,
             reserved_at: Instant::now(),
+            has_reserved: false,
             leading: BackgroundJob::default(),
             handing_over: BackgroundJob::default(),
         };
@@ -157,6 +158,8 @@ struct MaintenanceLoop {
     asked_at: Option<Instant>,
     warmed_at: Option<Instant>,
     reserved_at: Instant,
+    /// Whether space has been kept back since the start, or at least tried.
+    has_reserved: bool,
     leading: BackgroundJob,
     /// A leader that cannot hand over must go on with its other work.
     handing_over: BackgroundJob,
@@ -188,6 +191,7 @@ impl MaintenanceLoop {
         }
         if self.reserved_at.elapsed() >= KEEP_RESERVE {
             self.reserved_at = Instant::now();
+            self.has_reserved = true;
             self.node.compactor.log.keep_reserve();
         }
         self.check_clock();
@@ -230,6 +234,7 @@ impl MaintenanceLoop {
     fn may_rest(&self) -> bool {
         let Compactor { log, snapshots, .. } = &*self.node.compactor;
         self.may_lead
+            && self.has_reserved
             && !self.is_clock_wrong
             && log.shortage().is_none()
             && snapshots.fault().is_none()
