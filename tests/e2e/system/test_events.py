@@ -116,9 +116,13 @@ def a_file_that_is_mounted_over_the_crl_later(site: Site) -> None:
 def without(limit: str) -> Callable[[Site], None]:
     def story(site: Site) -> None:
         # A user namespace has limits of its own, so the machine's stay as they are.
-        inner = f'echo 0 > /proc/sys/user/{limit} && exec "$@"'
-        users = ["--map-users=0:0:65536", "--map-groups=0:0:65536"]
-        writer = start_unprobed(site, "unshare", *users, "sh", "-c", inner, "sh")
+        holder = site.start("users", "unshare", "--user", "sh", "-c", "echo made; exec sleep infinity")
+        assert holder.logs("made"), holder.log
+        for name in "uid_map", "gid_map":
+            Path(f"/proc/{holder.process.pid}/{name}").write_text("0 0 65536")
+        inside = ["nsenter", "--user", "--target", str(holder.process.pid)]
+        said(site.run(*inside, "sh", "-c", f"echo 0 > /proc/sys/user/{limit}"), 0)
+        writer = start_unprobed(site, *inside)
         assert_restores_at_once(site, "cp $new $vpn/next; mv $vpn/next $vpn/crl.pem")
         details = Path(f"/proc/{writer.process.pid}/fdinfo").iterdir()
         assert not any("inotify wd" in said(site.run("cat", one)) for one in details)
@@ -210,7 +214,7 @@ def enforce_follows_its_configuration_during_a_long_poll(site: Site) -> None:
     for count in range(1, ROUNDS + 1):
         # Each reload starts new loops, which print their state. A poll lasts for 25 seconds.
         def has_started(count: int = count) -> bool:
-            return writer.log.count("revocations cannot be confirmed") >= count
+            return writer.log.count("all revocations are written") >= count
 
         assert seconds(lambda: wait_until("new loops", has_started)) < 15
         site.add("# a comment", to=site.config)
