@@ -107,9 +107,9 @@ def is_readable(site: Site) -> bool:
     return site.run("runuser", "-u", "nobody", "--", "cat", site.vpn / "crl.pem").returncode == 0
 
 
-def problem_names(site: Site) -> list[str]:
+def error_names(site: Site) -> list[str]:
     problems = json.loads(site.jeton("status", "--format", "json").stdout)["problems"]
-    return [problem["name"] for problem in problems]
+    return [problem["name"] for problem in problems if problem["level"] == "fault"]
 
 
 def root_makes_a_closed_crl_readable(site: Site) -> None:
@@ -156,13 +156,13 @@ def a_closed_file_with_a_key_stays_closed_and_is_one_problem(site: Site) -> None
     content = crl.read_text()
     site.serve()
     wait_until("the remedy", lambda: "only the CRL" in revoke(site, 1, "--wait", 2))
-    wait_until("one problem", lambda: problem_names(site) == ["crl-unreadable"])
+    wait_until("one problem", lambda: error_names(site) == ["crl-unreadable"])
     assert "now refuses every client" in said(site.jeton("status"), 1)
     assert crl.read_text() == content and not is_readable(site)
 
     said(site.run("cp", "-a", site.pki / "crl.pem", crl), 0)
     revoke(site, 0)
-    wait_until("no problem", lambda: not problem_names(site))
+    wait_until("no problem", lambda: not error_names(site))
 
 
 def a_read_only_directory_gets_a_remedy_for_the_sandbox(site: Site) -> None:

@@ -37,10 +37,14 @@ impl Coordinator {
     /// Returns the problems with the revocations at the VPN servers, and in the files of `[gate]`.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
+        let mut server_faults = Vec::new();
         for (server, facts) in self.reported_servers() {
             let label = &server.label;
             problems.extend(untried(label, &facts));
-            problems.extend(self.not_in_effect(&server, &facts));
+            if let Some(problem) = self.not_in_effect(&server, &facts) {
+                problems.push(problem);
+                server_faults.extend(facts.fault.clone());
+            }
             if let Some(alarm) = facts.alarm() {
                 let cause = format!("the VPN server {label}: {}", alarm.cause);
                 problems.push(Problem { cause, ..alarm.named(FILE_DISTURBED) });
@@ -48,7 +52,10 @@ impl Coordinator {
         }
 
         for file in self.files.lock().values() {
-            if let Some(fault) = &file.facts.fault {
+            // A file of `[gate]` can be a server's own file, and then fails for the same reason.
+            if let Some(fault) = &file.facts.fault
+                && !server_faults.contains(fault)
+            {
                 let problem = Problem::fault(&fault.cause).with_remedy(&fault.remedy);
                 problems.push(problem.named(NOT_IN_EFFECT));
             }
