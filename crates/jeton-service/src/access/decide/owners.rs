@@ -118,9 +118,10 @@ impl<'a> TunnelOwners<'a> {
     }
 }
 
-/// Returns `true` if `tunnel` has the common name of a revoked device of `holder`.
+/// Returns `true` if `tunnel` has the name of a revoked device of `holder`, or no other is left.
 fn is_revoked(holder: &Person, tunnel: &Tunnel) -> bool {
-    holder.revoked_devices().any(|device| tunnel.name == Some(device.name()))
+    let has_no_other = holder.working_devices().next().is_none();
+    holder.revoked_devices().any(|device| has_no_other || tunnel.name == Some(device.name()))
 }
 
 impl<'a> TunnelOwner<'a> {

@@ -93,12 +93,19 @@ fn a_blocked_login_closes_a_colleagues_tunnel_only_where_profiles_can_be_shared(
 
 #[test]
 fn revoking_the_colleagues_device_answers_the_doubt_about_a_blocked_login() {
-    let mut scene = Scene::new();
-    let name = scene.office.view().user(&user("olga")).unwrap().devices[0].name();
-    scene.connect(with_login(&name, "mira"));
-    assert_eq!(claim(&scene), "a colleague's");
-    scene.revoke_olgas_device();
-    assert_eq!(claim(&scene), "another's");
+    for (is_plain, has_other_device, expected) in
+        [(false, true, "another's"), (true, false, "another's"), (true, true, "a colleague's")]
+    {
+        let mut scene = Scene::new();
+        let device = scene.office.view().user(&user("olga")).unwrap().devices[0].name();
+        scene.connect(with_login(if is_plain { "olga" } else { &device }, "mira"));
+        assert_eq!(claim(&scene), "a colleague's");
+        if has_other_device {
+            scene.office.issue("olga", 100);
+        }
+        scene.revoke_olgas_device();
+        assert_eq!(claim(&scene), expected, "{is_plain} {has_other_device}");
+    }
 }
 
 #[test]
