@@ -5,6 +5,7 @@ import shutil
 from installed_server import ADDRESS, InstalledServer
 from machine import ENVIRONMENT, NAME
 from pebble import Pebble
+from processes import wait_until
 from terminal import converse, press_enter
 
 
@@ -56,6 +57,8 @@ class FirstMonth:
 
         self.script("revoke", "paul")
         self.assert_is_refused("paul")
+        # For a moment, status still describes the files between the steps of the script.
+        wait_until("status", lambda: "No problems." in self.machine.run("jeton status").stdout, 15)
         self.assert_all_is_healthy()
 
         self.block("mira", of_mira)

@@ -74,7 +74,7 @@ class Arch(Server):
             f"chown openvpn {SERVER} {SERVER}/*.* /run/openvpn-server{{,/*}}; chmod 750 {SERVER}"
         )
         # udev gives the device this mode, and the test machine has no udev.
-        self.must("umount /dev/net/tun; rm /dev/net/tun; mknod -m 666 /dev/net/tun c 10 200")
+        self.must("mknod -m 666 /dev/tun c 10 200; mount --bind /dev/tun /dev/net/tun")
         self.override_unit("User=openvpn\nAmbientCapabilities=CAP_NET_ADMIN")
         self.machine.install_jeton()
         self.must(SETUP)

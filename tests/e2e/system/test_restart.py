@@ -13,8 +13,11 @@ RESTART = "server-not-restarted"
 
 
 def problems(site: Site) -> dict[str, str]:
+    """Returns the problems of `status`, apart from the test's self-signed HTTPS certificate."""
     found = json.loads(site.jeton("status", "--format", "json").stdout)["problems"]
-    return {problem["name"]: problem["cause"] for problem in found}
+    causes = {problem["name"]: problem["cause"] for problem in found}
+    causes.pop("links-certificate-self-signed", None)
+    return causes
 
 
 def block(site: Site, user: str) -> str:
