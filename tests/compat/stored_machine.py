@@ -109,6 +109,11 @@ def acme_state(node: Node) -> Any:
     return [state["account"], state["schedule"]["issued"]]
 
 
+def serves_acme_certificate(node: Node) -> bool:
+    """The count of orders does not show this, because it grows before the certificate arrives."""
+    return b"jeton, self-signed" not in ssl.PEM_cert_to_DER_cert(served_certificate(node))
+
+
 def configure(node: Node, directory: str, roots: Path) -> None:
     """Creates a demo that has a VPN server, mail and ACME."""
     node.run("init", "--demo", "--dir", ".")
@@ -129,7 +134,7 @@ def write(node: Node, archive: Path, directory: str, roots: Path) -> None:
     configure(node, directory, roots)
     expected: dict[str, Any] = {"pki_crl": (node.home / CRL).read_text()}
     with node.serving():
-        if not becomes_true(lambda: bool(acme_state(node)[1])):
+        if not becomes_true(lambda: serves_acme_certificate(node)):
             raise RuntimeError("the ACME server issues no certificate")
         download(node, node.json("mint", "--user", "mira")["token"])
         node.run("user", "block", "mira")
