@@ -48,7 +48,9 @@ class Machine:
         process = subprocess.Popen([HARNESS / "machine.sh", "boot"], stdin=subprocess.DEVNULL)
         case.addCleanup(process.wait, TIMEOUT_S)
         case.addCleanup(process.terminate)
-        self.power = wait_until("the namespaces", lambda: child(process.pid, "bash"))
+        # The name "bash" would also match the short-lived subshells that come before it.
+        power_on = ["pgrep", "--parent", str(process.pid), "--full", " power-on "]
+        self.power = wait_until("the namespaces", lambda: run(power_on).stdout.strip())
         self.pid = None
         self.wait_for_boot()
         self.file("/etc/hosts").write_text(f"127.0.0.1 localhost {NAME}\n")
