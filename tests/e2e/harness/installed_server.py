@@ -65,7 +65,9 @@ class InstalledServer(Case):
         self.addCleanup(enter_network, outside)
         enter_network(self.enterContext(open(f"/proc/{self.machine.pid}/ns/net")))
         self.machine.file("/etc/hosts").write_text(f"127.0.0.1 localhost\n{ADDRESS} {NAME}\n")
-        self.must(f"ip link add lan up type bridge; ip address add {ADDRESS}/24 dev lan")
+        # By default a bridge takes the lowest address of its ports, so a new device could change it.
+        self.must("ip link add lan address 02:00:00:00:00:01 up type bridge")
+        self.must(f"ip address add {ADDRESS}/24 dev lan")
         shutil.copy(HARNESS / "layouts.sh", self.machine.file("/root"))
 
     def override_unit(self, settings):
