@@ -222,15 +222,17 @@ impl Redeemer {
         }
 
         let device = || NewDevice::new(attempt.platform, kind, claims, profiles.facts(&rendered));
-        let spent = match attempt.intent {
-            Intent::Look => Spent::next(standing.used, uses_left, certificate.is_some()),
-            Intent::Spend(id) if let Some((issuer, until)) = certificate => {
+        let spent = match (attempt.intent, certificate) {
+            (Intent::Look, _) => Spent::next(standing.used, uses_left, certificate.is_some()),
+            (Intent::Spend(id), Some((issuer, until))) => {
                 let origin = device().origin;
                 let terms = (issuer, now, until);
                 // Boxed, because every redemption would have the size of this future.
                 Box::pin(self.spend_and_issue(attempt, token, origin, id, profile, terms)).await?
             }
-            Intent::Spend(id) => self.spend(token, id.for_content(profile.text()), device).await?,
+            (Intent::Spend(id), None) => {
+                self.spend(token, id.for_content(profile.text()), device).await?
+            }
         };
 
         let TokenId { key_id, nonce } = token.id();

@@ -186,11 +186,11 @@ impl<'a> Connecting<'a> {
                 NotTested,
                 "its TLS key and certificate fit, but there is no client certificate to show",
             ),
-            Handshake::Refused(_) if let Some(line) = self.name_check(route) => {
-                let (result, what, hint) = self.judge_name_check(route, line);
-                say(result, &what).hint(hint)
-            }
             Handshake::Refused(alert) => {
+                if let Some(line) = self.name_check(route) {
+                    let (result, what, hint) = self.judge_name_check(route, line);
+                    return say(result, &what).hint(hint);
+                }
                 let alert = alert.as_ref().map(|line| format!(": {line}")).unwrap_or_default();
                 say(Fault, &format!("refuses {}{alert}", self.whose())).hint(format!(
                     "the certificate is revoked, expired or of another CA, a CRL has \
