@@ -207,8 +207,12 @@ pub trait Ledger: fmt::Debug + Send + Sync {
 
     /// Returns a channel that changes each time this node has applied a change of `topic`. Call this
     /// before you read the state, so that a change in between is not missed.
+    ///
+    /// The default returns a closed channel, for an implementation that cannot announce changes.
     #[cfg(feature = "raft")]
-    fn watch(&self, topic: Topic) -> tokio::sync::watch::Receiver<()>;
+    fn watch(&self, _topic: Topic) -> tokio::sync::watch::Receiver<()> {
+        tokio::sync::watch::channel(()).1
+    }
 }
 
 /// The state after one entry of the log. It is the same on every node.
