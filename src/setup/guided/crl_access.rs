@@ -55,13 +55,7 @@ impl ClosedDirectories {
     fn before(server: &VpnServer, targets: &[&Path], start: &Path) -> Option<Self> {
         let account = ServerInspection::account(server)?;
         let start = start.canonicalize().ok()?;
-        let mut dirs = Vec::new();
-        for target in targets.iter().flat_map(|dir| dir.canonicalize()) {
-            let passed = target.ancestors().filter(|dir| *dir == start || !start.starts_with(dir));
-            dirs.extend(passed.filter(|dir| !allows(&account, dir, ENTER)).map(Path::to_owned));
-        }
-        dirs.sort();
-        dirs.dedup();
+        let dirs = account.closed_directories(targets.iter().copied(), &start);
         let user = server.user.as_ref()?.value.clone();
         (!dirs.is_empty()).then_some(Self { user, account, dirs })
     }
@@ -114,9 +108,9 @@ impl ClosedDirectories {
                 entries_left = entries_left.checked_sub(1)?;
                 let entry = entry.ok()?;
                 let (path, kind) = (entry.path(), entry.file_type().ok()?);
-                if kind.is_dir() && allows(&self.account, &path, ENTER) {
+                if kind.is_dir() && self.account.can_access(&path, ENTER) {
                     waiting.push(path);
-                } else if kind.is_file() && allows(&self.account, &path, READ) {
+                } else if kind.is_file() && self.account.can_access(&path, READ) {
                     files.push(path);
                 }
             }
@@ -138,11 +132,6 @@ impl ClosedDirectories {
         }
         Ok(())
     }
-}
-
-fn allows(account: &Account, path: &Path, bits: u16) -> bool {
-    let Ok(data) = path.metadata() else { return true };
-    Acl::read(path, &data).allows(account.user, &account.groups, bits)
 }
 
 /// Returns `true` if `file` has a key or a password. A file that cannot be read may have one.

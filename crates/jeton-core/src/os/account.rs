@@ -1,5 +1,6 @@
 //! Users and groups, as `/etc/passwd` and `/etc/group` have them, and what they can open.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::acl::{Acl, ENTER};
@@ -55,16 +56,31 @@ impl Account {
     /// the way, or the file. The directories above `start` are not checked, and neither is a place
     /// that this process cannot look at.
     pub fn obstacle(&self, path: &Path, start: &Path, bits: u16) -> Option<PathBuf> {
-        let is_closed = |place: &Path, bits| {
-            let data = place.metadata();
-            data.is_ok_and(|data| !Acl::read(place, &data).allows(self.user, &self.groups, bits))
-        };
         let real = path.canonicalize().ok()?;
         let start = start.canonicalize().ok()?;
-        let named = path.parent().and_then(|dir| dir.canonicalize().ok()).unwrap_or_default();
-        let is_passed = |dir: &&Path| *dir == start || !start.starts_with(dir);
-        let dirs = real.ancestors().skip(1).chain(named.ancestors()).filter(is_passed);
-        let closed = dirs.filter(|dir| is_closed(dir, ENTER)).last().map(Path::to_owned);
-        closed.or_else(|| is_closed(&real, bits).then_some(real))
+        let closed =
+            self.closed_directories(real.parent().into_iter().chain(path.parent()), &start);
+        closed.into_iter().next().or_else(|| (!self.can_access(&real, bits)).then_some(real))
+    }
+
+    /// Returns the directories that this account cannot enter on the way into `targets`, the outermost
+    /// first. The directories above the canonical path `start` are not checked.
+    pub fn closed_directories<'a>(
+        &self,
+        targets: impl IntoIterator<Item = &'a Path>,
+        start: &Path,
+    ) -> Vec<PathBuf> {
+        let mut closed = BTreeSet::new();
+        for target in targets.into_iter().flat_map(Path::canonicalize) {
+            let passed = target.ancestors().filter(|dir| *dir == start || !start.starts_with(dir));
+            closed.extend(passed.filter(|dir| !self.can_access(dir, ENTER)).map(Path::to_owned));
+        }
+        closed.into_iter().collect()
+    }
+
+    /// Returns `false` if the mode or the ACL of `path` itself denies this account the access `bits`.
+    pub fn can_access(&self, path: &Path, bits: u16) -> bool {
+        let Ok(data) = path.metadata() else { return true };
+        Acl::read(path, &data).allows(self.user, &self.groups, bits)
     }
 }

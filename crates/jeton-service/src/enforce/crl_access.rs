@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::account::Account;
-use jeton_core::os::acl::{Acl, READ};
+use jeton_core::os::acl::READ;
 use jeton_core::os::input;
 use jeton_core::x509::{Certificate, Crl, pem};
 use jeton_openvpn::findings::ServerInspection;
@@ -41,9 +41,7 @@ impl ServerAccounts {
     /// Returns `false` if the permissions of the file at `path` keep one of the accounts out. Its
     /// directory does not count: a server that cannot see a change keeps the CRLs that it has.
     pub(super) fn can_read(&self, path: &Path) -> bool {
-        let Ok(data) = path.metadata() else { return true };
-        let acl = Acl::read(path, &data);
-        self.0.iter().all(|account| acl.allows(account.user, &account.groups, READ))
+        self.0.iter().all(|account| account.can_access(path, READ))
     }
 }
 
