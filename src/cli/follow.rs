@@ -6,7 +6,6 @@ use jeton_service::api::enforcement::EnforcementReport;
 use jeton_service::enforce::{EnforcementLoop, EnforcementTarget, StateSource};
 use jeton_service::node::journal::Remark;
 use jeton_service::wake::Waiter;
-use tokio_util::sync::CancellationToken;
 
 use super::terminal::output;
 
@@ -30,6 +29,7 @@ impl StateLine {
 pub(super) fn follow(
     source: &impl StateSource,
     file: impl EnforcementTarget,
+    waiter: Waiter,
 ) -> Result<(), Failure> {
     let name = file.name();
     let mut enforcement = EnforcementLoop::new(source, file);
@@ -38,7 +38,7 @@ pub(super) fn follow(
 
     let current = Remark::info(format!("{name} is current again"));
     let mut line = StateLine { last: Some(current.clone()) };
-    enforcement.run(Waiter::without_service(&CancellationToken::new()), |result| {
+    enforcement.run(waiter, |result| {
         line.update(match result.and_then(alarm_or_fault) {
             Ok(None) => current.clone(),
             Ok(Some(alarm)) => Remark::new(alarm.level.into(), alarm),

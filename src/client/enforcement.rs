@@ -76,13 +76,7 @@ impl EnforcementClient {
 
     /// Starts the long poll, on a connection of its own.
     pub(crate) fn work_feed(&self) -> Result<WorkFeed, Failure> {
-        let with_kept_connection = |node: &AdminClient| {
-            let Credential::Token(token) = &node.credential else { return None };
-            let (endpoint, credential) = (node.endpoint.clone(), Credential::Token(token.clone()));
-            Some(AdminClient { agent: endpoint.keeping_agent(), endpoint, credential })
-        };
-        let nodes = self.nodes.iter().filter_map(with_kept_connection).collect();
-        WorkFeed::start(nodes, Arc::clone(&self.current))
+        WorkFeed::start(&self.nodes, Arc::clone(&self.current), ENFORCE_PATH)
     }
 
     /// Reports who is connected. Returns what the node wants.

@@ -37,6 +37,7 @@ use std::fmt::Display;
 use std::io::ErrorKind::PermissionDenied;
 use std::net::IpAddr;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 use std::{iter, thread};
 
@@ -90,9 +91,10 @@ pub(crate) struct AdminClient {
 }
 
 /// What shows a node who asks.
+#[derive(Clone)]
 enum Credential {
     /// Signs a token for each request.
-    Key(Box<SigningKey>),
+    Key(Arc<SigningKey>),
     /// One token for all requests.
     Token(Zeroizing<String>),
 }
@@ -126,11 +128,11 @@ impl AdminClient {
     }
 
     pub(crate) fn new(endpoint: Endpoint, key: SigningKey) -> Self {
-        Self { agent: endpoint.agent(), endpoint, credential: Credential::Key(Box::new(key)) }
+        Self { agent: endpoint.agent(), endpoint, credential: Credential::Key(Arc::new(key)) }
     }
 
     /// Returns the id of the key that it signs with; `None` if it has only a token.
-    pub(crate) const fn key_id(&self) -> Option<KeyId> {
+    pub(crate) fn key_id(&self) -> Option<KeyId> {
         match &self.credential {
             Credential::Key(key) => Some(key.verifying_key().id()),
             Credential::Token(_) => None,

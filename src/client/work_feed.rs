@@ -1,16 +1,17 @@
-//! The long poll of `jeton enforce`, which wakes its loops when the service may have work for them.
+//! The long poll of `jeton enforce` and `jeton gate follow`, which wakes their loops when the service
+//! may have work for them.
 //!
 //! The answer is only a reason to ask, so root trusts nothing in it. While the long poll fails, as it
 //! does with jeton 0.4.0 and earlier, the loops are woken five times a second instead.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
-use std::{mem, thread};
+use std::{mem, slice, thread};
 
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
-use jeton_service::api::enforcement::{ENFORCE_PATH, WorkQuery};
+use jeton_service::api::enforcement::{GATE_PATH, WorkQuery};
 use jeton_service::wake::{POLL, RECHECK, Waiter};
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -32,17 +33,32 @@ const BURST: u32 = 20;
 /// A thread that polls. It ends after its current poll when this is dropped; nothing waits for that.
 pub(crate) struct WorkFeed {
     work: watch::Sender<u64>,
+    is_answered: Arc<AtomicBool>,
     _stop: DropGuard,
 }
 
 impl WorkFeed {
-    /// Starts to poll the one of `nodes` whose index is `current`.
+    /// Starts to poll `node` with its admin token, for changes of the gate's rules.
+    pub(crate) fn for_gate(node: &AdminClient) -> Result<Self, Failure> {
+        Self::start(slice::from_ref(node), Arc::default(), GATE_PATH)
+    }
+
+    /// Starts to poll the one of `nodes` whose index is `current`, below `base_path`.
     pub(super) fn start(
-        nodes: Vec<AdminClient>,
+        nodes: &[AdminClient],
         current: Arc<AtomicUsize>,
+        base_path: &'static str,
     ) -> Result<Self, Failure> {
         let (work, stop) = (watch::Sender::default(), CancellationToken::new());
-        let poller = Poller { nodes, current, work: work.clone(), stop: stop.clone() };
+        let is_answered = Arc::default();
+        let poller = Poller {
+            nodes: nodes.iter().map(with_kept_connection).collect(),
+            current,
+            base_path,
+            work: work.clone(),
+            is_answered: Arc::clone(&is_answered),
+            stop: stop.clone(),
+        };
         thread::Builder::new().name("long-poll".into()).spawn(move || poller.run()).map_err(
             |error| {
                 Failure::new(
@@ -51,7 +67,12 @@ impl WorkFeed {
                 )
             },
         )?;
-        Ok(Self { work, _stop: stop.drop_guard() })
+        Ok(Self { work, is_answered, _stop: stop.drop_guard() })
+    }
+
+    /// Returns `true` if the service has answered the last poll.
+    pub(crate) fn is_answered(&self) -> bool {
+        self.is_answered.load(Ordering::Relaxed)
     }
 
     /// Returns what one loop waits for until `stop` is canceled.
@@ -60,10 +81,20 @@ impl WorkFeed {
     }
 }
 
+fn with_kept_connection(node: &AdminClient) -> AdminClient {
+    AdminClient {
+        agent: node.endpoint.keeping_agent(),
+        endpoint: node.endpoint.clone(),
+        credential: node.credential.clone(),
+    }
+}
+
 struct Poller {
     nodes: Vec<AdminClient>,
     current: Arc<AtomicUsize>,
+    base_path: &'static str,
     work: watch::Sender<u64>,
+    is_answered: Arc<AtomicBool>,
     stop: CancellationToken,
 }
 
@@ -74,6 +105,7 @@ impl Poller {
         let (mut second, mut answers) = (Instant::now(), 0);
         while !self.stop.is_cancelled() {
             let answer = self.ask(seen);
+            self.is_answered.store(answer.is_some(), Ordering::Relaxed);
             let has_changed = mem::replace(&mut seen, answer) != answer;
             let Some(version) = answer else {
                 self.wake_repeatedly(backoff);
@@ -100,7 +132,7 @@ impl Poller {
         let node = self.nodes.get(self.current.load(Ordering::Relaxed))?;
         let wait_s = if self.nodes.len() == 1 { WAIT_S } else { WAIT_FOR_ONE_OF_MANY_S };
         let limit = Duration::from_secs(wait_s.into()) + MARGIN;
-        let request = node.agent.post(format!("{}{ENFORCE_PATH}/wait", node.endpoint.origin()));
+        let request = node.agent.post(format!("{}{}/wait", node.endpoint.origin(), self.base_path));
         let request = request.config().timeout_global(Some(limit)).build();
         node.send(AdminRole::Viewer, request, &WorkQuery { seen, wait_s }).ok()
     }

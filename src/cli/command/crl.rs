@@ -11,7 +11,9 @@ use jeton_core::text::encoding;
 use jeton_core::token::url::PublicUrl;
 use jeton_service::api::enforcement::{DesiredState, DesiredStateQuery};
 use jeton_service::enforce::{CrlWriter, EnforcementSettings, StateSource, open_untrusted};
+use jeton_service::wake::Waiter;
 use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
 
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
@@ -115,7 +117,8 @@ impl FollowCrlArgs {
     fn run(&self, global: &Global, fetch: FetchCrl<'_>) -> Result<(), Failure> {
         let last_settings = Mutex::new(self.settings(global)?);
         let feed = CrlFeed { args: self, global, fetch, last_settings };
-        follow(&feed, CrlWriter::new(self.to.clone()))
+        let waiter = Waiter::without_service(&CancellationToken::new());
+        follow(&feed, CrlWriter::new(self.to.clone()), waiter)
     }
 
     fn settings(&self, global: &Global) -> Result<EnforcementSettings, Failure> {

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import sites
 from fixtures import Case
-from processes import old_program, wait_until
+from processes import JETON, old_program, wait_until
 from sites import Process, Site, said
 from test_enforce import (
     AS_SERVICE,
@@ -178,10 +178,33 @@ def this_enforce_works_with_the_service_of_the_last_release(site: Site) -> None:
     assert_revokes_at_once(site)
 
 
-def long_poll(site: Site, credential: str) -> Process:
+def gate_follow_writes_a_revocation_at_once(site: Site) -> None:
+    site.init("--issue")
+    site.serve("env", "JETON_OPENVPN_PROBE=false")
+    rules = site.dir / "followed.rules"
+    follower = site.start("follow", JETON, "gate", "follow", "--config", site.config, "--to", rules)
+    assert follower.logs("is current"), follower.log
+
+    def block(user: str) -> float:
+        before = rules.read_text()
+        site.jeton("user", "block", user, "--wait", 0)
+        return seconds(lambda: wait_until("new rules", lambda: rules.read_text() != before))
+
+    users = [f"leaver{letter * 4}" for letter in "abcde"]
+    for user in users:
+        site.download(user)
+    assert statistics.median(map(block, users)) < RECHECK_S / 2
+
+
+def gate_follow_works_with_the_service_of_the_last_release(site: Site) -> None:
+    site.program = old_program()
+    gate_follow_writes_a_revocation_at_once(site)
+
+
+def long_poll(site: Site, path: str, credential: str) -> Process:
     """Starts a poll that the service would hold for a minute. Its log ends with the status."""
     curl = ["curl", "-s", "--noproxy", "*", "--oauth2-bearer", credential]
-    curl += ["http://127.0.0.1:21444/enforce/v1/wait", "--json"]
+    curl += [f"http://127.0.0.1:21444/{path}/v1/wait", "--json"]
     seen = json.loads(site.run(*curl, '{"seen": null, "wait_s": 0}').stdout)
     query = json.dumps({"seen": seen, "wait_s": 60})
     poll = site.start("poll", *curl, query, "-v", "-w", "status %{http_code}")
@@ -194,14 +217,16 @@ def a_long_poll_ends_with_its_credential_and_delays_no_stop(site: Site) -> None:
     site.serve("env", "JETON_ADMIN_LISTEN=127.0.0.1:21444", "JETON_OPENVPN_PROBE=false")
     credentials = [site.jeton("enforce", "add", name).stdout.strip() for name in ("far", "near")]
 
-    def ends_with(status: int, credential: str, action: Callable[[], object]) -> None:
+    def ends_with(status: int, path: str, credential: str, action: Callable[[], object]) -> None:
         # The node's first reports end a poll, too.
-        poll = wait_until("a poll that is held", lambda: held(long_poll(site, credential)))
+        poll = wait_until("a poll that is held", lambda: held(long_poll(site, path, credential)))
         assert seconds(lambda: (action(), poll.logs("status"))) < 20
         assert f"status {status}" in poll.log, poll.log
 
-    ends_with(401, credentials[0], lambda: said(site.jeton("enforce", "remove", "far"), 0))
-    ends_with(503, credentials[1], site.node.stop)
+    ends_with(401, "enforce", credentials[0], lambda: said(site.jeton("enforce", "remove", "far"), 0))
+    viewer = site.jeton("admin-link", "--role", "viewer", "--format", "token").stdout.strip()
+    ends_with(401, "gate", viewer, lambda: said(site.jeton("revoke", viewer), 0))
+    ends_with(503, "enforce", credentials[1], site.node.stop)
 
 
 def held(poll: Process) -> Process | None:
@@ -255,6 +280,8 @@ class Events(Case):
             a_revocation_wakes_enforce_also_after_a_restart_and_a_reload,
             the_enforce_of_the_last_release_works_with_this_service,
             this_enforce_works_with_the_service_of_the_last_release,
+            gate_follow_writes_a_revocation_at_once,
+            gate_follow_works_with_the_service_of_the_last_release,
             a_long_poll_ends_with_its_credential_and_delays_no_stop,
             enforce_follows_its_configuration_during_a_long_poll,
             an_idle_service_writes_nothing_and_still_knows_that_its_server_reports,

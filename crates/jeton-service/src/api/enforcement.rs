@@ -15,6 +15,9 @@ use super::probe::{ProbeStatus, ServerIdentity};
 /// The start of the paths.
 pub const ENFORCE_PATH: &str = "/enforce/v1";
 
+/// What the path of the long poll of `jeton gate follow` begins with.
+pub const GATE_PATH: &str = "/gate/v1";
+
 /// The bearer token at the node's socket, which only root and the node's user can open.
 pub const LOCAL_CREDENTIAL: &str = "local";
 

@@ -8,11 +8,13 @@ use jeton_core::failure::Failure;
 use jeton_service::api::enforcement::{DesiredState, DesiredStateQuery};
 use jeton_service::enforce::{EnforcementSettings, RulesWriter, StateSource};
 use jeton_service::node::config::GATE_RULES;
+use tokio_util::sync::CancellationToken;
 
 use crate::cli::follow::follow;
 use crate::cli::global::Global;
 use crate::cli::node_choice::NodeChoice;
 use crate::client::AdminClient;
+use crate::client::work_feed::WorkFeed;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,12 +25,12 @@ Examples:
 
 Anyone who has that token can see which links there are, and can change nothing.";
 
-/// How often to ask for the rules.
+/// How often to ask for the rules while the long poll fails, as it does with jeton 0.4.0 and earlier.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Only keep the gate's rules current; prefer `jeton enforce`
 ///
-/// This asks the service every second which devices are revoked, and writes them to a file for
+/// This learns from the service which devices are revoked, and writes them to a file for
 /// `jeton gate`. If the service does not answer, the file becomes out of date, and `jeton gate
 /// --stale` decides whether clients may connect.
 ///
@@ -53,11 +55,16 @@ pub(super) fn run(args: &FollowArgs, global: &Global) -> Result<(), Failure> {
         Some(file) => args.node.open_with_token(file)?,
         None => args.node.open(&global.load()?)?,
     };
-    follow(&RulesFeed(node), RulesWriter::new(args.to.clone()))
+    let work = WorkFeed::for_gate(&node)?;
+    let waiter = work.waiter(&CancellationToken::new());
+    follow(&RulesFeed { node, work }, RulesWriter::new(args.to.clone()), waiter)
 }
 
 /// Gets the rules from the admin API.
-struct RulesFeed(AdminClient);
+struct RulesFeed {
+    node: AdminClient,
+    work: WorkFeed,
+}
 
 impl StateSource for RulesFeed {
     fn settings(&self) -> EnforcementSettings {
@@ -65,10 +72,10 @@ impl StateSource for RulesFeed {
     }
 
     fn poll_interval(&self) -> Option<Duration> {
-        Some(INTERVAL)
+        (!self.work.is_answered()).then_some(INTERVAL)
     }
 
     fn desired_state(&self, _: &DesiredStateQuery) -> Result<Option<DesiredState>, Failure> {
-        Ok(Some(DesiredState { rules: self.0.download_rules()?, ..DesiredState::default() }))
+        Ok(Some(DesiredState { rules: self.node.download_rules()?, ..DesiredState::default() }))
     }
 }

@@ -1,14 +1,19 @@
 //! The routes of `jeton enforce`. No admin token opens them, and their credential opens nothing else.
+//!
+//! `jeton gate follow` has only an admin token, so it gets the same long poll at another path.
 
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use jeton_core::os::input;
+use jeton_core::token::AdminRole;
 use jeton_ledger::RevocationPosition;
 use serde::de::DeserializeOwned;
 
 use crate::api::connections::{ConnectionOrders, ConnectionReport};
-use crate::api::enforcement::{DesiredState, ENFORCE_PATH, EnforcementReport, LOCAL_CREDENTIAL};
+use crate::api::enforcement::{
+    DesiredState, ENFORCE_PATH, EnforcementReport, GATE_PATH, LOCAL_CREDENTIAL,
+};
 use crate::api::probe::ProbeJob;
 use crate::api::servers::MachineName;
 use crate::api::ways_in::PkiRequests;
@@ -40,22 +45,40 @@ pub(super) fn configure(app: &mut ServiceConfig) {
     app.route(&format!("{ENFORCE_PATH}/probes"), web::post().to(probe_jobs));
     app.route(&format!("{ENFORCE_PATH}/probe-result"), web::post().to(finish_probe));
     app.route(&format!("{ENFORCE_PATH}/has-machines"), web::post().to(knows_other_machines));
+    app.route(&format!("{GATE_PATH}/wait"), web::post().to(wait_for_rules));
 }
 
-/// The long poll.
 async fn wait_for_work(
     request: HttpRequest,
     listener: Data<AdminListener>,
     payload: Payload,
 ) -> Result<HttpResponse, AdminError> {
-    admit(&request, &listener)?;
+    long_poll(&listener, payload, || admit(&request, &listener).map(drop)).await
+}
+
+async fn wait_for_rules(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    payload: Payload,
+) -> Result<HttpResponse, AdminError> {
+    let authorize = || listener.enter_with_token(&request, AdminRole::Viewer).map(drop);
+    long_poll(&listener, payload, authorize).await
+}
+
+/// Holds a request until there may be new work.
+async fn long_poll(
+    listener: &AdminListener,
+    payload: Payload,
+    authorize: impl Fn() -> Result<(), AdminError>,
+) -> Result<HttpResponse, AdminError> {
+    authorize()?;
     let query = read(payload, REQUEST_LEN_MAX).await?;
     let Some(version) = listener.service.coordinator.work.wait(query).await else {
         // A kept connection would delay the stop.
         return Ok(HttpResponse::ServiceUnavailable().force_close().finish());
     };
     // Revoking a credential changes the version, and so ends its poll here.
-    admit(&request, &listener)?;
+    authorize()?;
     Ok(HttpResponse::Ok().json(version))
 }
 

@@ -40,6 +40,7 @@ async fn each_role_may_do_what_the_table_says() {
         (Method::GET, "/api/v1/cluster", Value::Null),
         (Method::POST, "/api/v1/ways-in", json!({ "users": ["mira"] })),
         (Method::POST, "/api/v1/inspect", json!({ "token": profile })),
+        (Method::POST, "/gate/v1/wait", json!({ "seen": null, "wait_s": 0 })),
     ];
     let operator = [
         (Method::GET, "/api/v1/renewals", Value::Null),
