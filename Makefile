@@ -41,7 +41,7 @@ run: ## build jeton and run its demo: working links on this machine
 	$(BUILD_TESTED)
 	$${CARGO_TARGET_DIR:-target}/debug/jeton demo
 
-build: ## build target/release/jeton. The fastest program: PROFILE=dist, also for deb and rpm
+build: ## build target/release/jeton. For the fastest binary: PROFILE=dist, also for deb and rpm
 	$(if $(CPU),packaging/cross.sh build $(CPU) $(PROFILE),$(CARGO) build --profile $(PROFILE) --locked)
 
 deb: ## build the Debian package: target/dist/jeton_*.deb. For other systems: ARCH=arm64, ARCH=amd64
@@ -58,7 +58,7 @@ book: ## build the manual: target/book/index.html
 
 ## Test
 
-test: ## the Rust tests; needs Rust, gcc and openssl. Some: T=part_of_a_name, F=file_of_tests, P=jeton-ledger
+test: ## the Rust tests; needs Rust, gcc and openssl. Select with T=part_of_a_name, F=file_of_tests, P=jeton-ledger
 ifeq ($(T)$(F)$(P),)
 	$(TEST) --tests -- --skip raft::tests
 	$(TEST) --doc
@@ -68,19 +68,19 @@ else
 	$(TEST) $(if $(P),-p $(P)) $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T)
 endif
 
-test-e2e: ## the program with curl, easy-rsa and Chromium; no root. One: T=test_uses, T=test_uses.Races, T=a_test
+test-e2e: ## end-to-end tests with curl, easy-rsa and Chromium; no root. Select with T=test_uses, T=test_uses.Races, T=a_test
 	$(NEEDS) e2e
 	$(MAKE) old
 	$(if $(T),,$(TEST_WITH_TOOLS))
 	$(E2E) $(or $(T),local cluster browser)
 
-test-system: ## tunnels, namespaces, disks, packages and guides; needs root. One: T=test_disks, as above
+test-system: ## tunnels, namespaces, disks, packages and guides; needs root. Select with T=test_disks, as above
 	$(NEEDS) system
 	$(MAKE) old
 	$(if $(T),,$(TEST) --lib -- --ignored with_root::)
 	$(E2E) $(or $(T),system)
 
-test-long: ## 1,000 simulated runs, models, planted faults, fuzzing, instructions. Tests of the ledger: T=part_of_a_name
+test-long: ## 1,000 simulated runs, models, planted bugs, fuzzing, instruction counts. Select ledger tests with T=part_of_a_name
 ifeq ($(T),)
 	$(NEEDS) long
 	$(MAKE) test-ledger planted-sample fuzz-smoke instructions
@@ -88,7 +88,7 @@ else
 	$(TEST_OPTIMIZED) --lib -- --include-ignored $(T)
 endif
 
-test-deps: ## install the tools of these tiers and of the checks; uses apt-get
+test-deps: ## install the tools that the tests and checks need; uses apt-get
 	tests/e2e/install.sh
 
 ## Before a commit
@@ -96,7 +96,7 @@ test-deps: ## install the tools of these tiers and of the checks; uses apt-get
 fmt: ## format the sources
 	$(CARGO) fmt --all
 
-lint: ## run clippy on the program and on the library without features, then lint-layout and lint-docs
+lint: ## run clippy on the binary and on the library without features, then lint-layout and lint-docs
 	$(CARGO) clippy --locked --all-targets -- -D warnings
 	$(CARGO) clippy --locked -p jeton --lib --no-default-features -- -D warnings
 	$(MAKE) lint-layout lint-docs

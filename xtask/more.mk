@@ -2,7 +2,7 @@
 
 ## Releases
 
-dist: ## build the static program, its bill of materials and checksums (needs cargo-cyclonedx)
+dist: ## build the static binary, its bill of materials and checksums (needs cargo-cyclonedx)
 	packaging/dist.sh $(TARGET)
 
 reproduce: ## build a release in two directories, and check that the files are the same
@@ -48,16 +48,16 @@ E2E_LONG = test_chaos test_disks test_elections test_linearizability test_lost_m
 e2e-short: ## e2e without the files of E2E_LONG and the tests marked @long_story
 	$(MAKE) e2e STORIES=short E2E_LEAVE_OUT='$(E2E_LONG)'
 
-old: ## build the program for the tests, and the last release as target/old/jeton unless JETON_OLD names one
+old: ## build the binary for the tests, and the last release as target/old/jeton unless JETON_OLD names one
 	$(BUILD_TESTED)
 	$(if $(JETON_OLD),,xtask/old.sh $(RELEASE))
 
-test-dist: dist ## run the end-to-end tests with the static program
+test-dist: dist ## run the end-to-end tests with the static binary
 	$(NEEDS) e2e
 	$(MAKE) old
 	JETON=target/dist/jeton $(E2E)
 
-test-ledger: ## all tests of the ledger's engine, optimized, and the faults that its models must find
+test-ledger: ## all tests of the ledger's engine, optimized, and the bugs that its models must find
 	@# With fewer seeds, the simulation does not check that each kind of fault has happened.
 	JETON_SEEDS=1000 $(TEST_OPTIMIZED) --lib raft::tests
 	$(MAKE) model PART=finds_each_fault
@@ -70,13 +70,13 @@ simulate: ## 3,000 simulated runs with failing nodes, disks, networks and clocks
 	JETON_FIRST_SEED=$(or $(FIRST),0) JETON_SEEDS=$(or $(SEEDS),3000) \
 	    $(TEST_OPTIMIZED) --lib simulated_faults_never
 
-model: ## explore all states of small clusters, and plant faults into their rules (some minutes)
+model: ## explore all states of small clusters, and plant bugs in their rules (a few minutes)
 	$(TEST_OPTIMIZED) --lib -- --ignored --nocapture --test-threads 1 $(or $(PART),model:: protocol::)
 
-planted: ## plant known faults into a copy of the sources, and check that the simulation finds each
+planted: ## plant known bugs in a copy of the sources, and check that the simulation finds each
 	python3 -B xtask/planted/run.py $(or $(SEEDS),1000)
 
-planted-sample: ## plant a third of the known faults
+planted-sample: ## plant a third of the known bugs
 	python3 -B xtask/planted/run.py --sample
 
 crashes: ## cut the power at each operation of a simulated disk, with many outcomes: make crashes SEEDS=60000
@@ -94,7 +94,7 @@ coverage: ## measure what the Rust tests reach of token, ledger and redeem (need
 fuzz: ## run the fuzz targets, or one, optimized: make fuzz T=token_text S=60 (needs cargo-fuzz)
 	fuzz/smoke.sh $(or $(S),60) $(T)
 
-fuzz-smoke: ## run each fuzz target for 3 seconds, unoptimized; takes T and S, too
+fuzz-smoke: ## run each fuzz target for 3 seconds, unoptimized; accepts T and S, too
 	fuzz/smoke.sh --quick $(or $(S),3) $(T)
 
 fuzz-short: ## fuzz-smoke for tokens, keys, profiles and the ledger, without the long build of the service
@@ -130,7 +130,7 @@ endif
 fmt-check: ## check the format of the sources
 	$(CARGO) fmt --all --check
 
-lint-layout: ## check the source tree: layers, import circles, sizes, and the places of planted faults
+lint-layout: ## check the source tree: layers, import cycles, sizes, and the locations of planted bugs
 	$(TEST) --test architecture
 	python3 -B xtask/planted/run.py --check
 
@@ -184,7 +184,7 @@ reference: ## write the generated pages of docs/reference
 licenses: ## write packaging/THIRD-PARTY-LICENSES.txt after a change of dependencies (needs cargo-about)
 	PATH=$$PATH:$$PWD/tests/e2e/.tools/about/bin python3 -B xtask/licenses.py
 
-screenshots: ## take the pictures in docs/images from the running program
+screenshots: ## retake the screenshots in docs/images
 	$(NEEDS) e2e
 	$(BUILD_TESTED)
 	$(PYTHON) xtask/screenshots.py target/debug/jeton
@@ -205,10 +205,10 @@ bots: ## update the names of preview bots from the npm package crawler-user-agen
 bench: bench-deps fastest ## write docs/performance.md (root). Some parts: PARTS="downloads one_node". Other builds: BESIDE="old=PATH"
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/bench.py $(PARTS) $(BESIDE:%=--beside %)
 
-bench-revocation: fastest ## the time until a revocation is confirmed, beside easy-rsa (root)
+bench-revocation: fastest ## the time until a revocation is confirmed, compared with easy-rsa (root)
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/revocation.py
 
-bench-failover: fastest ## the time without counted links after the leader's death, beside a lone node's restart
+bench-failover: fastest ## the time without counted links after the leader fails, compared with a single node's restart
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/failover.py
 
 bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
