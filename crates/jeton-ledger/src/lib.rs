@@ -1,12 +1,13 @@
-//! The ledger of jeton: counts of uses, revocations and permissions, on one node or on several. It
-//! makes sure that N uses are never N+1.
+//! jeton's ledger, which stores use counts, revocations and permissions on one node or several. It
+//! guarantees that a link with N uses is redeemed at most N times.
 //!
 //! Start reading at [`State::apply`], which counts a use. [`State`] is small, pure and in memory: the
 //! result of applying a log of [`Entry`]s. [`log`] keeps that log on disk, and explains why an
-//! acknowledged use is never lost. `raft` appends to it, and is the only module that knows openraft.
+//! acknowledged use is never lost. `raft` appends to it, and is the only module that uses openraft.
 //!
-//! The service sees the [`Ledger`] trait, and a [`Grant`] that only this crate can create. This
-//! crate imports only `jeton-core`. It is internal to jeton, and may change with every version.
+//! The service calls the [`Ledger`] trait and receives a [`Grant`], which only this crate can
+//! create. This crate depends only on `jeton-core`. It is internal to jeton, and may change with
+//! every version.
 
 #![cfg_attr(
     test,

@@ -1,30 +1,30 @@
-//! The running service of jeton: it redeems links, and takes access away.
+//! jeton's service, which redeems links and revokes access.
 //!
-//! Start reading at [`redeem::Redeemer::redeem`], which makes the whole decision about a download.
-//! Then read [`service::Service`], which holds the parts and answers the questions of operators.
+//! Start reading at [`redeem::Redeemer::redeem`], which decides whether to deliver a profile.
+//! Then read [`service::Service`], which connects the components and backs the admin API.
 //!
-//! A folder imports only from folders below it in this table.
+//! A module imports only from the modules below it in this table.
 //!
-//! | folder | does |
+//! | module | purpose |
 //! |---|---|
-//! | [`node`] | reads `jeton.toml`; opens, reloads and stops all the rest |
-//! | [`listeners`] | translate HTTP: the public, admin and cluster listener |
-//! | [`service`] | the state of the service, its rules, and its background work |
-//! | `access` | blocks users, and decides whether they are out |
+//! | [`node`] | reads `jeton.toml`; starts, reloads and stops everything else |
+//! | [`listeners`] | handles HTTP requests on the public, admin and cluster listeners |
+//! | [`service`] | holds the shared state, and reports the service's health |
+//! | `access` | blocks users, and decides whether they can still connect |
 //! | [`sign_in`] | signs users and operators in with a company account |
 //! | [`enforce`] | makes revocations take effect at the VPN servers |
-//! | [`people`] | the one view of users and devices |
-//! | [`mail`] | mails links |
+//! | [`people`] | builds the lists of users and devices |
+//! | [`mail`] | sends links by email |
 //! | [`tables`] | reads CSV files and workbooks |
 //! | [`mint`] | turns requests into tokens and links |
 //! | [`redeem`] | turns a token into a profile |
-//! | [`certificates`] | jeton's CA, a certificate for each device, and ACME |
+//! | [`certificates`] | runs jeton's CA, issues device certificates, and implements ACME |
 //! | [`api`] | defines the JSON of the admin API |
 //! | [`activity`] | keeps recent events, the audit log and metrics |
-//! | [`peers`] | asks other nodes |
+//! | [`peers`] | queries other nodes |
 //! | [`net`] | serves HTTP and TLS |
-//! | [`names`] | decides which users a name may mean |
-//! | [`texts`] | words things for people |
+//! | [`names`] | finds the users that a name may refer to |
+//! | [`texts`] | formats and translates human-readable text |
 //! | [`wake`] | lets background tasks sleep until a file or a channel changes |
 //!
 //! This crate is internal to jeton, and may change with every version.
