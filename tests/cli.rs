@@ -134,7 +134,7 @@ fn a_symlink_named_sacli_accepts_the_options_of_access_server() {
     }
     let autologin = ["--user", "alice", "--profile_type", "autologin", "AddProfileToken"];
     sacli(&terminal, &autologin).assert().code(1).stdout_eq("").stderr_eq(
-        "The service is not reachable: [..]\nerror: need autologin\nhint: name a file [..]\n",
+        "The service is not reachable: [..]\nerror: [..] (need autologin)\nhint: name a file [..]\n",
     );
     sacli(&terminal, &[&autologin[..], &["--allow-autologin"]].concat()).assert().success();
     // An id that begins with a hyphen is not an option.

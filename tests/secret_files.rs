@@ -104,7 +104,7 @@ fn a_damaged_tls_key_is_not_shown_and_the_cause_is() {
     for file in ["tls/key.pem", "tls/cert.pem"] {
         for command in [CHECK, &["serve"]] {
             let outputs = failures(node.path(), file, "tls/key.pem", command);
-            let (one_line, markers) = ("is on one line", "lacks a whole BEGIN or END line");
+            let (one_line, markers) = ("is on one line", "is missing a whole BEGIN or END line");
             let causes = [one_line; 4].into_iter().chain([markers; 3]).chain(["not plain base64"]);
             for (output, cause) in outputs.iter().zip(causes) {
                 assert!(output.contains(cause), "{cause}: {output}");

@@ -78,7 +78,7 @@ impl RecordedChanges {
             let why = Failure::from(error);
             Failure::say(
                 format!(
-                    "the revocation is recorded, but jeton could not check it: {}",
+                    "jeton saved the revocation, but could not check its effect: {}",
                     why.reason()
                 ),
                 "`jeton status` lists the VPN servers; it is safe to repeat this command",
@@ -124,8 +124,8 @@ impl ShutoutResult {
                     ));
                 }
                 for (number, WayIn { cause, remedy, .. }) in open_ways.iter().enumerate() {
-                    let start = if number == 0 { summary.as_str() } else { "  still open" };
-                    lines.extend([format!("{start}: {cause}"), format!("  to close it: {remedy}")]);
+                    let start = if number == 0 { summary.as_str() } else { "  also" };
+                    lines.extend([format!("{start}: {cause}"), format!("  to fix it: {remedy}")]);
                 }
             }
             for first in group.iter().take(1) {
@@ -161,7 +161,7 @@ impl ShutoutResult {
         };
         self.warnings.iter().for_each(output::report);
         Err(Failure::say(
-            format!("the revocation is recorded, but {}", way.cause),
+            format!("access is only partly revoked: {}", way.cause),
             "the output says how to remove the remaining access. Then repeat this command, which finishes \
              what is left",
         ))
@@ -203,12 +203,9 @@ mod tests {
         let result = result(verdicts);
         assert_eq!(
             result.text(),
-            "d can connect: cause\n  to close it: remedy\n  still open: cause\n  to close it: \
+            "d can connect: cause\n  to fix it: remedy\n  also: cause\n  to fix it: \
              remedy\n  not checked: doubt\nb is blocked:\nc is blocked:\n  doubt\na is out.\n"
         );
-        assert_eq!(
-            result.conclude().unwrap_err().reason(),
-            "the revocation is recorded, but cause"
-        );
+        assert_eq!(result.conclude().unwrap_err().reason(), "access is only partly revoked: cause");
     }
 }

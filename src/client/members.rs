@@ -38,7 +38,7 @@ pub(crate) fn wait_for_learners(
         };
         if began.elapsed() > CATCHING_UP {
             return Err(Failure::say(
-                format!("nothing was changed: jeton has waited in vain for {awaited}"),
+                format!("nothing was changed: jeton timed out waiting for {awaited}"),
                 "see `jeton cluster status`. Run `jeton setup` on a node that is not finished, and \
                  remove one that is gone",
             ));

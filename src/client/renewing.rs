@@ -79,7 +79,7 @@ impl<'a> RenewalRecords<'a> {
         self.recorder.node().revoke(&revocation).map(drop).map_err(|error| {
             Failure::say(
                 format!(
-                    "a link that was not mailed is not revoked: {}",
+                    "a link that was not sent is not revoked: {}",
                     Failure::from(error).reason()
                 ),
                 format!("run `jeton revoke {id}`"),

@@ -37,10 +37,7 @@ pub(super) fn replace(
 ) -> Result<(), Failure> {
     let pem = input::secret(key, input::KEY_MAX).map_err(Failure::cannot("read", key, SUDO))?;
     let certificate = self_signed::for_key(url.host(), &pem, now).map_err(|error| {
-        Failure::new(
-            &error,
-            "nothing was changed; `jeton config check` checks the key of the links",
-        )
+        Failure::new(&error, "nothing was changed; `jeton config check` checks the HTTPS key")
     })?;
     durable::rewrite(file, certificate.as_bytes()).map_err(Failure::cannot("write", file, SUDO))
 }

@@ -133,7 +133,7 @@ pub(crate) fn explain(error: &OpenError) -> Failure {
         "keep it: a new ledger refuses all links minted so far. If it is damaged, move it away \
          first"
     } else if matches!(error, OpenError::Unfinished(_)) {
-        "if so, delete it and try again. Never serve it: it may lack revocations"
+        "if so, delete it and try again. Never serve it: it may be missing revocations"
     } else {
         "nothing was created; check that the disk is not full and that you may write to the directory"
     };

@@ -193,7 +193,7 @@ signing = \"keys/signing\"
 }
 
 const TLS: &str = "\
-# The HTTPS certificate of the links. A certificate that jeton gets by ACME takes its place.
+# The HTTPS certificate. A certificate that jeton gets through ACME replaces it.
 tls_cert = \"tls/cert.pem\"
 tls_key = \"tls/key.pem\"
 ";

@@ -95,7 +95,7 @@ pub(super) fn check_alone(others: &[String], are_gone: bool) -> Result<(), Failu
     Err(Failure::say(
         format!("according to the copy, other nodes share this ledger: {others}"),
         "if they still run, let this machine join them again: `jeton cluster invite` there, `jeton \
-         cluster join` here. If they are lost for good, use --others-are-gone; if they ran again, a \
+         setup --join` here. If they are lost for good, use --others-are-gone; if they ran again, a \
          link would work both there and here",
     ))
 }

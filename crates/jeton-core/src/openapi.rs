@@ -76,7 +76,7 @@ schemas! {
         )
         .pattern(Some(r"^[A-Za-z0-9_-]{21}[AQgw]/([1-9][0-9]{0,8}|x[0-9a-f]{8})$"))
         .examples(["CQkJCQEBAQEBAQEBAQEBAQ/1"]);
-    MailAddress, "MailAddress": text("One mail address, without a name, quotes or comments.")
+    MailAddress, "MailAddress": text("One email address, without a name, quotes or comments.")
         .max_length(Some(MailAddress::LEN_MAX))
         .pattern(Some(format!("^{}@{}$", dotted(r#"",()/:;<>@\[\\\]|"#), dotted(r"!-,/:-@\[-`{-~"))))
         .examples(["alice@example.com"]);

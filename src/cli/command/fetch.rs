@@ -45,7 +45,7 @@ pub(crate) fn run(args: &FetchArgs) -> Result<(), Failure> {
     if link.is_disguised {
         return Err(Failure::say(
             format!(
-                "that link only wraps another link to {url}, and does not come from a known mail \
+                "that link only wraps another link to {url}, and does not come from a known email \
                  filter"
             ),
             "if that is your VPN's address, open the link in a browser and copy it from there",

@@ -62,7 +62,7 @@ pub(crate) struct InitArgs {
     /// PKI of the server's clients, if it is not near the configuration
     ///
     /// With --issue, any directory with the certificate and the key of the CA will do, or
-    /// the certificate itself if NAME.key is beside it.
+    /// the certificate itself if NAME.key is next to it.
     #[arg(long, value_name = "DIR", value_hint = ValueHint::AnyPath, requires = "openvpn")]
     pki: Option<PathBuf>,
 
@@ -70,7 +70,7 @@ pub(crate) struct InitArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "issue")]
     ca_key: Option<PathBuf>,
 
-    /// Client configuration that all profiles are made from [default: that of the installer, or a
+    /// Client configuration that all profiles are made from [default: your install script's, or a
     /// new one]
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "openvpn")]
     template: Option<PathBuf>,

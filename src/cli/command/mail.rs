@@ -16,7 +16,7 @@ use crate::cli::terminal::{output, table};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton mail test you@example.com    send a mail without a link
+  jeton mail test you@example.com    send an email without a link
   jeton mail test                    connect, log in and name the sender, but send nothing
 
 To email links, use `jeton mint --mail`. `jeton config example` shows [mail].";

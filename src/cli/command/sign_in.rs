@@ -186,7 +186,7 @@ impl<'a> SignInReport<'a> {
         let has_ip = |address: &String| Url::parse(address).is_ok_and(|url| url.domain().is_none());
         if has_ip(&self.user_redirect) || self.operator_redirects.iter().any(has_ip) {
             lines.push(
-                "Google takes no IP address there, except a loopback address: use a host name.",
+                "Google accepts no IP address there, except a loopback address: use a host name.",
             );
         }
         lines.join("\n")

@@ -203,8 +203,8 @@ impl AuthorityFiles {
              source = \"issue\"\n  ca_cert = {}\n  ca_key = {}\n\n\
              To have the VPN server refuse revoked devices, set in [gate] the file that `crl-verify` names \
              in\nits configuration:\n  crl = \"/etc/openvpn/server/crl.pem\"\n\
-             If the service may not write that file, or is on another machine, run as root beside the \
-             server:\n  jeton crl follow --to /etc/openvpn/server/crl.pem\n\
+             If the service may not write that file, or is on another machine, run as root on the \
+             VPN server:\n  jeton crl follow --to /etc/openvpn/server/crl.pem\n\
              On another machine, add --url and --ca-cert.",
             file.unwrap_or_else(|| Path::new("jeton.toml")).display(),
             setting(&self.certificate)?,

@@ -34,7 +34,7 @@ impl Parent {
             return Err(Failure::say(
                 format!("{} is not the PKI of a CA: ca.crt is missing", pki.display()),
                 "name the directory with ca.crt and private/ca.key, or the file of the CA \
-                 certificate. Installers leave the PKI at /etc/openvpn/server/easy-rsa/pki or \
+                 certificate. Install scripts leave the PKI at /etc/openvpn/server/easy-rsa/pki or \
                  /etc/openvpn/easy-rsa/pki",
             ));
         }

@@ -31,7 +31,7 @@ pub(crate) fn other_problems(config: &Config) -> Vec<ProblemInfo> {
     problems
 }
 
-/// Adds to the service's `problems` what `jeton config check` finds, and puts the faults first. Any
+/// Adds to the service's `problems` what `jeton config check` finds, and puts the errors first. Any
 /// user but root and the service's user would take files that are closed for faults.
 pub(crate) fn add_file_problems(
     config: &Config,

@@ -214,7 +214,7 @@ impl<'a> Connecting<'a> {
         if self.refusing_all.contains(&route.label()) {
             let what = format!("refuses a new device under each name that was tried; see {line}");
             let hint = "that check must accept jeton's CA between the root and the client (depth \
-                        2), and serial numbers that the PKI's index lacks";
+                        2), and serial numbers that are not in the PKI's index";
             return (Fault, what, hint);
         }
         let what = format!("refuses the doctor's test user, and {line} may admit only real users");

@@ -152,7 +152,7 @@ pub(super) fn reach(config: &Config, url: &PublicUrl) -> (DoctorCheck, Option<Li
         "see the check `certificate`; recipients must trust the root of a private ACME server"
     } else {
         "get a certificate for this host from a public CA: run `jeton setup`, or see \
-         \"Certificate of the links\" in the guide"
+         \"HTTPS\" in the manual"
     };
     let is_wrong = matches!(
         refused,

@@ -109,7 +109,7 @@ fn examine(config: &Config, passphrase: Option<&PassphraseArgs>) -> Vec<DoctorCh
         client = Some(public.unwrap_or_else(|| LinkClient::local(config)));
     }
 
-    let down = || Failure::say("jeton is not ready", "fix the fault above first");
+    let down = || Failure::say("jeton is not ready", "fix the error above first");
     let signing = || match passphrase {
         Some(passphrase) if is_ready => Ok(passphrase),
         Some(_) => Err(down()),
@@ -348,8 +348,9 @@ impl DoctorRun<'_> {
             return self.checks.extend(checks);
         }
         let check = DoctorCheck::new(NotTested, "handshake", "no user has a profile to try");
-        self.checks
-            .push(check.hint("create a user, as with the installer's menu, and run this again"));
+        self.checks.push(
+            check.hint("create a user, for example with your install script, and run this again"),
+        );
     }
 
     /// Returns the checks of the handshakes, and the checks of revoking `first`.

@@ -156,8 +156,7 @@ pub(super) fn missing(
     let has_no_command = server.gate.own_command.is_none()
         && (server.gate.command.is_none() || server.gate.handover.is_some());
     if !needs.issues && has_device_keys && has_no_command {
-        let loss =
-            "So the server refuses only what you revoke in the PKI. See \"The gate\" in the guide.";
+        let loss = "So only revocations in the PKI take effect. See \"The gate\" in the manual.";
         take(chooser.gate(), "gate", loss);
     }
     // jeton 0.2.0 added its gate without this line.

@@ -90,7 +90,7 @@ pub(super) enum CaPathObstacle {
     Pkcs12,
     #[error("that line would put the unused CRL in its `ca` into effect")]
     UnusedCrl,
-    #[error("only OpenVPN with OpenSSL takes that line, and jeton found no such program")]
+    #[error("only OpenVPN with OpenSSL accepts that line, and jeton found no such binary")]
     Unsupported,
 }
 

@@ -26,7 +26,7 @@ pub(super) enum LeftOut {
         "SELinux allows the socket only in {RUN}, which is missing, read-only or open to others"
     )]
     SelinuxSocket,
-    #[error("the gate needs a `tmp-dir` in memory, and SELinux closes {SHARED_MEMORY} to OpenVPN")]
+    #[error("the gate needs a `tmp-dir` in memory, and SELinux denies OpenVPN {SHARED_MEMORY}")]
     SelinuxTmpDir,
     #[error("the gate needs a `tmp-dir` in memory with free space, which {} is not", .0.display())]
     TmpDir(PathBuf),

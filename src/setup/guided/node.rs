@@ -331,7 +331,7 @@ impl NodePlan {
         let mut notes = std::mem::take(&mut found.remarks);
         if front == Front::Proxy {
             notes.push(format!(
-                "Another program has port {}, so jeton goes behind it.",
+                "Another program uses port {}, so jeton runs behind it.",
                 usual.port()
             ));
         } else if let Some(acme) = request.acme_section(&url, &mut notes)? {

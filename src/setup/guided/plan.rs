@@ -107,7 +107,7 @@ impl<'a> SetupPlan<'a> {
         let files: Vec<_> =
             self.servers.iter().flat_map(|plan| plan.revocation_files(issues)).collect();
         let brief = format!("add jeton's revocations to {}", wording::paths(&files));
-        let text = format!("{brief}, with *.jeton-* files beside it");
+        let text = format!("{brief}, with *.jeton-* files next to it");
         (!files.is_empty()).then(|| PlanStep::new(StepTopic::Revocations, text).briefly(brief))
     }
 

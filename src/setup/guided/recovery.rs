@@ -26,7 +26,7 @@ pub(super) fn recover(
         after.put_back(before)?;
         let state = restart().again();
         return Ok(format!(
-            "{unit} did not start with the new lines. {name} is put back, and the server {state}"
+            "{unit} did not start with the new lines. {name} is restored, and the server {state}"
         ));
     }
 

@@ -13,7 +13,7 @@ use jeton_openvpn::server::{IMAGE_SETTINGS, VpnListener, VpnServer};
 use super::error::SearchError;
 
 const USE_A_VOLUME: &str = "put the server's configuration and PKI on a volume, and name that with \
-                            --openvpn; see \"OpenVPN in Docker\" in the guide";
+                            --openvpn; see \"OpenVPN in Docker\" in the manual";
 
 /// Rejects a path into a container. It would lead nowhere after the container's next restart.
 pub(super) fn check_outside(path: &Path) -> Result<(), Failure> {

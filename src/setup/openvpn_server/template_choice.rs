@@ -227,7 +227,7 @@ impl TemplateNeeds<'_> {
         if let Some(pem) = missing_authorities(server, &pki_chain)
             && !template.has("ca")
         {
-            let why = "the PKI lacks the root CA of the server's certificate";
+            let why = "the PKI is missing the root CA of the server's certificate";
             template.add(&format!("<ca>\n{pem}</ca>"), why);
         }
     }

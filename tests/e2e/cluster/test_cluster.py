@@ -136,7 +136,7 @@ class Operation(ClusterCase):
         self.assertEqual(done.stdout.count("voter"), 3, done.stdout)
         checked = last.jeton("cluster", "status", "--check", "--format", "json")
         self.assertEqual(checked.returncode, 1)
-        self.assertRegex(checked.stderr, "(?m)^error: alarms: \\d, see above\nhint: ")
+        self.assertRegex(checked.stderr, "(?m)^error: problems: \\d, see above\nhint: ")
         reported = json.loads(checked.stdout)
         self.assertEqual([one["is_reachable"] for one in reported["members"]].count(None), 2)
         self.assertEqual(reported["alarms"], re.findall("(?m)^alarm: (.*)$", checked.stderr))

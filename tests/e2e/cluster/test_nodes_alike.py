@@ -81,7 +81,7 @@ class Alike(ClusterCase):
         initial = issue(first, "ca", 10)
         for node in first, second:
             (found,) = wait_until("the warning", lambda node=node: differences(node))
-            self.assertIn(f"{second.cluster_port} has another HTTPS certificate", found)
+            self.assertIn(f"{second.cluster_port} has a different HTTPS certificate", found)
         second.must("setup", "--yes")
         wait_until("the certificate from setup", lambda: presented(second) == initial)
 

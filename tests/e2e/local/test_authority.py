@@ -156,7 +156,7 @@ class OnAnotherMachine(Directory):
             server.easy_rsa(f"--days={days}", "sign-req", "ca", name)
             answer = server.pki / f"issued/{name}.crt"
             if more:
-                self.assert_failed(self.ca("install", answer, "--dir", "new"), "lacks")
+                self.assert_failed(self.ca("install", answer, "--dir", "new"), "is missing")
             self.must("install", answer, *more, "--dir", "new")
             self.assertIn(": OK", self.verify(server.pki / "ca.crt", self.dir / "new/ca.crt"))
             self.must("renew", "--request", "--dir", "new")

@@ -242,7 +242,7 @@ class Recorded(Case):
             path.write_text("user,profile_type\nalice,\nmallory,\nbob,autologin\n")
             done = world.jeton("mint", "--csv", path, "--record")
             words = ["line 3, column `user`: unknown user mallory"]
-            words += ["line 4, column `profile_type`: need autologin"]
+            words += ["line 4, column `profile_type`: the user needs permission"]
             self.assert_failed(done, *words)
             self.assertEqual(done.stdout, "")
             self.assertEqual(Operator(world).listed(state="all"), {})

@@ -390,7 +390,7 @@ class RefusedCertificate(Case):
             )
             status = world.jeton("cluster", "status", "--check")
             self.assertEqual(status.returncode, 1)
-            self.assertIn(f"alarm: the certificate of the public listener {fault}", status.stderr)
+            self.assertIn(f"alarm: the HTTPS certificate {fault}", status.stderr)
             health = world.jeton("healthcheck")
             self.assertEqual(health.returncode, 0, health)
             self.assertIn("warning: links-certificate-refused: ", health.stderr)

@@ -203,7 +203,7 @@ class Mistakes(MailCase):
             (
                 "AUTH",
                 "550 5.7.30 Basic authentication is not supported for Client Submission.",
-                "Microsoft 365 takes no password",
+                "Microsoft 365 accepts no password",
                 "OAuth",
             ),
             (
@@ -257,7 +257,7 @@ class Mistakes(MailCase):
             ({"password_file": "password"}, "needs `mail.user`"),
             ({**self.login, "host": "mail.invalid", "security": "none"}, "could read the password"),
             ({**self.login, "token_url": "http://127.0.0.1/", "client_id": "a"}, "https://"),
-            ({"user": "vpn", "password_file": "missing"}, "cannot read the mail password"),
+            ({"user": "vpn", "password_file": "missing"}, "cannot read the SMTP password"),
         ):
             with self.subTest(fault):
                 configure(self.world, free_port(), **settings)
@@ -320,7 +320,7 @@ class Messages(MailCase):
     def test_an_address_outside_ascii_needs_a_server_that_takes_it(self):
         server = self.scripted()
         command = "mint", "--user", "alice", "--mail", "jürgen@büro.example"
-        self.assert_failed(self.world.jeton(*command), "only addresses in ASCII")
+        self.assert_failed(self.world.jeton(*command), "only ASCII addresses")
         server.script = at("EHLO", "250-mail.test\r\n250-STARTTLS\r\n250 SMTPUTF8")
         self.world.must(*command)
         self.assertEqual(len(server.mails), 1)
@@ -355,7 +355,7 @@ class Runs(MailCase):
         done = self.mail_table("--format", "json")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(
-            done.stderr, r"mailing: 100 of \d+\n(.|\n)*Mailed 1000 of 1,000 links, \d+ of"
+            done.stderr, r"sending: 100 of \d+\n(.|\n)*Emailed 1000 of 1,000 links, \d+ of"
         )
         self.assertIn("451", done.stderr)
         links, ids = collections.defaultdict(set), server.ids()
@@ -406,9 +406,9 @@ class Runs(MailCase):
         server = self.scripted(refusals.get, retry_time_s=1)
         self.write_table("dora", "bob", "alice", "alice")
         done = self.mail_table()
-        self.assert_failed(done, "2 links not mailed")
+        self.assert_failed(done, "2 links not emailed")
         self.assert_states(done, "failed", "failed", "sent", "sent")
-        self.assertRegex(done.stderr, "not mailed: dora .*452 full\nnot mailed: bob .*550 unknown")
+        self.assertRegex(done.stderr, "emailed: dora .*452 full\nnot emailed: bob .*550 unknown")
         self.table.write_text(self.table.read_text().replace("bob@", "robert@"))
         server.script = at("MAIL", "553 no")
         self.assert_states(self.mail_table(), "failed", "unsent", "sent_before", "sent_before")
@@ -423,7 +423,7 @@ class Runs(MailCase):
         server = self.scripted(at("RCPT TO:<b", limit))
         self.write_table("alice", "bob", "dora")
         done = self.mail_table()
-        self.assert_failed(done, "reached its limit")
+        self.assert_failed(done, "reached its sending limit")
         self.assert_states(done, "sent", "failed", "unsent")
         server.script = lambda _: None
         self.assert_states(self.mail_table(), "sent_before", "sent", "sent")
@@ -455,9 +455,9 @@ class Runs(MailCase):
         self.table.write_text("user\nalice\n")
         self.assert_failed(self.mail_table(), "no column `email`")
         self.write_table("alice", "bob", "dora")
-        self.assert_failed(self.mail_table("--expires", "90s"), "expire before they are mailed")
+        self.assert_failed(self.mail_table("--expires", "90s"), "expire before they are sent")
         self.assert_failed(self.mail_one("--user", "bob"), "one --user")
-        self.assert_failed(self.mail_table("--journal", self.world.config), "not a journal")
+        self.assert_failed(self.mail_table("--journal", self.world.config), "not an email journal")
         self.assertEqual(self.mail_table("--dry-run").returncode, 0)
         self.assertFalse(self.journal.exists())
         for text, mode, cause in (

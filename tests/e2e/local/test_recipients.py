@@ -159,7 +159,7 @@ class Sender(Case):
         for options, default in [([], "de"), (["--language", "ja"], "ja")]:
             sheet = self.world.dir / f"{default}.html"
             done = self.world.jeton("mint", "--csv", "-", "--sheet", sheet, *options, input=table)
-            self.assertIn('lacks the language "sv", first in line 4', done.stderr)
+            self.assertIn('not support the language "sv", first in line 4', done.stderr)
             text = html.unescape(sheet.read_text())
             cards = re.findall(r'<article lang="(\w+)" dir="(\w+)"', text)
             self.assertEqual(cards, [("pl", "ltr"), *[(default, "ltr")] * 2, ("ar", "rtl")])

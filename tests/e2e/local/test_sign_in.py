@@ -79,7 +79,7 @@ class Names(SignInCase):
         code = self.assert_not_admitted(account("mira"), "name-taken-text")
         other = self.assert_not_admitted(account("mira", sub="other"), "name-taken-text")
         mistyped = code[:-1] + ("1" if code.endswith("0") else "0")
-        self.assertIn("typing error", said(world.jeton("user", "set", "mira", "--adopt", mistyped)))
+        self.assertIn("typo", said(world.jeton("user", "set", "mira", "--adopt", mistyped)))
         world.must("user", "set", "mira", "--adopt", code)
         self.assertIn(code, world.must("user", "show", "mira"))
         mira = self.signed_in("mira")

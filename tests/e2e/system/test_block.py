@@ -348,7 +348,7 @@ def a_certificate_that_only_a_file_shows(site: Site) -> None:
     index.write_text(re.sub(r"(?m)^.*/CN=mira\n", "", index.read_text()))
     start(site, "--issue", revokes=True)
     text = block_fails(site, "mira")
-    assert "that the index lacks" in text, text
+    assert "that is not in the index" in text, text
     assert not revoked(site)
     run_as_printed(site, text)
     assert_shut_out(site, "mira", profile)

@@ -147,7 +147,7 @@ class Ledgers(Running):
         self.serve()
 
         wait_until("the alarm", lambda: self.metric("ledger_set_back"))
-        self.assertIn("the ledger was set back", " ".join(cluster.alarms(self.world)))
+        self.assertIn("the ledger was rolled back", " ".join(cluster.alarms(self.world)))
         later = self.download("carol")
         self.end(later)
         self.assertGreaterEqual(self.metric("revocations_adopted_total"), 2)

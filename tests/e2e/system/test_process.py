@@ -197,7 +197,7 @@ def crl_in_the_image(site: Site) -> None:
     setup(site, 0)
     site.serve()
     site.download("ines")
-    wait_until("the remedy", lambda: "move that file to a volume" in revoke(site, 1))
+    wait_until("the remedy", lambda: "move that file to the volume" in revoke(site, 1))
 
 
 def a_link_out_of_the_volume(site: Site) -> None:

@@ -191,7 +191,7 @@ class Trouble(Installed):
         self.refuse_to_start_with("^management")
         site = "server { listen 443; }"
         self.must(f"echo '{site}' > /etc/nginx/conf.d/site.conf; systemctl start nginx")
-        self.assert_failed(self.machine.run(self.setup), "is put back, and the server runs again")
+        self.assert_failed(self.machine.run(self.setup), "is restored, and the server runs again")
         self.assertEqual(self.conf.read_text(), self.original)
 
         self.refuse_to_start_with("^nothing")

@@ -249,7 +249,7 @@ impl Rule {
             Self::NoAuthUserPass => "this kind of profile requires the line `auth-user-pass`",
             Self::NoClientCertZero => "a server-locked profile requires `setenv CLIENT_CERT 0`",
             Self::KindForbids => "this is not allowed in this kind of profile: remove it",
-            Self::OtherUser => "this names another user than the one the profile is for",
+            Self::OtherUser => "this names a user other than the one the profile is for",
             Self::NoPem => "the block does not contain the expected PEM",
             Self::EncryptedKey => {
                 "an autologin profile must not ask for a passphrase, but its key requires one"

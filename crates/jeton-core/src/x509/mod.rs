@@ -47,7 +47,7 @@ pub use x509_cert::der::oid::db::rfc5280::{
 /// Why a certificate or a CRL cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, Error, PartialEq)]
 pub enum ParseError {
-    #[error("a PEM block lacks a whole BEGIN or END line")]
+    #[error("a PEM block is missing a whole BEGIN or END line")]
     Truncated,
     #[error("a PEM block is not plain base64")]
     Base64,

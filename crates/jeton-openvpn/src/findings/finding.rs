@@ -153,7 +153,7 @@ pub struct VpnFinding {
     pub server: Option<PathBuf>,
     /// What is wrong: lower case, no period.
     pub cause: String,
-    /// The command or the line that mends it.
+    /// The command or the line that fixes it.
     pub remedy: String,
     /// Whether the check is certain that this profile cannot connect to this server.
     pub(super) is_refusal: bool,

@@ -27,7 +27,7 @@ const RULES_AGE_MAX_S: u64 = 60;
 pub(super) const REVOKED_DEVICES_CONNECT: &str = "so revoked devices still connect";
 
 /// The remedy for a server with a `tls-crypt-v2-verify` of its own, which a further line would drop.
-const SHARE_THE_LINE: &str = "run `jeton setup`, and restart the server. The gate then judges \
+const SHARE_THE_LINE: &str = "run `jeton setup`, and restart the server. The gate then checks \
                               jeton's keys, and hands all others to the server's own command";
 
 /// Returns why the gate would not refuse a revoked device. The node writes the rules to `written`.
@@ -85,7 +85,7 @@ pub(super) fn own_key_check(server: &VpnServer) -> Option<VpnFinding> {
         None => {
             let own = server.own_key_check()?;
             format!(
-                "{} ({}) judges the keys that jeton makes. If it admits only the keys that it \
+                "{} ({}) checks the keys that jeton creates. If it admits only the keys that it \
                  knows, as PiVPN's script does, no device from jeton connects",
                 own.value, own.place
             )

@@ -103,7 +103,7 @@ fn server_curve(pair: &Pairing<'_>) -> Option<VpnFinding> {
     }
 
     let cause = format!(
-        "the server's key is on the curve {curve}, which `tls-groups` of the profiles lacks"
+        "the server's key is on the curve {curve}, which is not in the profiles' `tls-groups`"
     );
     Some(VpnFinding::refusal(FindingName::GroupsDiffer, cause, pair.client.remove("tls-groups")))
 }

@@ -210,7 +210,7 @@ fn material(option: &ConfigOption, dir: Option<&Path>) -> Result<Zeroizing<Strin
     };
 
     let path = dir.join(option.value());
-    let hint = format!("`{}` of the profile names it; put it beside the profile", option.name());
+    let hint = format!("`{}` of the profile names it; put it next to the profile", option.name());
     input::pem(&path, input::KEY_MAX).map_err(Failure::cannot("read", &path, &hint))
 }
 

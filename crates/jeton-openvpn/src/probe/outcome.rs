@@ -73,7 +73,7 @@ impl ProbeObstacle {
     pub const fn cause(self) -> &'static str {
         match self {
             Self::SwitchedOff => "`openvpn.probe` is false",
-            Self::NoProgram => "the program `openvpn` is not installed on jeton's machine",
+            Self::NoProgram => "the `openvpn` binary is not installed on jeton's machine",
             Self::NoProber => "`jeton enforce` does not run on jeton's machine",
         }
     }

@@ -121,7 +121,7 @@ impl VpnServer {
                     "{} exists only in the server's container or sandbox, where jeton cannot write",
                     inside.display()
                 ),
-                "move that file to a volume, beside the server's configuration, and restart the server",
+                "move that file to the volume with the server's configuration, and restart the server",
             ));
         }
         if self.mounted_at.is_none() {

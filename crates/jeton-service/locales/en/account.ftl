@@ -8,7 +8,7 @@ welcome-button = Sign in with your company account
 session-ended = Your session has ended. Sign in again to continue.
 signed-out = You are signed out here. On a shared computer, also sign out of your company account.
 paste-instead = Or paste a link that you received
-sign-in-at = Sign in at { $address } in a browser to get your VPN profile. This server takes no password.
+sign-in-at = Sign in at { $address } in a browser to get your VPN profile. This server does not accept passwords.
 
 ## The list of devices.
 
@@ -59,7 +59,7 @@ access-ended-text = Your last day of access has passed. Ask your administrator.
 needs-approval = Your administrator must confirm your account
 name-taken-text = The name { $user }, or a very similar one, is already in use on this VPN.
 name-unusable-text = Your account has no name that this VPN can use.
-name-unverified-text = The mail address of your account is not verified.
+name-unverified-text = The email address of your account is not verified.
 names-unknown-text = At present, this server cannot check whether your name is already in use.
 send-code = Send this code to your administrator, and then sign in again:
 refused-account = Account: { $user }

@@ -79,7 +79,7 @@ pub(crate) struct NodeVerdicts {
 pub(super) struct Judgment {
     pub(super) cases: Vec<Case>,
     confirmation: ServerConfirmation,
-    /// Whether waiting will close no further way in.
+    /// Whether waiting will revoke no further access.
     is_settled: bool,
     commands: CommandLines,
 }

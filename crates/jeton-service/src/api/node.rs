@@ -70,9 +70,9 @@ pub struct StatusReport {
     pub(crate) can_mint: bool,
     /// The time by which this node judges tokens.
     pub now: UnixSeconds,
-    /// How the profiles and the VPN servers of this machine disagree, the faults first.
+    /// How the profiles and the VPN servers of this machine disagree, the errors first.
     pub findings: Vec<FindingInfo>,
-    /// All problems, the faults first. Those of users and disks may be some seconds old, and the
+    /// All problems, the errors first. Those of users and disks may be some seconds old, and the
     /// sign-in provider is not asked.
     pub problems: Vec<ProblemInfo>,
 }
@@ -101,7 +101,7 @@ pub struct FindingInfo {
     /// What is wrong.
     #[serde(deserialize_with = "plain")]
     pub cause: String,
-    /// The command or the line that mends it.
+    /// The command or the line that fixes it.
     #[serde(deserialize_with = "plain")]
     pub remedy: String,
     /// Whether links answer 503 because of it.

@@ -62,7 +62,7 @@ pub struct DeviceInfo {
     pub revoked_at: Option<UnixSeconds>,
 }
 
-/// Which CA issued the certificate: jeton's own, or the CA of the installer's PKI.
+/// Which CA issued the certificate: jeton's own, or the CA of your PKI.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeviceSource {
@@ -125,7 +125,7 @@ pub struct NewUserSettings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<UnixSeconds>)]
     pub until: Option<Option<UnixSeconds>>,
-    /// The address for renewal mails, or `null` for none.
+    /// The address for renewal emails, or `null` for none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<MailAddress>)]
     pub email: Option<Option<MailAddress>>,
@@ -172,7 +172,7 @@ pub struct ChangedUserSettings {
     pub user: UserName,
     /// The first second without access; `null` if there is no last day.
     pub until: Option<UnixSeconds>,
-    /// The address for renewal mails.
+    /// The address for renewal emails.
     pub email: Option<MailAddress>,
     /// Whether the user's password was disabled where it is checked.
     pub closed_elsewhere: bool,
@@ -204,7 +204,7 @@ pub struct Overview {
     pub ready: bool,
     /// The number of nodes that share the ledger.
     pub nodes: usize,
-    /// When the certificate of the links expires; `null` without TLS.
+    /// When the HTTPS certificate expires; `null` without TLS.
     pub certificate_expires_at: Option<UnixSeconds>,
     /// The VPN servers.
     pub servers: Vec<ServerOverview>,
@@ -224,7 +224,7 @@ pub struct Overview {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = SignInOverview, required = false)]
     pub sign_in: Option<SignInOverview>,
-    /// The faults, and then the warnings.
+    /// The errors, and then the warnings.
     pub problems: Vec<ProblemInfo>,
 }
 

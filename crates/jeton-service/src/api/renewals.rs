@@ -77,7 +77,7 @@ pub struct PlannedRenewal {
     /// Why the device gets no link now; `null` if it gets one.
     #[schema(required = true)]
     pub skipped: Option<RenewalObstacle>,
-    /// The id of the device's renewal link, if that still works but jeton has not mailed it.
+    /// The id of the device's renewal link, if that still works but jeton has not sent it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unmailed_link: Option<Nonce>,
 }
@@ -104,13 +104,13 @@ pub enum RenewalObstacle {
     Reminded,
 }
 
-/// A mail that asks a user to sign in and replace a device.
+/// An email that asks a user to sign in and replace a device.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewReminder {
     /// The name of the device.
     pub device: String,
-    /// `true` to mail the user's stored address; `false` to record a reminder that you have sent.
+    /// `true` to email the user's stored address; `false` to record a reminder that you have sent.
     pub send: bool,
 }
 

@@ -36,7 +36,7 @@ pub struct ServerInfo {
     #[serde(deserialize_with = "plain")]
     #[schema(example = "gateway2/server.conf")]
     pub name: String,
-    /// The same for people: a server beside the node that was asked has only its file.
+    /// The same for people: a server on the node that was asked has only its file.
     #[serde(deserialize_with = "plain")]
     pub label: String,
     pub state: ServerState,

@@ -179,7 +179,7 @@ pub struct StaffPlan {
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub struct Leaver {
     pub user: UserName,
-    /// `true` if the list marks the user as disabled, and `false` if it lacks the user.
+    /// `true` if the list marks the user as disabled, and `false` if it omits the user.
     pub disabled: bool,
     /// The number of the user's devices that can connect.
     pub devices: usize,

@@ -68,7 +68,7 @@ pub struct NewRecords {
     /// The tokens. They are verified, and only their claims are kept.
     #[schema(min_items = 1, max_items = 25)]
     pub tokens: Vec<String>,
-    /// What lists show beside each. It replaces an earlier note.
+    /// A note that lists show for each. It replaces an earlier note.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<Note>,
 }
@@ -79,7 +79,7 @@ pub struct NewRecords {
 pub(crate) struct NewRecord {
     /// The token. It is verified, and only its claims are kept.
     pub(crate) token: String,
-    /// What lists show beside it. It replaces an earlier note.
+    /// A note that lists show. It replaces an earlier note.
     pub(crate) note: Option<Note>,
 }
 
@@ -100,11 +100,11 @@ pub struct NewLinkRecords {
 pub struct LinkRecord {
     /// The token. It is verified, and only its claims are kept.
     pub token: String,
-    /// What lists show beside it. It replaces an earlier note.
+    /// A note that lists show. It replaces an earlier note.
     pub note: Option<Note>,
     /// The listed name of the user's device that a download with the token replaces.
     pub renews: Option<String>,
-    /// The address that the link was mailed to. It is stored unless the user has an address.
+    /// The address that the link was sent to. It is stored unless the user has an address.
     pub mailed_to: Option<MailAddress>,
     /// With `renews`: only if the device has no other renewal link that works, is neither replaced
     /// nor revoked, and its user has access. Of several such requests, at most one succeeds.
@@ -158,7 +158,7 @@ pub struct RecordedToken {
     /// `true` if the token was `exclusive` and is not recorded. Do not pass it on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub passed_over: bool,
-    /// The address that the user's renewal mails go to, if this link was mailed.
+    /// The address that the user's renewal emails go to, if this link was emailed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stored_email: Option<MailAddress>,
 }
@@ -179,12 +179,12 @@ pub(crate) struct NewToken {
     pub(crate) uses: UseLimit,
     /// The network it is limited to; by default it may be used from anywhere.
     pub(crate) network: Option<IpNetwork>,
-    /// What lists show beside it.
+    /// A note that lists show.
     pub(crate) note: Option<Note>,
-    /// The address to mail its share link to, if the node has `[mail]`. It is stored unless the
+    /// The address to send its share link to, if the node has `[mail]`. It is stored unless the
     /// user has an address.
     pub(crate) email: Option<MailAddress>,
-    /// The language of that mail; the default is the first of `share.languages`.
+    /// The language of that email; the default is the first of `share.languages`.
     pub(crate) language: Option<Language>,
     /// The listed name of the user's device that a download with the token replaces. The device's
     /// first link gives the defaults of `profile_type` and `network`.
@@ -215,16 +215,16 @@ pub(crate) struct MintedToken {
     /// When a profile that is downloaded now stops working; `null` if it never expires.
     #[schema(required = true)]
     pub(crate) profile_valid_until: Option<UnixSeconds>,
-    /// What became of the mail, if the request has `email`.
+    /// The result of sending the email, if the request has `email`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mail: Option<MailReport>,
 }
 
-/// What became of the mail with a link. The token works either way.
+/// The result of emailing a link. The token works either way.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct MailReport {
     pub(crate) to: MailAddress,
-    /// Whether the mail server has accepted the mail.
+    /// Whether the mail server has accepted the email.
     pub(crate) sent: bool,
     /// Why it has not; `null` if it has.
     #[schema(required = true)]

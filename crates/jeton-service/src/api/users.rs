@@ -42,7 +42,7 @@ pub struct UserInfo {
     pub ready: Option<ProfileReadiness>,
     /// The first second without access; `null` if the user has no last day.
     pub until: Option<UnixSeconds>,
-    /// The address for renewal mails; always `null` for a viewer.
+    /// The address for renewal emails; always `null` for a viewer.
     pub email: Option<MailAddress>,
     /// Whether the user is connected; `null` if no VPN server reports that to this node.
     pub connected: Option<bool>,
@@ -104,7 +104,7 @@ pub struct UserDetails {
     pub closed_elsewhere: bool,
     /// The first second without access; `null` if the user has no last day.
     pub until: Option<UnixSeconds>,
-    /// The address for renewal mails; always `null` for a viewer.
+    /// The address for renewal emails; always `null` for a viewer.
     pub email: Option<MailAddress>,
     /// Whether the user is connected; `null` if no VPN server reports that to this node.
     pub connected: Option<bool>,
@@ -136,7 +136,7 @@ pub struct UserDetails {
 pub struct UserLinkInfo {
     #[serde(flatten)]
     pub token: TokenInfo,
-    /// When jeton mailed the link; `null` if it has not.
+    /// When jeton emailed the link; `null` if it has not.
     pub mailed_at: Option<UnixSeconds>,
     /// The name of the device that a download replaces; `null` for an ordinary link.
     #[serde(deserialize_with = "plain")]
@@ -214,7 +214,7 @@ pub struct BlockInfo {
     /// How the blocked user can still connect.
     #[serde(default)]
     pub open_ways: Vec<WayIn>,
-    /// What jeton cannot see, and what may therefore hide another way in.
+    /// What jeton could not check, and what may therefore hide remaining access.
     #[serde(default, deserialize_with = "plain")]
     pub doubts: Vec<String>,
     /// Whether the PKI has a valid certificate of the blocked user, if that is known.

@@ -66,6 +66,6 @@ pub struct VerdictList {
     /// For the users, the device and the revocations, in the order of the request.
     pub verdicts: Vec<AccessVerdict>,
     pub confirmation: ServerConfirmation,
-    /// Whether waiting will close no further way in.
+    /// Whether waiting will revoke no further access.
     pub is_settled: bool,
 }

@@ -16,8 +16,8 @@ const REVOKE_UNLISTED: &str = "revoke each such device by its name from the audi
                                           `jeton revoke --downloads ID/1`. Then, or if there are \
                                           none: `jeton ledger acknowledge-loss`";
 
-/// `out`: each way in is closed, the running servers were seen to refuse, and no tunnel is left.
-/// `unchecked`: no way is known to be open, but see `doubts`. `open`: see
+/// `out`: all access is revoked, the running servers were seen to refuse, and no tunnel is left.
+/// `unchecked`: no access is known to remain, but see `doubts`. `open`: see
 /// `open_ways`.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -97,7 +97,7 @@ impl ServerInfo {
 pub struct UserAccess {
     pub user: UserName,
     pub open_ways: Vec<WayIn>,
-    /// What jeton cannot see, and what may therefore hide another way in.
+    /// What jeton could not check, and what may therefore hide remaining access.
     #[serde(deserialize_with = "plain")]
     pub doubts: Vec<String>,
     /// Whether the PKI has a valid certificate of the user; `null` if that is not known.
@@ -126,7 +126,7 @@ impl UserAccess {
     }
 }
 
-/// The ways in of some users.
+/// The remaining access of some users.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub struct UserAccessList {
     /// In the order of the request.
@@ -152,7 +152,7 @@ pub struct LastDayConfirmation {
 pub struct UserSelection {
     #[schema(min_items = 1, max_items = 60)]
     pub users: Vec<UserName>,
-    /// How many seconds to wait for the ways in that jeton is about to close; the default is 5.
+    /// How many seconds to wait for access that jeton is about to revoke; the default is 5.
     #[schema(value_type = Option<u32>, minimum = 0, maximum = 30)]
     pub wait: u32,
 }

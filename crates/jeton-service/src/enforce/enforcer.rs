@@ -180,7 +180,8 @@ impl Enforcer {
         if desired.revoked_by == RevokedBy::TlsKey && self.rules.is_empty() {
             let cause = "the server does not run `jeton gate` with a rules file that jeton can \
                          write from here";
-            let remedy = "give `jeton gate` a file beside the server's configuration, with --rules";
+            let remedy =
+                "give `jeton gate` a file next to the server's configuration, with --rules";
             return Err(ServerFault::new(ServerFaultKind::Finding, cause, remedy));
         }
 

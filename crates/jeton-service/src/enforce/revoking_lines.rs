@@ -105,6 +105,6 @@ fn edited_at(server: &VpnServer, is_pending: bool) -> Option<i64> {
 
 fn fault() -> ServerFault {
     let cause = "the running server started before its configuration was last changed, so it may \
-                 lack the `crl-verify` or gate line";
+                 be missing the `crl-verify` or gate line";
     ServerFault::new(ServerFaultKind::Restart, cause, "restart the OpenVPN server")
 }

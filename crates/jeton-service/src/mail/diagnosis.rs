@@ -103,14 +103,14 @@ impl SmtpReply<'_> {
         if self.is_temporary() {
             let hint = "try again later";
             if self.route().is_none() || self.code == 421 {
-                return unclear("the server accepts no mail for now", hint);
+                return unclear("the server accepts no email for now", hint);
             }
             let scope = if self.may_be_greylisting() {
                 RefusalScope::Recipient
             } else {
                 RefusalScope::Unclear
             };
-            return refusal(scope, "the mail is refused for now", hint);
+            return refusal(scope, "the email is refused for now", hint);
         }
 
         match self.step {
@@ -131,7 +131,7 @@ impl SmtpReply<'_> {
                 "check the address. If it is right, the server may relay only after a login",
             ),
             SmtpStep::Message(_) => {
-                unclear("the mail is refused", "show the reply to the server's operator")
+                unclear("the email is refused", "show the reply to the server's operator")
             }
         }
     }

@@ -56,7 +56,7 @@ impl MailError {
 
     /// Marks the mail as one that may arrive.
     pub(super) fn in_doubt(self) -> Self {
-        Self { is_in_doubt: true, what: format!("{}; the mail may arrive", self.what), ..self }
+        Self { is_in_doubt: true, what: format!("{}; the email may arrive", self.what), ..self }
     }
 }
 

@@ -95,7 +95,7 @@ enum JournalError {
     Locked,
     #[error("it is not a plain file that only this user can change")]
     Foreign,
-    #[error("it is not a journal of mails")]
+    #[error("it is not an email journal")]
     OtherFile,
     #[error("line {0} is damaged")]
     Damaged(usize),

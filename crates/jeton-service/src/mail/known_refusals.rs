@@ -48,7 +48,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
     KnownRefusal {
         signs: &["basic authentication is not supported", "basic authentication is disabled"],
         scope: RefusalScope::Account,
-        cause: "Microsoft 365 takes no password for SMTP",
+        cause: "Microsoft 365 accepts no password for SMTP",
         hint: "log in with OAuth (XOAUTH2): set `mail.token_url`, `mail.client_id` and `mail.scope`, \
                or `mail.token_command`",
     },
@@ -75,7 +75,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
             "webloginrequired",
         ],
         scope: RefusalScope::Account,
-        cause: "Google takes no account password for SMTP",
+        cause: "Google accepts no account password for SMTP",
         hint: "create an app password and put it into `mail.password_file`, or use OAuth (XOAUTH2) \
                by `mail.token_command`",
     },
@@ -102,8 +102,8 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
     KnownRefusal {
         signs: &["greylist", "graylist", "grey-list", "gray-list", "postgrey"],
         scope: RefusalScope::Recipient,
-        cause: "the server delays mail from new senders (greylisting)",
-        hint: "try again in some minutes, or raise `mail.retry_time_s`",
+        cause: "the server delays email from new senders (greylisting)",
+        hint: "try again in a few minutes, or raise `mail.retry_time_s`",
     },
     // The texts of these replies speak of limits or of authentication, but concern one recipient.
     KnownRefusal {
@@ -117,7 +117,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
             "recipient thread limit",
         ],
         scope: RefusalScope::Recipient,
-        cause: "the recipient is getting too many mails",
+        cause: "the recipient is getting too many emails",
         hint: "try this recipient again later",
     },
     KnownRefusal {
@@ -138,7 +138,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
             "suppression list",
         ],
         scope: RefusalScope::Recipient,
-        cause: "a policy refuses mail to this recipient",
+        cause: "a policy refuses email to this recipient",
         hint: "use another address, or ask the recipient's mail administrator to allow `mail.from`",
     },
     KnownRefusal {
@@ -163,7 +163,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
         ],
         scope: RefusalScope::Rate,
         cause: "the server limits how fast the account may send",
-        hint: "wait some minutes, and lower `mail.per_minute`",
+        hint: "wait a few minutes, and lower `mail.per_minute`",
     },
     KnownRefusal {
         signs: &[
@@ -181,14 +181,14 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
             "refusequota",
         ],
         scope: RefusalScope::Quota,
-        cause: "the account has reached its limit of mails",
+        cause: "the account has reached its sending limit",
         hint: "wait until the provider allows more, which can take a day",
     },
     KnownRefusal {
         signs: &["submission.exception:quotaexceeded"],
         scope: RefusalScope::Quota,
         cause: "the mailbox of the sending account is full",
-        hint: "make room in that mailbox: Microsoft 365 keeps each mail in its Sent Items",
+        hint: "make room in that mailbox: Microsoft 365 keeps each email in its Sent Items",
     },
     KnownRefusal {
         signs: &[
@@ -224,7 +224,7 @@ pub(super) const KNOWN_REFUSALS: &[KnownRefusal] = &[
     KnownRefusal {
         signs: &["not authorized to perform"],
         scope: RefusalScope::NamedAddress,
-        cause: "the account's policy at Amazon SES does not allow the mail",
+        cause: "the account's policy at Amazon SES does not allow the email",
         hint: "allow ses:SendRawEmail for `mail.user` on the identity that the reply names",
     },
     KnownRefusal {

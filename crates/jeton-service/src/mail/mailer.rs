@@ -109,7 +109,7 @@ impl Mailer {
                 courier.connection(client)?.begin(&address(from), from.as_str().is_ascii())?;
             }
             (None, Outlet::Sendmail(_)) => {
-                let what = "`mail.sendmail` can be tested only with a mail";
+                let what = "`mail.sendmail` can be tested only with an email";
                 return Err(MailError::fatal(what, "name a recipient: jeton mail test ADDRESS"));
             }
         }

@@ -199,8 +199,7 @@ impl Letterhead {
              reach you this way.\n",
             self.name
         );
-        let head =
-            self.head(to, id, now).subject(format!("{}: test of mail from jeton", self.name));
+        let head = self.head(to, id, now).subject(format!("{}: test email from jeton", self.name));
         letter(to, head.singlepart(SinglePart::plain(text)))
     }
 
@@ -293,7 +292,7 @@ fn letter(
 }
 
 fn unwritable(error: impl std::error::Error + 'static) -> MailError {
-    let what = format!("cannot write the mail: {}", error_chain(&error));
+    let what = format!("cannot write the email: {}", error_chain(&error));
     MailError::new(
         MailEffect::Rejected,
         what,

@@ -59,7 +59,7 @@ pub fn destinations(
     for Recipient { line, email, name, language, .. } in recipients {
         let language = language.as_deref().and_then(|language| language.parse().ok()).or(usual);
         let Some(email) = email else {
-            bad.push(format!("line {line} has no mail address in the column `{column}`"));
+            bad.push(format!("line {line} has no email address in the column `{column}`"));
             continue;
         };
         match MailAddress::with_name(email) {
@@ -76,7 +76,7 @@ pub fn destinations(
     if !bad.is_empty() {
         return Err(Failure::say(
             bad.join("; "),
-            "correct or remove these lines; nothing was mailed",
+            "correct or remove these lines; nothing was sent",
         ));
     }
     Ok(destinations)
@@ -140,7 +140,7 @@ mod tests {
         let empty = Recipient { line: 2, ..Recipient::default() };
         let bad = Recipient { line: 3, email: Some("jon".to_owned()), ..Recipient::default() };
         let error = destinations(&[empty, bad], "mail", None).err().unwrap().to_string();
-        assert!(error.contains("line 2 has no mail address in the column `mail`"), "{error}");
+        assert!(error.contains("line 2 has no email address in the column `mail`"), "{error}");
         assert!(error.contains("line 3, column `mail`: "), "{error}");
     }
 }

@@ -78,10 +78,10 @@ impl<'a> MailRun<'a> {
         let rate = self.mailer.config().per_minute;
         Err(Failure::say(
             format!(
-                "at {rate} a minute, some of the {} would expire before they are mailed",
+                "at {rate} a minute, some of the {} would expire before they are sent",
                 counted(count, "link")
             ),
-            "give them more time, such as --expires 7d, or raise `mail.per_minute`; nothing was mailed",
+            "give them more time, such as --expires 7d, or raise `mail.per_minute`; nothing was sent",
         ))
     }
 
@@ -102,7 +102,7 @@ impl<'a> MailRun<'a> {
                     "the link for {} may have arrived, and was signed with the key {}",
                     posting.to.address, link.key_id
                 ),
-                format!("resume with that key: --key {}; nothing was mailed", link.key_id),
+                format!("resume with that key: --key {}; nothing was sent", link.key_id),
             ));
         }
         if is_live && has_key {
@@ -208,7 +208,7 @@ impl<'a> MailRun<'a> {
     fn attempt(&mut self, posting: &mut Posting) -> Result<Result<(), MailError>, Failure> {
         let now = self.clock.now();
         if now >= posting.minted.claims.expires_at() {
-            let what = "the link expired before it was mailed";
+            let what = "the link expired before it was sent";
             let hint = "use a longer --expires";
             return Ok(Err(MailError::new(MailEffect::Rejected, what, hint)));
         }

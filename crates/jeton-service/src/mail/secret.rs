@@ -65,7 +65,7 @@ fn stored(file: Option<&Path>) -> Result<Zeroizing<String>, MailError> {
         Some(file) => {
             input::secret(file, input::KEY_MAX).map(|text| first_line(&text)).map_err(|error| {
                 MailError::fatal(
-                    format!("cannot read the mail password in {}: {error}", file.display()),
+                    format!("cannot read the SMTP password in {}: {error}", file.display()),
                     &hint,
                 )
             })?

@@ -233,7 +233,7 @@ impl SmtpSession<'_> {
         if !are_ascii && !self.connection.server_info().supports_feature(Extension::SmtpUtfEight) {
             return Err(MailError::new(
                 MailEffect::Rejected,
-                format!("{} takes only addresses in ASCII", self.client.server),
+                format!("{} accepts only ASCII addresses", self.client.server),
                 "use another address, or write its domain in the form xn--...",
             ));
         }

@@ -255,7 +255,10 @@ pub(crate) mod tests {
         let check = asked(Permissions::Unknown);
         assert_eq!(check(ProfileKind::Autologin, "alice"), "fine");
         assert_eq!(check(ProfileKind::UserLocked, "bob"), "fine");
-        assert_eq!(check(ProfileKind::Autologin, "bob"), "need autologin");
+        assert_eq!(
+            check(ProfileKind::Autologin, "bob"),
+            "the user needs permission to use autologin profiles (need autologin)"
+        );
         assert_eq!(check(ProfileKind::UserLocked, "eve"), "unknown user eve");
         assert_eq!(check(ProfileKind::Autologin, "eve"), "unknown user eve");
         assert_eq!(check(ProfileKind::UserLocked, "gone"), "unknown user gone");

@@ -19,10 +19,10 @@ pub enum Permissions {
     Unknown,
 }
 
-/// The user of an order is not known to be allowed autologin. The message has Access Server's
-/// words.
+/// The user of an order is not known to be allowed autologin. The message ends with Access
+/// Server's words, which scripts for `sacli` may look for.
 #[derive(Debug, Error)]
-#[error("need autologin")]
+#[error("the user needs permission to use autologin profiles (need autologin)")]
 pub struct NeedAutologin {
     pub hint: String,
 }
@@ -72,7 +72,10 @@ mod tests {
             [(Permissions::Unknown, "--users"), (listed(&["alice"]), "allow-autologin bob")]
         {
             let error = permissions.check(&autologin("bob")).unwrap_err();
-            assert_eq!(error.to_string(), "need autologin");
+            assert_eq!(
+                error.to_string(),
+                "the user needs permission to use autologin profiles (need autologin)"
+            );
             assert!(error.hint.contains(named), "{}", error.hint);
         }
     }

@@ -409,7 +409,7 @@ fn damage(path: &Path, error: &pem::Error) -> Option<TlsError> {
     } else if matches!(error, pem::Error::Base64Decode(_)) {
         "a PEM block is not plain base64, or has a passphrase"
     } else {
-        "a PEM block lacks a whole BEGIN or END line"
+        "a PEM block is missing a whole BEGIN or END line"
     };
     Some(TlsError::Pem { path: path.to_owned(), cause })
 }

@@ -17,7 +17,7 @@ pub(super) fn open(config: &Config, public_url: &PublicUrl) -> Option<Mailer> {
             target: LOG_TARGET,
             error = failure.reason(),
             hint = failure.hint(),
-            "the admin pages cannot mail links"
+            "the admin pages cannot email links"
         );
     });
     mailer.ok()

@@ -286,7 +286,7 @@ fn show(service: &Service, findings: Vec<VpnFinding>) {
     {
         tracing::info!(
             target: LOG_TARGET,
-            name = finding.name.as_str(), "a finding about the VPN server is gone"
+            name = finding.name.as_str(), "a problem at the VPN server is resolved"
         );
     }
     service.findings.store(Arc::new(findings));

@@ -53,9 +53,9 @@ pub(crate) enum PeopleError {
     // The name is not repeated, because it could be a link that was pasted by mistake.
     #[error("no device has this name or serial number{}", suggestion(.similar))]
     NoDevice { similar: Vec<String> },
-    #[error("this node knows no user {name}, but the node {node} beside the VPN server may")]
+    #[error("this node knows no user {name}, but the node {node} on the VPN server may")]
     NoUserHere { name: UserName, node: String },
-    #[error("this node knows no such device, but the node {node} beside the VPN server may")]
+    #[error("this node knows no such device, but the node {node} on the VPN server may")]
     NoDeviceHere { node: String },
     #[error("{} devices have this name{}", .0.len(), suggestion(.0))]
     AmbiguousDevice(Vec<String>),
@@ -65,9 +65,9 @@ pub(crate) enum PeopleError {
     SelfService(UserName),
     #[error("{0} does not replace devices by signing in")]
     NoSelfService(UserName),
-    #[error("{0} has no mail address")]
+    #[error("{0} has no email address")]
     NoAddress(UserName),
-    #[error("{0} is blocked or past the last day of access, and gets no mail")]
+    #[error("{0} is blocked or past the last day of access, and gets no email")]
     NoAccess(UserName),
     #[error(
         "the device needs no link now: it has one, is replaced or revoked, or its user has no access"
@@ -157,8 +157,8 @@ impl People {
     pub(crate) fn doubts(&self) -> Vec<String> {
         let elsewhere = self.server_node.iter().map(|node| {
             format!(
-                "only the node {node}, beside the VPN server, sees all certificates of the \
-                 installer and who is connected"
+                "only the node {node}, on the VPN server, sees all certificates of your \
+                 PKI and who is connected"
             )
         });
         self.pki_doubts.iter().cloned().chain(elsewhere).collect()

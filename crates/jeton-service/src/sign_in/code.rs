@@ -16,7 +16,7 @@ pub struct AccountCode(pub AccountHash);
 pub enum AccountCodeError {
     #[error("expected nine groups of four hexadecimal digits, as the user's page shows them")]
     Form,
-    #[error("the code has a typing error")]
+    #[error("the code contains a typo")]
     Checksum,
 }
 

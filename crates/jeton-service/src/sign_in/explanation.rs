@@ -34,7 +34,7 @@ fn mismatch(rule: &AccountRule, account: &ProviderAccount<'_>) -> String {
     let groups = &settings.groups_claim;
     match rule {
         AccountRule::Group(group) if account.claims.contains_key(groups) => {
-            format!("its claim `{groups}` lacks {group:?}")
+            format!("its claim `{groups}` does not contain {group:?}")
         }
         AccountRule::Group(_) => {
             format!("it has no claim `{groups}`, which `sign_in.groups_claim` names")
@@ -65,7 +65,7 @@ fn name_cause(obstacle: &NameObstacle, account: &ProviderAccount<'_>) -> Option<
     let claim = &account.settings.name_claim;
     let len = account.text(claim).unwrap_or_default().len();
     Some(match obstacle {
-        NameObstacle::Missing => format!("name another claim than `{claim}` there"),
+        NameObstacle::Missing => format!("choose a claim other than `{claim}` there"),
         NameObstacle::Unverified => TRUST_EMAIL.to_owned(),
         NameObstacle::Unusable if len > NAME_LEN_MAX => {
             format!("it has {len} bytes, and a certificate has room for {NAME_LEN_MAX}")

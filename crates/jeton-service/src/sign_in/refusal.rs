@@ -79,7 +79,7 @@ impl From<SignInRefusal> for RefusedSignIn {
 /// Why a new account does not get the name in its claim.
 #[derive(Clone, Debug, Deserialize, Eq, Error, PartialEq, Serialize)]
 pub enum NameObstacle {
-    #[error("the account lacks the claim that `sign_in.name_claim` names")]
+    #[error("the account is missing the claim that `sign_in.name_claim` names")]
     Missing,
     #[error("the account's name is too long, or has characters that could imitate another name")]
     Unusable,

@@ -175,7 +175,7 @@ impl Columns {
     pub(super) fn remarks(&self, table: &PeopleTable) -> Vec<String> {
         let mut remarks = Vec::new();
         if !self.others.is_empty() {
-            remarks.push(format!("Kept beside the links: {}", listed(&self.other_names())));
+            remarks.push(format!("Copied to the output: {}", listed(&self.other_names())));
         }
         if !self.left_out.is_empty() {
             let own = WRITTEN.split(' ').filter(|name| self.left_out.contains(name));

@@ -108,7 +108,7 @@ impl<'a> People<'a> {
         } else if name.split_once("E+").is_some_and(|(digits, _)| is_decimal(digits)) {
             "is a number that a spreadsheet has rounded"
         } else if line.cells.len() == 1 && !is_quoted && name.contains([';', '\t', '|']) {
-            "looks like several cells, with another separator than the first line's"
+            "looks like several cells, with a separator other than the first line's"
         } else if name.starts_with("X'") && name.ends_with('\'') {
             "is a name that csvde has written in hexadecimal; export with `csvde -u`"
         } else if is_alone && !is_quoted && self.is_sentence(name, is_after_gap) {

@@ -369,8 +369,8 @@ impl LineRemarks {
     fn finish(self, sheet: &Spreadsheet) -> Vec<String> {
         let formulas: FirstFew<_> = sheet.appearance.missing_results().collect();
         let remarks = [
-            self.passed_over.remark("Passed over"),
-            self.groups.warning("groups are passed over, and the table may lack their members"),
+            self.passed_over.remark("Skipped"),
+            self.groups.warning("groups are skipped, and the table may not list their members"),
             self.folded.warning(
                 "a quoted cell has several lines, which are read as one person, from line",
             ),

@@ -101,7 +101,7 @@ pub fn unknown_languages(recipients: &[Recipient], instead: Language) -> Option<
     let names: Vec<_> = names.iter().take(10).map(|name| format!("{name:?}")).collect();
 
     let cause = format!(
-        "jeton lacks the language {}, first in line {line}; these recipients get {instead}",
+        "jeton does not support the language {}, first in line {line}; those users get {instead}",
         names.join(", ")
     );
     Some(Problem::warning(cause).with_remedy(expected.to_string()).to_remark())

@@ -146,7 +146,7 @@ fn has_windows_domain(people: &PeopleTable, line: &TableLine<'_>) -> bool {
 }
 
 fn nested_group(line: u64) -> LineError {
-    LineError::in_line(line, "this is a group, and the table may lack its members".to_owned())
+    LineError::in_line(line, "this is a group, and the table may not list its members".to_owned())
         .with_hint("export the members of nested groups too, and remove the lines of the groups")
 }
 
@@ -288,7 +288,7 @@ impl<'a> StaffReader<'a> {
         if heading.line.is_some() || heading.width() > 1 {
             let roles =
                 roles.iter().map(|(role, columns)| format!("{role} from {}", names(columns)));
-            remarks.push(format!("jeton takes {}.", roles.collect::<Vec<_>>().join("; ")));
+            remarks.push(format!("jeton reads {}.", roles.collect::<Vec<_>>().join("; ")));
         }
         if !unused.is_empty() {
             remarks.push(format!("Columns that are not used: {}.", names(&unused)));

@@ -97,7 +97,7 @@ pub(super) enum TableError {
     #[error("{}", .0.joined("; "))]
     Lines(FirstFew<LineError>),
     /// With the lines that were passed over.
-    #[error("the table lists no users{}", .0.remark("; passed over").unwrap_or_default())]
+    #[error("the table lists no users{}", .0.remark("; skipped").unwrap_or_default())]
     NoPerson(FirstFew<String>),
     #[error("the table lists groups, but no users")]
     OnlyGroups,
@@ -163,7 +163,7 @@ impl TableError {
                 "check that this is the right file, and that it has its line ends"
             }
             Self::NotUtf8 { .. } | Self::NotUtf16 | Self::Nul { .. } => {
-                "save it as `CSV UTF-8`, which spreadsheets offer beside plain CSV, or as .xlsx; in \
+                "save it as `CSV UTF-8`, which spreadsheets offer as well as plain CSV, or as .xlsx; in \
                  PowerShell, add `-Encoding UTF8`"
             }
             Self::Format(_) | Self::Workbook(_) => {

@@ -73,7 +73,7 @@ Examples:
   jeton cluster replace 3f2a --by 77b0       remove a voter; a learner takes its place
 
 A removed node still has the private key of the cluster's CA. If its disk was stolen, see
-SECURITY.md.")]
+\"A node is stolen\" in the manual.")]
     Remove(NodesArgs),
 
     /// Transfer the leadership to another voter

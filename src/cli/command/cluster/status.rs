@@ -70,7 +70,7 @@ pub(super) fn run(args: &StatusArgs, global: &Global) -> Result<(), Failure> {
     }
     if args.check && !members.alarms.is_empty() {
         return Err(Failure::say(
-            format!("alarms: {}, see above", members.alarms.len()),
+            format!("problems: {}, see above", members.alarms.len()),
             "\"Problems\" in the manual explains what to do",
         ));
     }

@@ -47,12 +47,12 @@ pub(super) fn mail(
     let record = |reminder: &Reminder| Ok(node.record_reminder(&reminder.device)?);
     let result = reminders::send(&mailer, &page, all, &SystemClock, record);
     let sent = all.iter().filter(|reminder| reminder.is_sent()).count();
-    output::remark(&format!("Mailed {sent} of {count}."));
+    output::remark(&format!("Emailed {sent} of {count}."));
     result?;
 
     let Some(error) = all.iter().find_map(Reminder::error) else { return Ok(()) };
     Err(Failure::say(
-        format!("{} not mailed: {}", counted(all.len() - sent, "reminder"), error.what),
+        format!("{} not emailed: {}", counted(all.len() - sent, "reminder"), error.what),
         format!("{}. The same command then emails only the rest", error.hint),
     ))
 }

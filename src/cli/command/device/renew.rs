@@ -37,7 +37,7 @@ use crate::client::renewing::RenewalRecords;
 const EXAMPLES: &str = "\
 Examples:
   jeton device renew --dry-run             which devices would get a link
-  jeton device renew --mail                mail the links to the stored addresses
+  jeton device renew --mail                email the links to the stored addresses
   jeton device renew > links.csv           pass the links on yourself
   jeton device renew --outdated --mail     after a new TLS key, address or port
   jeton device renew --from-pki --mail     replace the profiles from before jeton
@@ -122,7 +122,7 @@ pub(super) fn run(
     let mut plan = args.plan(&node)?;
     if matches!(lock, Some(None)) && !plan.reminders.is_empty() {
         let count = counted(std::mem::take(&mut plan.reminders).len(), "device");
-        output::remark(&format!("Passed over, because another run is mailing reminders: {count}."));
+        output::remark(&format!("Skipped, because another run is sending reminders: {count}."));
     }
     let RenewalPlan { devices: renewals, reminders, .. } = &plan;
     let recorder = Recorder::new(node, None);
@@ -312,7 +312,7 @@ impl RenewArgs {
             .unzip();
         report_overtaken(renewals.len() - postings.len());
         if let Some(failure) = &records.unconfirmed {
-            output::warn(format!("a mailed link is not listed as mailed: {}", failure.reason()));
+            output::warn(format!("an emailed link is not listed as sent: {}", failure.reason()));
         }
         results.append(mailing::table(&postings).with_others(&["device".to_owned()], &devices));
         mailing::conclude(&postings, &journal, sent)
@@ -347,7 +347,7 @@ fn check_that_one_works(links: &[Minted], recorder: &Recorder) -> Result<(), Fai
     }
     Err(Failure::say(
         format!("jeton would refuse the renewal links: {cause}"),
-        "`jeton status` lists the problems; no link was shown or mailed",
+        "`jeton status` lists the problems; no link was shown or sent",
     ))
 }
 
@@ -370,7 +370,7 @@ fn plan_table(renewals: &[PlannedRenewal]) -> Table {
 fn report_overtaken(count: usize) {
     if count > 0 {
         let count = counted(count, "device");
-        output::remark(&format!("Passed over, because renewed or revoked meanwhile: {count}."));
+        output::remark(&format!("Skipped, because renewed or revoked meanwhile: {count}."));
     }
 }
 
@@ -379,7 +379,7 @@ fn report_unmailed(renewals: &[PlannedRenewal]) {
     for renewal in renewals.iter().filter(|renewal| renewal.email.is_some()) {
         if let Some(id) = renewal.unmailed_link {
             output::remark(&format!(
-                "The link for {} is not known to be mailed. If no one has it, run `jeton revoke \
+                "The link for {} may not have been sent. If no one has it, run `jeton revoke \
                  {id}`, and renew again.",
                 renewal.device
             ));
@@ -401,14 +401,14 @@ fn report_skipped<'a>(renewals: impl Iterator<Item = &'a PlannedRenewal>) {
             RenewalObstacle::LiveLink => {
                 let count = counted(devices.len(), "device");
                 output::remark(&format!(
-                    "Passed over, because an earlier renewal link still works: {count}."
+                    "Skipped, because an earlier renewal link still works: {count}."
                 ));
                 continue;
             }
             RenewalObstacle::Reminded => {
                 let count = counted(devices.len(), "device");
                 output::remark(&format!(
-                    "Passed over, because a reminder was mailed less than a week ago: {count}."
+                    "Skipped, because a reminder was sent less than a week ago: {count}."
                 ));
                 continue;
             }

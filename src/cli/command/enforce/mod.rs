@@ -35,7 +35,7 @@ socket, it updates the files and disconnects devices by itself.
 
 On the machine that runs `jeton serve`, this command also confirms each revocation by a
 harmless handshake with each server, unless `openvpn.probe` is false. That needs root and
-the program `openvpn`.";
+the `openvpn` binary.";
 
 const ADD_EXAMPLES: &str = "\
 Examples:

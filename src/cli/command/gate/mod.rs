@@ -26,7 +26,7 @@ In jeton.toml, if the service runs on the same machine:
 
 `jeton enforce` writes the rules, too, and disconnects revoked devices. It keeps them in
 jeton-gate.rules in the server's working directory. The gate reads that file as well, unless
---rules names another file than the default. To revoke a device: `jeton revoke --downloads`.
+--rules names a file other than the default. To revoke a device: `jeton device revoke`.
 
 Exit codes: 0 the client may connect; 1 it may not, and stderr says why.";
 

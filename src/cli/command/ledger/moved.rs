@@ -22,7 +22,7 @@ Stop the original with `systemctl stop jeton.socket jeton`: the socket would sta
 
 /// Accept a ledger that was moved to another disk
 ///
-/// The service does not start on a copied ledger, because a copy lacks the uses that were counted
+/// The service does not start on a copied ledger, because a copy omits the uses that were counted
 /// after it was made. With this command, you confirm that you copied the whole directory while the
 /// service was stopped, and that the original has not been used since. jeton cannot check that. A
 /// ledger whose directory was only renamed needs no confirmation. The command is also needed if the

@@ -24,7 +24,7 @@ because it cannot know which of them were used. Mint new links after that time."
 
 /// Create an empty ledger in place of a lost one
 ///
-/// A ledger counts the uses of links. A new one lacks earlier uses and revocations, so it refuses
+/// A ledger counts the uses of links. A new one omits earlier uses and revocations, so it refuses
 /// every link that was minted before its start time. That is one minute from now, because the clock
 /// of a machine that mints may be that far ahead. An existing ledger is never changed.
 ///

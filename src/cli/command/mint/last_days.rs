@@ -70,6 +70,6 @@ pub(super) fn preview(last_days: &BTreeMap<UserName, UnixSeconds>) {
 pub(super) fn not_stored(cause: &Failure) -> Failure {
     Failure::say(
         format!("cannot store the last day of access: {}", cause.reason()),
-        format!("{}. No link was shown or mailed", cause.hint()),
+        format!("{}. No link was shown or sent", cause.hint()),
     )
 }

@@ -38,12 +38,12 @@ const LINE_AFTER_TIME: Duration = Duration::from_secs(10);
 
 #[derive(Args)]
 pub(super) struct MailingArgs {
-    /// Mail the share link to this address, or with --csv to each address in the column `email`,
+    /// Send the share link to this address, or with --csv to each address in the column `email`,
     /// with the settings in `[mail]`. No link is shown without --format
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, conflicts_with_all = ["sheet", "qr"])]
     mail: Option<Option<MailAddress>>,
 
-    /// File that lists who was mailed, so that the same command can resume after a failure; it
+    /// File that lists who was emailed, so that the same command can resume after a failure; it
     /// holds no link [default: the file of --csv, with .mail-journal added]
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     #[arg(requires = "mail", conflicts_with = "users")]
@@ -89,7 +89,7 @@ impl MailingArgs {
                 (vec![Destination::new(address.clone(), None, language)], None)
             }
             (Some(_), _) => {
-                return Err(Failure::say("--mail ADDRESS mails the link of one --user", for_many));
+                return Err(Failure::say("--mail ADDRESS sends the link of one --user", for_many));
             }
             (None, None) => {
                 return Err(Failure::say(
@@ -115,11 +115,11 @@ impl MailingArgs {
 
 fn recipients_of(orders: &Orders<'_>) -> Result<Vec<Recipient>, Failure> {
     if !orders.has_email {
-        return Err(Failure::say("the table has no column `email`", "add it; nothing was mailed"));
+        return Err(Failure::say("the table has no column `email`", "add it; nothing was sent"));
     }
     if orders.count > MAILS_MAX {
-        let what = format!("a run sends at most {}", counted(MAILS_MAX, "mail"));
-        return Err(Failure::say(what, "split the table; nothing was mailed"));
+        let what = format!("a run sends at most {}", counted(MAILS_MAX, "email"));
+        return Err(Failure::say(what, "split the table; nothing was sent"));
     }
     orders.rows().map(|row| row.map(|row| row.recipient)).collect()
 }
@@ -204,14 +204,14 @@ pub(in crate::cli) fn send(
     let mut causes = BTreeSet::new();
     let mut report = |event: RunEvent<'_>| match event {
         RunEvent::Begun(count) if count > 1 => {
-            let mails = counted(count, "mail");
+            let mails = counted(count, "email");
             let config = mailer.config();
             output::remark(&format!(
                 "Sending {mails} through {}, at most {} a minute. If this is interrupted, run the \
                  same command again to resume.",
                 config.carrier, config.per_minute
             ));
-            bar = progress::bar(count, "mailing");
+            bar = progress::bar(count, "sending");
         }
         RunEvent::Begun(_) => {}
         RunEvent::Retrying(error) => {
@@ -230,7 +230,7 @@ pub(in crate::cli) fn send(
                 && bar.is_hidden()
                 && let Some(count) = bar.length()
             {
-                output::remark(&format!("mailing: {} of {count}", bar.position()));
+                output::remark(&format!("sending: {} of {count}", bar.position()));
                 said_at = Instant::now();
             }
         }
@@ -262,7 +262,7 @@ pub(in crate::cli) fn conclude(
     for posting in postings {
         if let Some(error) = posting.error() {
             let line = format!(
-                "not mailed: {} <{}>: {}",
+                "not emailed: {} <{}>: {}",
                 posting.minted.claims.user, posting.to.address, error.what
             );
             output::remark(&without_steering(&line));
@@ -277,7 +277,7 @@ pub(in crate::cli) fn conclude(
     } else {
         String::new()
     };
-    output::remark(&format!("Mailed {sent} of {}{before}.", counted(postings.len(), "link")));
+    output::remark(&format!("Emailed {sent} of {}{before}.", counted(postings.len(), "link")));
 
     let batches: BTreeSet<_> =
         postings.iter().filter_map(Posting::mailed).map(|(id, _)| id.batch()).collect();
@@ -291,20 +291,20 @@ pub(in crate::cli) fn conclude(
     {
         let path = shell::path(path);
         output::remark(&format!(
-            "These people are not mailed again. To send them new links, first: rm {path}"
+            "These people are not emailed again. To send them new links, first: rm {path}"
         ));
     }
 
     let left = counted(postings.len() - sent, "link");
-    let again = "The same command then mails only the rest";
+    let again = "The same command then emails only the rest";
     let failed = postings.iter().find_map(Posting::error).cloned().map(Failure::from);
     match (result, failed) {
         (Err(stop), _) => Err(Failure::say(
-            format!("{left} not mailed: {}", stop.reason()),
+            format!("{left} not emailed: {}", stop.reason()),
             format!("{}. {again}", stop.hint()),
         )),
         (Ok(()), Some(first)) => {
-            Err(Failure::say(format!("{left} not mailed"), format!("{}. {again}", first.hint())))
+            Err(Failure::say(format!("{left} not emailed"), format!("{}. {again}", first.hint())))
         }
         (Ok(()), None) => Ok(()),
     }

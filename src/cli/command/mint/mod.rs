@@ -53,7 +53,7 @@ Examples:
   jeton mint --user alice --qr                         with a QR code for the phone
   jeton mint --user alice --note 'new phone'           label the device
   jeton mint --user carl --access-until 2027-03-31     a contractor
-  jeton mint --user alice --mail alice@example.com     mail the share link
+  jeton mint --user alice --mail alice@example.com     email the share link
   jeton mint --csv people.csv --mail --expires 7d      to each address in the column email
   jeton mint --csv people.csv > links.csv              a link for each line, in one batch
   jeton mint --csv export.xlsx --dry-run               who would get what
@@ -64,11 +64,11 @@ Examples:
 
 The header of people.csv names its columns: user, and optionally profile_type, expires,
 uses, network, access_until and note. The options apply to empty cells. Other columns, such
-as email, are kept beside the links. jeton also reads .xlsx, the exports of directory
+as email, are copied to the output. jeton also reads .xlsx, the exports of directory
 services and databases, a plain list of names, and the tables that it writes itself.
 
 If jeton.toml on this machine has [profiles], a user without a profile is refused. If
-the service runs here, the links are recorded, and no link is mailed to a blocked user.
+the service runs here, the links are recorded, and no link is sent to a blocked user.
 
 Minting needs a signing key and the public URL, but no network. Send users the share link:
 previews and scanners that open it do not use it up.";
@@ -140,7 +140,7 @@ pub(crate) struct MintArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     sheet: Option<PathBuf>,
 
-    /// Language of sheet and mail, such as de, unless the column `language` has one [default: the
+    /// Language of sheet or email, such as de, unless the column `language` has one [default: the
     /// first of `share.languages`]
     #[arg(long, value_name = "LANG")]
     language: Option<Language>,
@@ -271,7 +271,7 @@ impl MintArgs {
             if self.recording.offline || self.minter.is_foreign_to(config) {
                 return Err(Failure::say(
                     "only the service can store it, and this command contacts no service",
-                    "mint beside the service and without --offline, or give --record --node URL",
+                    "mint on the service's host without --offline, or give --record --node URL",
                 ));
             }
             AdminClient::open(config, None, &self.minter.passphrase)
@@ -301,7 +301,7 @@ impl MintArgs {
         if !self.is_brief() && self.format().is_some_and(|format| format != MintFormat::Share) {
             output::remark(
                 "Anyone who has a link can use it. Send the share link, which `--format share` \
-                 prints. If you send the import or download link, a mail scanner or a chat preview \
+                 prints. If you send the import or download link, an email scanner or a chat preview \
                  can use it up and get the private key.",
             );
         }

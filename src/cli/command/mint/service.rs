@@ -124,7 +124,7 @@ impl MintService {
             return match links.first() {
                 Some(link) if self.is_required => Err(Failure::say(
                     format!("{} is blocked", link.claims.user),
-                    "no link was shown or mailed; first run `jeton user unblock NAME`",
+                    "no link was shown or sent; first run `jeton user unblock NAME`",
                 )),
                 Some(_) | None => Ok(None),
             };
@@ -186,7 +186,7 @@ fn compare_addresses(links: &SentLinks, answers: &[RecordedToken]) -> Option<Str
             stored_as_mailed.insert(stored.as_str());
             continue;
         }
-        let cause = format!("renewal mails for {user} still go to {stored}, not to {to}");
+        let cause = format!("renewal emails for {user} still go to {stored}, not to {to}");
         output::report(&Problem::warning(cause).with_remedy(format!(
             "to change that: jeton user set {} {}",
             shell::option("--email", to.as_str()),
@@ -196,8 +196,8 @@ fn compare_addresses(links: &SentLinks, answers: &[RecordedToken]) -> Option<Str
 
     match Vec::from_iter(stored_as_mailed).as_slice() {
         [] => None,
-        [only] => Some(format!("Renewal mails go to {only}.")),
-        _ => Some("Renewal mails go to the same addresses.".to_owned()),
+        [only] => Some(format!("Renewal emails go to {only}.")),
+        _ => Some("Renewal emails go to the same addresses.".to_owned()),
     }
 }
 

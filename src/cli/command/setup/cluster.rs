@@ -348,7 +348,7 @@ impl NodeDialog<'_> {
             return Ok(());
         }
         Err(Failure::say(
-            "the cluster has another public URL than --public-url",
+            "the cluster has a different public URL from --public-url",
             "leave that option out; or first change the URL on the node with the VPN server",
         ))
     }

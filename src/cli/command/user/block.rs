@@ -143,7 +143,7 @@ pub(super) fn unblock(args: &UnblockArgs, node: &AdminClient) -> Result<(), Fail
     output::show_change(args.format, text, &info)?;
     if let Some(address) = &info.removed_email {
         output::remark(&format!(
-            "Renewal mails no longer go to {address}. If this is the same person: jeton user set {} {}",
+            "Renewal emails no longer go to {address}. If this is the same person: jeton user set {} {}",
             shell::option("--email", address.as_str()),
             shell::operand(user.as_str())
         ));

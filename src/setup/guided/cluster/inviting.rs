@@ -51,7 +51,7 @@ pub(crate) fn invite(
         Err(_) if address.is_none() && !signer => None,
         Err(_) => {
             return Err(Failure::say(
-                "the running service is an older jeton, which lacks --address and --signer",
+                "the running service is an older jeton, without --address and --signer",
                 "restart it, so that it runs the installed version, and run this again",
             ));
         }

@@ -91,8 +91,7 @@ impl<'a> JoinPlan<'a> {
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = self.servers.notes.clone();
         if self.settings.is_behind_web_server {
-            notes
-                .push("Another program has the port of the links, so jeton goes behind it.".into());
+            notes.push("Another program uses the public port, so jeton runs behind it.".into());
         } else {
             notes.extend(firewall::remedies(self.url.host(), self.config.public.listen.port()));
         }

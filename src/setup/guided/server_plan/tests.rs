@@ -141,8 +141,8 @@ fn leaves_the_restart_to_the_administrator_unless_it_may_restart_a_unit() {
 #[test]
 fn brings_a_server_back_without_losing_an_edit_of_the_administrator() {
     for (edit, start, has_block, words) in [
-        ("", Serving, false, "is put back, and the server runs again"),
-        ("", Down, false, "is put back, and the server IS STILL DOWN"),
+        ("", Serving, false, "is restored, and the server runs again"),
+        ("", Down, false, "is restored, and the server IS STILL DOWN"),
         ("verb 4", Serving, false, "took the block out"),
         ("verb 4", Down, true, "starts neither with jeton's block nor without"),
     ] {

@@ -361,7 +361,7 @@ fn dependencies(server: &VpnServer) -> Vec<String> {
         && command.value.get(1).is_some_and(|word| word == "gate")
     {
         warnings.push(format!(
-            "{} runs jeton. Without the program, the VPN server refuses everyone: remove that line, \
+            "{} runs jeton. Without the binary, the VPN server refuses everyone: remove that line, \
              and restart the server.",
             command.place
         ));

@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = &[
         site.profile_without("remote-cert-tls");
     })
     .saying("is not for servers"),
-    stops(ServerNotTrusted, "no key usage", server_without_key_usage).saying("lacks the key usage"),
+    stops(ServerNotTrusted, "no key usage", server_without_key_usage).saying("the key usage"),
     absent(ServerNotTrusted, "no key usage, and only remote-cert-eku", |site| {
         server_without_key_usage(site);
         site.profile_without("remote-cert-tls");

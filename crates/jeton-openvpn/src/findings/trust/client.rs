@@ -65,7 +65,7 @@ fn check_key_usage(pair: &Pairing<'_>) -> Option<VpnFinding> {
 
 fn missing_usage(place: &str) -> VpnFinding {
     not_trusted(
-        format!("the certificates of profiles lack the key usage that {place} asks for"),
+        format!("the profiles' certificates are missing the key usage that {place} asks for"),
         "remove that line, and restart the server",
     )
 }
@@ -78,7 +78,7 @@ fn check_username_fields(pair: &Pairing<'_>) -> Option<VpnFinding> {
     })?;
 
     let cause = format!(
-        "the server takes the name from {missing} ({}), which the certificates of profiles lack",
+        "the server takes the name from {missing} ({}), which is not in the profiles' certificates",
         line.place
     );
     let remedy =
@@ -95,7 +95,7 @@ fn check_name(pair: &Pairing<'_>) -> Option<VpnFinding> {
         return None;
     }
 
-    let cause = format!("the server takes only certificates named {name:?} ({})", line.place);
+    let cause = format!("the server accepts only certificates named {name:?} ({})", line.place);
     let remedy = "change `verify-x509-name` there, or issue a certificate with that name";
     Some(VpnFinding::refusal(FindingName::ClientNameRefused, cause, remedy))
 }
@@ -106,7 +106,10 @@ fn check_fingerprint(pair: &Pairing<'_>) -> Option<VpnFinding> {
         return None;
     }
     Some(not_trusted(
-        format!("the server takes only the certificates of `peer-fingerprint` at {}", listed.place),
+        format!(
+            "the server accepts only the certificates of `peer-fingerprint` at {}",
+            listed.place
+        ),
         "add the fingerprint there, or give the server `ca` in its place",
     ))
 }
@@ -159,7 +162,7 @@ fn check_issuer_fingerprint(pair: &Pairing<'_>, chain: &[&Certificate]) -> Optio
         return None;
     }
     Some(not_trusted(
-        format!("`verify-hash` at {} lacks the CA {}", listed.place, issuer.label()),
+        format!("`verify-hash` at {} does not list the CA {}", listed.place, issuer.label()),
         "add its fingerprint there, and restart the server",
     ))
 }

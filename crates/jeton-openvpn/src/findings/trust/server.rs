@@ -51,7 +51,7 @@ fn check_usage(pair: &Pairing<'_>, leaf: &Certificate) -> Option<VpnFinding> {
 
     let easyrsa = pair.side.easyrsa();
     Some(not_trusted(
-        "the server's certificate lacks the key usage that `remote-cert-tls` or `remote-cert-eku` \
+        "the server's certificate is missing the key usage that `remote-cert-tls` or `remote-cert-eku` \
          of the profiles asks for",
         format!("give the server a certificate from `{easyrsa} build-server-full NAME nopass`"),
     ))

@@ -84,7 +84,7 @@ impl AccessFacts {
         }
         let file = unindexed.file.display();
         let cause =
-            format!("{file} is a valid certificate of {user} ({serial}) that the index lacks");
+            format!("{file} is a valid certificate of {user} ({serial}) that is not in the index");
         Some(WayIn::new(WayInKind::Profile, cause, self.index_remedy(unindexed)))
     }
 
@@ -269,7 +269,7 @@ fn unnamed_way(
     let devices = holdings.devices.iter().map(|held| held.serial);
     let mut serials = devices.chain(holdings.certificates.iter().map(|held| held.serial));
     serials.any(|serial| wanted(serial) && !refused.contains(&serial)).then(|| {
-        let cause = format!("{} trusts the same CA, and lacks the revocation", server.label());
+        let cause = format!("{} trusts the same CA, and is missing the revocation", server.label());
         WayIn::new(WayInKind::UnnamedServer, cause, NAME_IT)
     })
 }

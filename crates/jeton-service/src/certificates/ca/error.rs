@@ -55,7 +55,7 @@ pub enum CaError {
         how: String,
     },
     /// The file lacks a certificate between the CA and its root.
-    #[error("{0} lacks a certificate of the chain up to the root CA")]
+    #[error("{0} is missing a certificate of the chain up to the root CA")]
     Incomplete(PathBuf),
     /// A parent does not allow a CA below it (RFC 5280, section 4.2.1.9).
     #[error("a CA in {0} allows no further CA below it: its path length is limited")]

@@ -70,7 +70,7 @@ impl Coordinator {
             return Err("test devices need all nodes to be upgraded".to_owned());
         }
         if self.ledger.status().clock_fault.is_some() {
-            return Err("jeton makes no test device while its clock is in doubt".to_owned());
+            return Err("jeton makes no test device while its clock may be wrong".to_owned());
         }
 
         let users = if self.profiles.serves_any_user() {

@@ -243,7 +243,7 @@ impl PkiChange<'_> {
                 }
                 None => {
                     let cause =
-                        "the PKI lacks its file, so jeton cannot check that it is a client's";
+                        "its file is not in the PKI, so jeton cannot check that it is a client's";
                     outcome.refuse(target, cause, false);
                 }
             }

@@ -61,7 +61,7 @@ pub(super) enum AdminError {
     Method,
     #[error("the service has no signing key, so it cannot mint links")]
     NoSigningKey,
-    #[error("the service is not set up to mail links")]
+    #[error("the service is not set up to email links")]
     NoMail,
     #[error("jeton does not trust its own signing key")]
     UntrustedSigningKey,

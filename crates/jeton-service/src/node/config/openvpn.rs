@@ -109,7 +109,7 @@ impl FromSetting for FindingNames {
             .min_by_key(|name| strsim::levenshtein(name, unknown))
             .unwrap_or_default();
         Err(format!(
-            "contains {unknown:?}, which is not the name of a finding: did you mean \"{near}\"?"
+            "contains {unknown:?}, which is not the name of a problem: did you mean \"{near}\"?"
         ))
     }
 }

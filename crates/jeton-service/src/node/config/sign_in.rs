@@ -87,7 +87,8 @@ fn roles(settings: &mut Settings<'_>) -> Vec<(AdminRole, AccountRule)> {
         let origin = settings.origin(key);
         let rules: Vec<AccountRule> = settings.take(key).unwrap_or_default();
         if rules.iter().any(|rule| matches!(rule, AccountRule::Domain(_))) {
-            let what = format!("`{key}` takes groups and subjects: a domain would admit all staff");
+            let what =
+                format!("`{key}` accepts only groups and subjects: a domain would admit all staff");
             settings.fault(key, origin, what);
         } else {
             roles.extend(rules.into_iter().map(|rule| (role, rule)));

@@ -242,7 +242,7 @@ fn sign_in_needs_a_safe_issuer_and_well_formed_rules() {
         (https, "users = ['vpn']", Some("expected group:NAME")),
         (https, "users = ['group:']", Some("expected group:NAME")),
         (https, "users = ['domain:@a.test']", Some("expected group:NAME")),
-        (https, "admins = ['domain:a.test']", Some("takes groups and subjects")),
+        (https, "admins = ['domain:a.test']", Some("accepts only groups and subjects")),
         (https, "scopes = ['email']", Some("must contain")),
         (https, "devices = 0", Some("sign_in.devices")),
         (https, "[profiles]\nsource = 'directory'\nroot = 'x'", Some("for each device")),

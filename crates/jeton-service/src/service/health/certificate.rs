@@ -31,7 +31,7 @@ impl CertificateState {
     pub fn problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         if let Some(fault) = &self.fault {
-            let cause = format!("the certificate of the public listener {fault}");
+            let cause = format!("the HTTPS certificate {fault}");
             let problem = if self.is_refused {
                 Problem::fault(cause).named(Self::REFUSED)
             } else {

@@ -62,7 +62,7 @@ fn certificate_problems(
     for (member, digests) in nodes.iter().filter(|(_, one)| one.has_public_url_of(wanted)) {
         if let Some(own) = digests.certificate.as_ref().filter(|own| own.should_yield_to(best)) {
             let cause = format!(
-                "{} has another HTTPS certificate than {}, valid until {}",
+                "{} has a different HTTPS certificate from {}, valid until {}",
                 name(member),
                 holder.address,
                 UnixSeconds::new(own.not_after)
@@ -103,7 +103,7 @@ fn describe(
         Difference::File { own: Some(file), .. } | Difference::File { wanted: Some(file), .. }
             if !file.is_in_profiles() =>
         {
-            (Level::Warning, format!("{node} has another {} than {other}", file.title))
+            (Level::Warning, format!("{node} has a different {} from {other}", file.title))
         }
         Difference::File { own, wanted } => {
             let title = own.or(*wanted).map_or("file", |file| file.title);
@@ -111,18 +111,18 @@ fn describe(
             let path = path.map_or_else(|| "none".to_owned(), |file| shortened(&file.path));
             // Two templates may both work, with another `remote` for example.
             let level = if title == TEMPLATE.title { Level::Warning } else { Level::Fault };
-            (level, format!("{node} has another {title} than {other}: {path}"))
+            (level, format!("{node} has a different {title} from {other}: {path}"))
         }
         Difference::Settings(names) => {
             let names = shortened(&names.join(", "));
             (
                 Level::Warning,
-                format!("{node} has other settings than {other}: {names} in jeton.toml"),
+                format!("{node} has different settings from {other}: {names} in jeton.toml"),
             )
         }
         Difference::Source => {
             remedy = "give both the same [profiles], and reload them".to_owned();
-            (Level::Warning, format!("{node} has another `profiles.source` than {other}"))
+            (Level::Warning, format!("{node} has a different `profiles.source` from {other}"))
         }
     };
     Problem::new(level, cause).named(NODES_DIFFER).with_remedy(remedy)
@@ -193,7 +193,7 @@ mod tests {
     fn names_the_file_of_a_member_and_ignores_a_removed_node() {
         let nodes = || vec![Ok(digests(&[], "a", true)), Ok(digests(&[], "b", false))];
         let found = lines(nodes(), 2);
-        let cause = "at node2:7443 has another TLS key than node1:7443: /etc/tc.key\n";
+        let cause = "at node2:7443 has a different TLS key from node1:7443: /etc/tc.key\n";
         assert!(found[0].contains(cause) && found.len() == 1, "{found:?}");
         assert_eq!(lines(nodes(), 1), [""; 0]);
     }
@@ -250,32 +250,32 @@ mod tests {
             (
                 json!({ "files": { "profiles.ca_cert": file("x") } }),
                 "error",
-                "has another CA certificate than node1:7443: /etc/x",
+                "has a different CA certificate from node1:7443: /etc/x",
                 SETUP,
             ),
             (
                 json!({ "files": { "profiles.template": file("x") } }),
                 "warning",
-                "has another template than node1:7443: /etc/x",
+                "has a different template from node1:7443: /etc/x",
                 SETUP,
             ),
-            (setting("share.logo", "x"), "warning", "has another logo than node1:7443", SETUP),
+            (setting("share.logo", "x"), "warning", "has a different logo from node1:7443", SETUP),
             (
                 json!({ "settings": { "public_url": "https://b", "share.name": "B" }, "certificate": certificate(20) }),
                 "warning",
-                "has other settings than node1:7443: public_url, share.name in jeton.toml",
+                "has different settings from node1:7443: public_url, share.name in jeton.toml",
                 SETUP,
             ),
             (
                 setting("profiles.source", "directory"),
                 "warning",
-                "has another `profiles.source` than node1:7443",
+                "has a different `profiles.source` from node1:7443",
                 "give both the same [profiles], and reload them",
             ),
             (
                 json!({ "certificate": certificate(5) }),
                 "warning",
-                "has another HTTPS certificate than node1:7443, valid until 1970-01-02T00:00:00Z",
+                "has a different HTTPS certificate from node1:7443, valid until 1970-01-02T00:00:00Z",
                 SETUP,
             ),
         ] {
@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn names_the_followed_node_if_another_has_the_renewed_certificate() {
         let found = with_second(&json!({ "certificate": certificate(20) }));
-        let cause = "at node1:7443 has another HTTPS certificate than node2:7443";
+        let cause = "at node1:7443 has a different HTTPS certificate from node2:7443";
         assert!(found[0].contains(cause) && found[0].ends_with("on node1:7443"), "{found:?}");
         assert_eq!(found.len(), 1);
     }
@@ -308,7 +308,7 @@ mod tests {
     fn says_none_for_a_missing_file() {
         let without = NodeDigests { files: BTreeMap::new(), ..digests(&[], "", false) };
         let found = lines(vec![Ok(digests(&[], "a", true)), Ok(without)], 2);
-        assert!(found[0].starts_with("error") && found[0].contains("than node1:7443: none\n"));
+        assert!(found[0].starts_with("error") && found[0].contains("from node1:7443: none\n"));
     }
 
     #[test]

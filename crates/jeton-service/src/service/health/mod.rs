@@ -35,7 +35,7 @@ use super::Service;
 use crate::people::binding;
 
 impl Service {
-    /// Returns all problems, the faults first. Each has a name and a remedy.
+    /// Returns all problems, the errors first. Each has a name and a remedy.
     pub(crate) fn problems(&self, members: &MemberList, survey: &Survey) -> Vec<Problem> {
         let status = self.ledger.status();
         let state = self.ledger.copy().state;

@@ -114,7 +114,7 @@ fn member_problem(member: &MemberStatus, list: &MemberList, this: NodeId) -> Opt
 /// Returns the fault for revocations that a VPN server had and the ledger lacked.
 pub(super) fn set_back(loss: Loss) -> Option<Problem> {
     let cause = format!(
-        "the ledger was set back to an older copy: it has recovered {} from VPN servers, the last \
+        "the ledger was rolled back to an older copy: it has recovered {} from VPN servers, the last \
          at {}. Links that were used or revoked since that copy may work again, and newer devices \
          are not listed",
         counted(loss.adopted, "revocation"),

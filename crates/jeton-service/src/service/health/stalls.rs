@@ -48,7 +48,7 @@ fn problems(stalled: &[StalledMember], list: &MemberList) -> Vec<Problem> {
             "node {node_id} at {} is behind the leader, and has made no progress for {seconds} s",
             member.address
         );
-        let remedy = "check its disk, and that the line from the leader carries large packets and \
+        let remedy = "check its disk, and that the network from the leader carries large packets and \
                       at least 300 kbit/s";
         Some(Problem::fault(cause).named("node-stalled").with_remedy(remedy))
     };

@@ -40,7 +40,7 @@ pub enum OidcError {
     CodeRefused(&'static str),
     #[error("the sign-in provider's ID token {0}")]
     IdToken(#[from] IdTokenFault),
-    #[error("the sign-in provider's UserInfo is about another account than its ID token")]
+    #[error("the sign-in provider's UserInfo is about a different account from its ID token")]
     OtherSubject,
 }
 
@@ -53,7 +53,7 @@ pub enum IdTokenFault {
     Algorithm,
     #[error("is not signed with a key that the provider publishes")]
     Signature,
-    #[error("has another issuer than `sign_in.issuer`")]
+    #[error("has a different issuer from `sign_in.issuer`")]
     Issuer,
     #[error("is not for `sign_in.client_id`")]
     Audience,

@@ -21,7 +21,7 @@ async fn the_test_names_the_cause_of_each_refusal() {
     world.block("j.smith").await;
     let name = |name: &str| json!({ "preferred_username": name });
     for (rule, changes, expected) in [
-        ("group:vpn", json!({ "groups": ["/vpn"] }), "its claim `groups` lacks \"vpn\""),
+        ("group:vpn", json!({ "groups": ["/vpn"] }), "its claim `groups` does not contain \"vpn\""),
         ("group:vpn", json!({ "groups": null }), "it has no claim `groups`"),
         ("subject:2", json!({}), "no `subject:` rule has its claim `sub`"),
         ("domain:a.test", json!({}), "no email address"),

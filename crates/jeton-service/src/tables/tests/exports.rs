@@ -134,7 +134,7 @@ fn never_takes_a_person_for_the_header() {
 #[test]
 fn passes_over_groups_and_devices_only_in_exports() {
     let members = orders(GOOGLE_MEMBERS.as_bytes(), None).unwrap();
-    assert_remark(&members, "may lack their members: line 5 (`sales@corp.test`), line 6");
+    assert_remark(&members, "may not list their members: line 5 (`sales@corp.test`), line 6");
     for (text, user) in [
         ("group,type,role,email\nv,GROUP,MEMBER,s@x.test\nv,USER,MEMBER,m@x.test\n", "m@x.test"),
         ("@odata.type,upn\n#microsoft.graph.user,mira\n#microsoft.graph.device,\n", "mira"),

@@ -272,7 +272,11 @@ fn the_error_of_autologin_without_permission_names_the_line() {
     let check = OrderCheck::offline(Permissions::Unknown);
     let error =
         parse(text.as_bytes(), &TableOptions::default(), order_for, &check, NOW).err().unwrap();
-    assert_eq!(error.to_string(), "line 3, column `profile_type`: need autologin");
+    assert_eq!(
+        error.to_string(),
+        "line 3, column `profile_type`: the user needs permission to use autologin profiles \
+         (need autologin)"
+    );
 }
 
 #[test]

@@ -125,7 +125,7 @@ fn takes_only_the_values_that_the_options_name() {
     assert_eq!(
         staff.remarks,
         [
-            "jeton takes the user from `Username`; the status from `Statut`.",
+            "jeton reads the user from `Username`; the status from `Statut`.",
             "Columns that are not used: `Service`."
         ]
     );

@@ -49,7 +49,7 @@ impl<'a> WorkbookArchive<'a> {
         mut visit: impl FnMut(&Event<'_>),
     ) -> Result<(), TableError> {
         let index = self.unread.remove(&part_key(name));
-        let index = index.ok_or_else(|| damaged(format_args!("it lacks {name}")))?;
+        let index = index.ok_or_else(|| damaged(format_args!("{name} is missing")))?;
         let part = self.zip.by_index(index).map_err(damaged)?;
         let mut reader = Reader::from_reader(BufReader::new(part));
         reader.config_mut().expand_empty_elements = true;

@@ -147,7 +147,7 @@ fn reports_each_cause_once_and_revokes_the_other_certificates() {
     let targets = [target(1, "mira"), target(2, "olga"), target(3, "gateway"), target(4, "paul")];
     let outcome = machine.revoke_at(&targets, Authorization::Service, NOW);
     let [missing, server] = outcome.obstacles.as_slice() else { panic!("{outcome:?}") };
-    assert!(missing.cause.contains("lacks its file") && !missing.needs_approval);
+    assert!(missing.cause.contains("its file is not in") && !missing.needs_approval);
     assert_eq!(
         (&missing.serials, &server.serials),
         (&vec![serial(1), serial(2)], &vec![serial(3)])

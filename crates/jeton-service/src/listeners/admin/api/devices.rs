@@ -15,7 +15,7 @@ use crate::people::{Device, ViewOf, ViewScope};
 
 /// List devices
 ///
-/// Lists the certificates from jeton and from the installer's PKI. Role: viewer.
+/// Lists the certificates from jeton and from your PKI. Role: viewer.
 #[utoipa::path(
     get,
     path = "/api/v1/devices",

@@ -83,12 +83,12 @@ errors! {
     /// The failures of a reminder.
     ReminderErrors = BODY,
         ("404", "No device has this name"),
-        ("409", "Several devices have this name, or the service cannot mail this user a reminder");
+        ("409", "Several devices have this name, or the service cannot email this user a reminder");
     /// The failures of a list of staff.
     StaffErrors = BODY, PROFILES, ("413", "The body has more than 8 MiB");
     /// The failures of a record.
     RecordErrors = BODY,
-        ("404", "A token is not a profile token of a trusted key, or its user lacks the device"),
+        ("404", "A token is not a profile token of a trusted key, or its user has no such device"),
         ("409", "A token is expired or older than this ledger, or its user renews by signing in");
     /// The failures of a change of the cluster.
     ChangeErrors = BODY, ("409", "The members or their roles do not allow it");
@@ -96,7 +96,7 @@ errors! {
     MintErrors = BODY,
         ("403", "The role of the admin token may not do this, or the user may not have autologin"),
         ("404", "There is no profile to deliver, or no such device to renew"),
-        ("409", "The service cannot mint or mail, the link would give no profile or is needless, or the user renews by signing in"),
+        ("409", "The service cannot mint or send email, the link would give no profile or is needless, or the user renews by signing in"),
         ("500", "The profiles cannot be read, or the machine's clock is wrong"),
         ("503", "The ledger cannot answer now, or the system provides no random numbers");
 }

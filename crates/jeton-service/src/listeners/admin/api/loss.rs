@@ -14,7 +14,7 @@ use crate::listeners::admin::listener::{AdminListener, Changeable};
 
 /// Acknowledge what the ledger has lost
 ///
-/// This clears the alarm of a ledger that was set back. After a restore, revocations no longer
+/// This clears the error about a ledger rollback. After a restore, revocations no longer
 /// report certificates that they cannot revoke, and new accounts can sign in again. Role: admin.
 #[utoipa::path(
     post,

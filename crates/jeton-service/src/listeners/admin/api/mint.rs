@@ -37,7 +37,7 @@ const A_SECOND: Duration = Duration::from_secs(1);
 /// Mint a link
 ///
 /// The token is in the ledger before the response is sent. A token that would give no profile is
-/// not minted. With `email`, its share link is mailed; `mail.sent` says whether that worked. Role:
+/// not minted. With `email`, its share link is sent; `mail.sent` says whether that worked. Role:
 /// operator.
 #[utoipa::path(
     post,

@@ -71,8 +71,8 @@ pub(super) async fn plan(
 
 /// Remind a user to replace a device
 ///
-/// This is for the `reminders` of the list of renewals. The mail has no token: it links to the page
-/// where the user signs in. Unless the mail fails, the list skips the device for a week. Role:
+/// This is for the `reminders` of the list of renewals. The email has no token: it links to the page
+/// where the user signs in. Unless sending fails, the list skips the device for a week. Role:
 /// operator.
 #[utoipa::path(
     post,

@@ -18,7 +18,7 @@ use crate::sign_in::AccountCode;
 
 /// List users
 ///
-/// Role: viewer. Mail addresses need the role operator.
+/// Role: viewer. Email addresses need the role operator.
 #[utoipa::path(
     get,
     path = "/api/v1/users",
@@ -79,7 +79,7 @@ pub(super) async fn list(
 
 /// Show the settings, links and devices of a user
 ///
-/// Role: viewer. The mail address needs the role operator.
+/// Role: viewer. The email address needs the role operator.
 #[utoipa::path(
     get,
     path = "/api/v1/users/{user}",
