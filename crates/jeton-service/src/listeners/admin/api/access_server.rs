@@ -24,7 +24,7 @@ use crate::listeners::admin::listener::{
 };
 use crate::mint::Order;
 
-/// Log in as at Access Server
+/// Log in with Access Server's API
 ///
 /// The password is an admin token, and the user name is ignored. Role: operator.
 #[utoipa::path(
@@ -49,7 +49,7 @@ pub(super) async fn log_in(
     }))
 }
 
-/// Renew a login as at Access Server
+/// Renew a login with Access Server's API
 ///
 /// Returns the same auth token, as long as its admin token is valid. Role: operator.
 #[utoipa::path(
@@ -65,7 +65,7 @@ pub(super) async fn renew(request: HttpRequest, listener: Data<AdminListener>) -
     }))
 }
 
-/// Mint a link in the words of Access Server
+/// Mint a link with Access Server's API
 ///
 /// For scripts that use its Web API. The admin token may also be in the header
 /// `X-OpenVPN-As-AuthToken`. A request with an auth token from the login, with `lifetime` or with

@@ -13,7 +13,7 @@ use crate::listeners::admin::listener::client_address;
 use crate::listeners::admin::{AdminError, AdminListener};
 use crate::redeem::{Attempt, Intent};
 
-/// Report what a download would do, and spend nothing
+/// Check a link without using it
 ///
 /// Role: viewer.
 #[utoipa::path(

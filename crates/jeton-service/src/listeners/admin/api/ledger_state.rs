@@ -13,7 +13,7 @@ use super::fields::Fields;
 use crate::api::node::StateHash;
 use crate::listeners::admin::{AdminError, AdminListener};
 
-/// Show the hash of the state that this node has counted
+/// Show the hash of this node's ledger state
 ///
 /// Nodes that applied the same entries have the same hash, so compare hashes with the same
 /// `applied`. The hash is computed over the whole state. Role: viewer.

@@ -17,7 +17,7 @@ use crate::people::staff;
 use crate::tables::TableOptions;
 use crate::tables::staff_table::{self, StaffColumns};
 
-/// Plan the blocks that leave only the staff with access
+/// Plan a sync with a staff list
 ///
 /// This changes nothing. Unless the plan has a `refusal`, send its users to `/api/v1/blocks`. Role:
 /// admin.
@@ -44,7 +44,7 @@ pub(super) async fn plan(
     Ok(Json(plan))
 }
 
-/// Read a table of the staff
+/// Parse a staff list
 ///
 /// This changes nothing. Unless the result has a `refusal`, send its `staff`, `disabled` and
 /// `addresses` to `/api/v1/staff-plans`. Role: admin.

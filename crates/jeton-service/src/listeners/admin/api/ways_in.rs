@@ -33,7 +33,7 @@ pub(super) fn read_selection(fields: &mut Fields) -> Result<(Vec<UserName>, Inst
     Ok((fields.list("users", USERS_MAX, "user names")?, read_deadline(fields)?))
 }
 
-/// Show how users can connect besides their devices from jeton
+/// List users' access other than jeton's devices
 ///
 /// This changes nothing. `POST /api/v1/verdicts` says whether a user is out.
 /// Role: viewer.
@@ -54,7 +54,7 @@ pub(super) async fn list(
     Ok(Json(UserAccessList { users: listener.service.access.ways_in(&users, deadline).await? }))
 }
 
-/// Judge whether users or devices are out
+/// Check whether users or devices can still connect
 ///
 /// This records nothing, but closes the tunnels that are left. With `wait` 0 it asks no server for
 /// its tunnels, so no user is `out`. Role: operator.
