@@ -554,7 +554,7 @@ class Impostors(ClusterCase):
         # A wrong confirmation does not help: the other nodes detect the stale disk.
         old.must("ledger", "moved", "--is-newest")
         old.start()
-        self.assert_shut_out(old, "old disk put back", "fresh directory", "jeton cluster replace")
+        self.assert_shut_out(old, "restored from an old disk", "fresh directory", "jeton cluster replace")
         self.assertEqual(old.download(rest[0].mint().token).status, 503)
         current = leader(rest)
         wait_until("the leader's alarm", lambda: any(
@@ -583,7 +583,7 @@ class Impostors(ClusterCase):
         old.node.kill()
         roll_back(ledger, volume)
         old.start()
-        self.assert_shut_out(old, "old disk put back", "fresh directory", "jeton cluster replace")
+        self.assert_shut_out(old, "restored from an old disk", "fresh directory", "jeton cluster replace")
         self.assertEqual(old.download(rest[0].mint().token).status, 503)
         for world in rest:
             self.assert_refused(world.download(token), 410, "used up")
@@ -605,11 +605,11 @@ class Impostors(ClusterCase):
         self.stop(voter)
         learner.start()
         voter.start()
-        self.assert_shut_out(voter, "old disk put back", "jeton ledger restore")
+        self.assert_shut_out(voter, "restored from an old disk", "jeton ledger restore")
         self.stop(learner)
         self.stop(voter)
         voter.start()
-        self.assert_shut_out(voter, "old disk put back")
+        self.assert_shut_out(voter, "restored from an old disk")
         self.assertEqual(voter.download(token).status, 503)
 
     def test_a_copy_of_a_running_node_is_refused(self):

@@ -79,7 +79,7 @@ class LostEntry(ClusterCase):
         for segment, older in zip(segments, before):
             segment.write_bytes(older)
         victim.start()
-        says_why = f"node {victim.id}: its directory is an old disk put back"
+        says_why = f"node {victim.id}: its directory was restored from an old disk"
         wait_until("an alarm", lambda: any(says_why in alarm for alarm in alarms(first)))
         nodes = [world.node.pid for world in worlds]
         before = [processor_time(pid) for pid in nodes]

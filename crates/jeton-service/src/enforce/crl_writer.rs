@@ -435,7 +435,7 @@ fn check_shortfall(plan: CrlPlan, path: &Path) -> Result<(), Failure> {
         (_, Some(error)) => Err(error.into()),
         (Some(Shortfall::Early(date)), None) => Err(CaError::FutureCrl(date).into()),
         (Some(Shortfall::Diverged), None) => Err(Failure::say(
-            format!("jeton's CRL lacks a revocation that is in {path}, so it is not written"),
+            format!("jeton's CRL is missing a revocation in {path}, so it is not written"),
             wait,
         )),
         (Some(Shortfall::Shadowed), None) => Err(Failure::say(

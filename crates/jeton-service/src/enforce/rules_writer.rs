@@ -190,7 +190,7 @@ fn read(path: &Path) -> Result<Option<DownloadRules>, Failure> {
         }
         Err(_) if is_jetons => Ok(None),
         Err(_) => Err(Failure::say(
-            format!("{path} has other content than the gate's rules, so jeton does not replace it"),
+            format!("{path} does not contain the gate's rules, so jeton does not replace it"),
             "remove the file, or name another file for the rules",
         )),
     }
@@ -274,7 +274,7 @@ mod tests {
             symlink(path("shadow"), path(name)).unwrap();
         }
         update(&path("gate.rules"), "").unwrap();
-        assert!(update(&path("shadow"), "").unwrap_err().reason().contains("other content"));
+        assert!(update(&path("shadow"), "").unwrap_err().reason().contains("does not contain"));
         let texts = ["shadow", "gate.rules"].map(|name| fs::read_to_string(path(name)).unwrap());
         assert_eq!(texts, ["secret".to_owned(), rules("")]);
     }

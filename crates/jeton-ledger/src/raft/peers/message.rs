@@ -224,8 +224,8 @@ pub(crate) enum PeerRefusal {
     NotMember,
     /// The sender's directory lacks something that the receiver knows of it.
     #[error(
-        "this directory is an old disk put back, or a copy of one that runs elsewhere: it may \
-         have forgotten what it acknowledged. Never start it again: join with a fresh \
+        "this directory was restored from an old disk, or is a copy of one that runs elsewhere: \
+         it may have forgotten what it acknowledged. Never start it again: join with a fresh \
          directory, then `jeton cluster replace` the old node with the new one. If it was the \
          only voter, run `jeton ledger restore` on another node"
     )]

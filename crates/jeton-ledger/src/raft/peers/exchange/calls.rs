@@ -42,7 +42,7 @@ pub(crate) enum NotDone {
     NotDelivered(TransportError),
     #[error("{0}")]
     Refused(PeerRefusal),
-    #[error("its directory is an old disk put back, or a copy of one that runs elsewhere")]
+    #[error("its directory was restored from an old disk, or is a copy of one that runs elsewhere")]
     OldDirectory,
     #[error("it did not accept the introduction of this node")]
     NotIntroduced,
@@ -61,7 +61,7 @@ pub(crate) enum NoAnswer {
     OtherQuestion,
     #[error("the response is from a start of that node that this one has not recorded")]
     OtherIncarnation,
-    #[error("its directory or this node's is an old disk put back, or a copy")]
+    #[error("its directory or this node's was restored from an old disk, or is a copy")]
     OldDirectory,
 }
 
