@@ -92,7 +92,7 @@ impl Runner {
                     () = wake::next(&mut entries) => {}
                     () = wake::next(&mut lists) => {}
                     () = wake::next(&mut settings) => {}
-                    () = files.changed(next_minute) => {}
+                    _ = files.changed(next_minute) => {}
                 }
             } else {
                 watch = ViewWatch::default();

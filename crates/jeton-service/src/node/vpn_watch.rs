@@ -30,7 +30,7 @@ const LOG_TARGET: &str = "jeton::node::vpn_watch";
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 
 /// The bounds of the pause before a comparison that no change has caused. Some causes of findings,
-/// such as the permissions of a directory, are not watched.
+/// such as the permissions of a directory, change the version of no file.
 const REFRESH_MIN: Duration = Duration::from_secs(10);
 const REFRESH_MAX: Duration = Duration::from_secs(60);
 
@@ -116,6 +116,14 @@ struct Compared {
     files: FileWatch,
     ended: Instant,
     took: Duration,
+    /// Whether an event will announce the next finding. That holds while there is none, root publishes
+    /// what it sees, and no event has hinted at a change that the files' versions do not show.
+    is_settled: bool,
+}
+
+/// Returns the pause before a comparison that no changed file has caused.
+fn refresh_pause(took: Duration, is_settled: bool) -> Duration {
+    if is_settled { REFRESH_MAX } else { (took * REFRESH_FACTOR).clamp(REFRESH_MIN, REFRESH_MAX) }
 }
 
 impl Compared {
@@ -134,7 +142,7 @@ impl Compared {
             return Duration::ZERO;
         }
 
-        let left = (self.took * REFRESH_FACTOR).clamp(REFRESH_MIN, REFRESH_MAX).saturating_sub(age);
+        let left = refresh_pause(self.took, self.is_settled).saturating_sub(age);
         // The remedy may be a copy from root that does not exist yet, and so cannot be watched.
         if self.result.findings.iter().any(|finding| finding.stops_downloads) {
             return left.min(PAUSE_MIN);
@@ -178,17 +186,19 @@ impl VpnWatch {
             // The VPN server goes by the clock of this machine, whatever the ledger says.
             let now = SystemClock.now();
             move || {
-                profiles.with_source(|source| {
+                let result = profiles.with_source(|source| {
                     examine_source(&config, Ok(source), Sampling::HEALTH, now)
-                })
+                });
+                (result, granted_service(&config).is_some())
             }
         });
 
-        let mut result = examining.await.unwrap_or_default();
+        let (mut result, is_published) = examining.await.unwrap_or_default();
+        let is_settled = is_published && result.findings.is_empty();
         service.redeemer.profiles.replace_stops(std::mem::take(&mut result.stops));
         service.redeemer.issuing.replace_curve(result.curve);
         let files = FileWatch::from_stamps(std::mem::take(&mut result.stamps));
-        Compared { config, result, files, ended: Instant::now(), took: begun.elapsed() }
+        Compared { config, result, files, ended: Instant::now(), took: begun.elapsed(), is_settled }
     }
 
     /// Keeps the findings of `service` and its stops current. Never returns.
@@ -209,7 +219,7 @@ impl VpnWatch {
             let pause = files.watch(|| last.time_left(&self.config.load()));
             if !pause.is_zero() {
                 tokio::select! {
-                    () = files.changed(pause) => {}
+                    has_event = files.changed(pause) => last.is_settled &= !has_event,
                     () = self.outdated.notified() => {}
                 }
                 continue;
@@ -290,4 +300,21 @@ fn show(service: &Service, findings: Vec<VpnFinding>) {
         );
     }
     service.findings.store(Arc::new(findings));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn compares_rarely_if_that_is_slow_or_events_announce_each_finding() {
+        for (took_ms, is_settled, seconds) in
+            [(4, false, 10), (40, false, 20), (400, false, 60), (4, true, 60)]
+        {
+            assert_eq!(
+                refresh_pause(Duration::from_millis(took_ms), is_settled).as_secs(),
+                seconds
+            );
+        }
+    }
 }

@@ -78,9 +78,11 @@ impl FileEvents {
         }
     }
 
-    /// Waits until a file may have changed, for at most `max`.
-    pub async fn changed(&self, max: Duration) {
-        let _ = timeout(self.limit(max), self.subscriber.woken.notified()).await;
+    /// Waits until a file may have changed, for at most `max`. Returns `false` if no file has changed,
+    /// as far as events can tell.
+    pub async fn changed(&self, max: Duration) -> bool {
+        let has_event = timeout(self.limit(max), self.subscriber.woken.notified()).await.is_ok();
+        has_event || self.coverage != Coverage::Unbroken
     }
 
     /// Blocks until a file may have changed or `other` completes, for at most `max`. Returns `false` if
