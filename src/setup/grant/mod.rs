@@ -144,6 +144,19 @@ fn publish(publisher: &mut Publisher) -> Option<Problem> {
     Some(Problem::warning(format!("cannot tell the service about the VPN server: {error}")))
 }
 
+/// Blocks until a file or an OpenVPN process may have changed, or until a re-check is due. Returns
+/// `true` for a file.
+pub(crate) fn wait_for_change(files: &FileEvents, publisher: Option<&mut Publisher>) -> bool {
+    let Some(publisher) = publisher else { return files.block(RECHECK, pending::<()>()) };
+    let began = Instant::now();
+    while !files.block(publisher.time_left(), pending::<()>()) {
+        if publisher.have_processes_changed() || began.elapsed() >= RECHECK {
+            return false;
+        }
+    }
+    true
+}
+
 /// Grants again whenever a file changes, and keeps the published file current.
 #[derive(Default)]
 pub(crate) struct Granting {
@@ -181,8 +194,11 @@ impl Granting {
             };
             remarks.iter().for_each(&print);
 
-            let pause = self.publisher.as_ref().map_or(RECHECK, Publisher::time_left);
-            has_event = files.block(if self.must_repeat { POLL } else { pause }, pending::<()>());
+            has_event = if self.must_repeat {
+                files.block(POLL, pending::<()>())
+            } else {
+                wait_for_change(&files, self.publisher.as_mut())
+            };
         }
     }
 

@@ -21,7 +21,7 @@ use super::inspection::ServerInspection;
 use super::unnamed::UnnamedServer;
 use crate::pki::PkiIndex;
 use crate::pki::reader::{PkiPlaces, PkiReader};
-use crate::server::process::{ProcessId, ServerProcess};
+use crate::server::process::{NewProcesses, ProcessId, ServerProcess};
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -35,10 +35,6 @@ const REFRESH: Duration = Duration::from_secs(30);
 
 /// How often to look whether an OpenVPN process has started or ended.
 const SEARCH_EVERY: Duration = Duration::from_millis(1_500);
-
-/// How long a new process may take until it executes OpenVPN. A script that waits for longer, and then
-/// replaces itself without starting any process, is found at the next [`REFRESH`].
-const STARTING_MAX: Duration = Duration::from_secs(2);
 
 /// For how many seconds after root last looked an inspection counts as current, if the node cannot see
 /// the files.
@@ -114,8 +110,7 @@ pub struct Publisher {
     pkis: Arc<[PkiIndex]>,
     /// The OpenVPN processes, and when they were looked for.
     processes: Option<(Vec<ProcessId>, Instant)>,
-    /// The newest process id of the machine, and since when it has been the newest.
-    newest_pid: Option<(u32, Instant)>,
+    new_processes: NewProcesses,
 }
 
 impl Publisher {
@@ -133,7 +128,7 @@ impl Publisher {
             pki_reader: PkiReader::default(),
             pkis: Arc::default(),
             processes: None,
-            newest_pid: None,
+            new_processes: NewProcesses::default(),
         }
     }
 
@@ -173,13 +168,13 @@ impl Publisher {
         Ok(())
     }
 
-    /// Returns `true` if an OpenVPN process has started or ended since the last search.
-    fn have_processes_changed(&mut self) -> bool {
+    /// Returns `true` if an OpenVPN process has started or ended since the last search. The next
+    /// [`refresh`](Self::refresh) then reads the servers again.
+    pub fn have_processes_changed(&mut self) -> bool {
         if self.processes.as_ref().is_some_and(|(_, at)| at.elapsed() < SEARCH_EVERY) {
             return false;
         }
-        // A search reads a file of each process, which would be most of the cost of being idle.
-        if !self.has_new_process()
+        if !self.new_processes.include_openvpn()
             && let Some((ids, at)) = &mut self.processes
             && ids.iter().all(|id| id.running().is_some())
         {
@@ -190,25 +185,13 @@ impl Publisher {
         let ids: Vec<_> = processes.iter().map(|(process, _)| process.id()).collect();
         let has_changed = self.processes.as_ref().is_none_or(|(before, _)| *before != ids);
         self.processes = Some((ids, Instant::now()));
+        if has_changed {
+            self.watch = FileWatch::default();
+        }
         has_changed
     }
 
-    /// Returns `false` if the machine has not started any process for [`STARTING_MAX`].
-    fn has_new_process(&mut self) -> bool {
-        // Source: the last field of /proc/loadavg in proc(5).
-        let line = input::bytes(Path::new("/proc/loadavg"), input::KEY_MAX).unwrap_or_default();
-        let line = String::from_utf8_lossy(&line);
-        let Some(pid) = line.split_whitespace().last().and_then(|pid| pid.parse::<u32>().ok())
-        else {
-            return true;
-        };
-        self.newest_pid.take_if(|(known, _)| *known != pid);
-        let (_, since) = self.newest_pid.get_or_insert_with(|| (pid, Instant::now()));
-        since.elapsed() < STARTING_MAX
-    }
-
-    /// Returns how soon [`refresh`](Self::refresh) has to run again although no file changes: no event
-    /// tells of a new process.
+    /// Returns how soon to look at the processes again, because no event announces a new one.
     pub fn time_left(&self) -> Duration {
         let left =
             self.processes.as_ref().and_then(|(_, at)| SEARCH_EVERY.checked_sub(at.elapsed()));

@@ -81,7 +81,7 @@ impl EnforcementTarget for Enforcer {
     }
 
     fn recheck(&mut self) {
-        self.watch.forget_process();
+        self.watch.recheck_process();
         self.rules.iter_mut().for_each(RulesWriter::recheck);
     }
 

@@ -1,12 +1,14 @@
 //! Follows the configuration of one server, and decides whether the running server reads the files
 //! that the configuration names.
 
+use std::mem;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::os::file_version::{FileStamp, FileWatch};
 use jeton_openvpn::findings::{self, RevocationMethod, ServerInspection};
+use jeton_openvpn::server::process::NewProcesses;
 use jeton_openvpn::server::{
     ManagementSettings, ServerError, ServerFault, ServerFaultKind, VpnServer,
 };
@@ -16,9 +18,6 @@ use super::root_files::AS_ROOT;
 use super::{old_progress, server_identity};
 use crate::api::enforcement::{DesiredState, RevokedBy};
 use crate::api::probe::ServerIdentity;
-
-/// How often to look for the server's process.
-const PROCESS_LIFETIME: Duration = Duration::from_secs(5);
 
 /// How long a verdict holds while no file, process or desired state changes.
 const VERDICT_LIFETIME: Duration = Duration::from_secs(60);
@@ -39,8 +38,9 @@ pub(super) struct ServerWatch {
     /// Whether the last check found the server's process.
     pub(super) is_running: bool,
     pub(super) identity: ServerIdentity,
-    /// When the server's process was last looked for.
-    process_seen_at: Option<Instant>,
+    /// Whether the next refresh has to search for the server's process.
+    must_search: bool,
+    new_processes: NewProcesses,
 }
 
 impl ServerWatch {
@@ -54,7 +54,8 @@ impl ServerWatch {
             revoking_lines: RevokingLines::default(),
             is_running: false,
             identity: ServerIdentity::default(),
-            process_seen_at: None,
+            must_search: true,
+            new_processes: NewProcesses::default(),
         }
     }
 
@@ -86,10 +87,9 @@ impl ServerWatch {
     /// Returns `true` if the server has another process than before, or none any more.
     fn follow_process(&mut self) -> bool {
         let Some(server) = &self.server else { return false };
-        if self.process_seen_at.is_some_and(|at| at.elapsed() < PROCESS_LIFETIME) {
+        if !mem::take(&mut self.must_search) {
             return false;
         }
-        self.process_seen_at = Some(Instant::now());
 
         let process = server_identity::process(server);
         let has_changed = process != self.identity.process;
@@ -97,15 +97,17 @@ impl ServerWatch {
         has_changed
     }
 
-    /// Makes the next [`refresh`](Self::refresh) look for the server's process again.
-    pub(super) const fn forget_process(&mut self) {
-        self.process_seen_at = None;
+    /// Makes the next [`refresh`](Self::refresh) search for the server's process, unless that still
+    /// runs and no other OpenVPN has started.
+    pub(super) fn recheck_process(&mut self) {
+        let running = self.server.as_ref().and_then(|server| server.process?.running());
+        self.must_search |= self.new_processes.include_openvpn() || running.is_none();
     }
 
     /// Makes the next [`check`](Self::check) look at the server again.
     pub(super) fn forget_verdict(&mut self) {
         self.verdict = None;
-        self.process_seen_at = None;
+        self.must_search = true;
     }
 
     /// Fails if the server would admit a revoked device although its files are current.

@@ -1,6 +1,5 @@
 //! The service `jeton enforce`: runs one enforcement loop for each server, and prints what changes.
 
-use std::future::pending;
 use std::path::{Path, PathBuf, absolute};
 use std::thread;
 
@@ -17,7 +16,7 @@ use jeton_service::enforce::{
 use jeton_service::node::config::Config;
 use jeton_service::node::journal::{Priority, Remark};
 use jeton_service::people::connections::ConnectionReporter;
-use jeton_service::wake::{FileEvents, POLL, RECHECK};
+use jeton_service::wake::{FileEvents, POLL};
 use tokio_util::sync::CancellationToken;
 
 use super::pki;
@@ -144,7 +143,7 @@ fn next_configuration(
         if let Some(next) = next {
             return next;
         }
-        files.block(publisher.as_ref().map_or(RECHECK, Publisher::time_left), pending::<()>());
+        grant::wait_for_change(&files, publisher.as_mut());
     }
 }
 

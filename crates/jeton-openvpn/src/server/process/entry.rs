@@ -55,14 +55,9 @@ impl ServerProcess {
     /// Returns the visible processes whose name begins with `program`, the newest first. Leaves out
     /// their forks: OpenVPN forks for each script, and for some plugins.
     pub(super) fn all(program: &str) -> Vec<Self> {
-        let mut found = Vec::new();
-        for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-            if let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok())
-                && is_named(&entry.path(), program)
-            {
-                found.extend(Self::open(pid).filter(|process| process.executes(program)));
-            }
-        }
+        let named = all_pids().into_iter().filter(|pid| is_named(*pid, program));
+        let mut found: Vec<_> =
+            named.filter_map(Self::open).filter(|process| process.executes(program)).collect();
 
         let commands: Vec<_> = found.iter().map(|one| (one.id.pid, one.arguments())).collect();
         found.retain(|process| !commands.contains(&(process.parent, process.arguments())));
@@ -173,11 +168,17 @@ pub(super) fn read(entry: &Path, name: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Returns `true` if the name of a process begins with `program`. Root asks that of each process every
-/// few seconds, so this is a single read.
-fn is_named(entry: &Path, program: &str) -> bool {
+/// Returns the ids of all visible processes.
+pub(super) fn all_pids() -> Vec<u32> {
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+}
+
+/// Returns `true` if the name of a process begins with `program`. A search asks that of every
+/// process, so this is a single read.
+pub(super) fn is_named(pid: u32, program: &str) -> bool {
     let mut name = [0; 16];
-    let len = File::open(entry.join("comm")).and_then(|mut file| file.read(&mut name));
+    let len = File::open(format!("/proc/{pid}/comm")).and_then(|mut file| file.read(&mut name));
     name.get(..len.unwrap_or(0)).is_some_and(|name| name.starts_with(program.as_bytes()))
 }
 

@@ -11,7 +11,7 @@ use super::command_line::{OpenVpnCommand, options};
 use super::entry::{ServerProcess, read};
 use super::view::{FileView, path_in_container};
 
-const PROGRAM: &str = "openvpn";
+pub(super) const PROGRAM: &str = "openvpn";
 
 /// The id of `nobody`, which most servers change to.
 const NOBODY: u32 = 65_534;

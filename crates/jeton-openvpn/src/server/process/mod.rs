@@ -2,7 +2,9 @@
 //!
 //! `command_line` has their options, `view` and `mounts` the files that they see, and `network`
 //! their addresses. `launch` decides which process runs a configuration, and whether to believe it.
+//! `arrivals` says when a search is worthwhile.
 
+mod arrivals;
 mod command_line;
 mod entry;
 mod launch;
@@ -10,6 +12,7 @@ mod mounts;
 mod network;
 mod view;
 
+pub use arrivals::NewProcesses;
 pub(crate) use entry::ProcessId;
 pub use entry::ServerProcess;
 pub use launch::container_configs;
