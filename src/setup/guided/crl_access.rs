@@ -38,7 +38,7 @@ impl ClosedDirectories {
     pub(super) fn before_crl(server: &VpnServer, new_crl: Option<&Path>) -> Option<Self> {
         let crl = new_crl.or_else(|| server.crl_file().map(PathBuf::as_path))?;
         let root = ServerInspection::root(server);
-        let is_relative = new_crl.is_none() && server.crl_is_relative && root == "/";
+        let is_relative = new_crl.is_none() && server.crl_is_relative && root == Path::new("/");
         let start = if is_relative { &server.directory } else { root };
         let real = crl.canonicalize().unwrap_or_else(|_| crl.to_owned());
         Self::before(server, &[durable::parent(crl), durable::parent(&real)], start)

@@ -62,11 +62,11 @@ impl ServerFile {
                 || input::regular(copy, input::LIST_MAX).is_ok_and(|text| text == self.text)
         };
 
-        let mut copy = self.path.with_added_extension("before-jeton");
+        let mut copy = durable::with_suffix(&self.path, ".before-jeton");
         let mut number = 1_u32;
         while !is_usable(&copy) {
             number += 1;
-            copy = self.path.with_added_extension(format!("before-jeton.{number}"));
+            copy = durable::with_suffix(&self.path, &format!(".before-jeton.{number}"));
         }
         copy
     }
@@ -170,7 +170,7 @@ mod tests {
             ServerFile::read(&path).unwrap().keep_copy().unwrap();
         }
 
-        let read = |suffix| fs::read_to_string(path.with_added_extension(suffix)).ok();
+        let read = |suffix| fs::read_to_string(format!("{}.{suffix}", path.display())).ok();
         let copies = ["before-jeton", "before-jeton.2", "before-jeton.3"].map(read);
         assert_eq!(copies, [Some("first".into()), Some("second".into()), None]);
     }

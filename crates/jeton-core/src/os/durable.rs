@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 #[cfg(feature = "program")]
 pub use self::replacing::{replace, rewrite, update, write_beside, write_beside_like};
@@ -85,6 +85,13 @@ pub fn sync_name(path: &Path) -> io::Result<()> {
 pub fn parent(path: &Path) -> &Path {
     // The parent of a bare name is the empty path.
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."))
+}
+
+/// Returns `path` with `suffix` appended to its last component.
+pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
 }
 
 /// Replaces files so that a reader gets the old file or the whole new one.

@@ -292,7 +292,10 @@ impl Log {
     fn delete_one_purged(&mut self) -> Result<bool, LogError> {
         let purged = self.head.purged_index();
         let is_purged = self.segments.get(1).is_some_and(|next| next.last_index <= purged);
-        let Some(oldest) = self.segments.pop_front_if(|_| is_purged) else { return Ok(false) };
+        if !is_purged {
+            return Ok(false);
+        }
+        let Some(oldest) = self.segments.pop_front() else { return Ok(false) };
         let name = segment::name(oldest.segment);
         let failed = |doing| LogError::io(doing, self.disk.path(&name));
         self.disk.remove(&name).map_err(failed("delete"))?;

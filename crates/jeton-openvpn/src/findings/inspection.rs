@@ -219,7 +219,7 @@ impl ServerInspection {
     /// Returns the place that keeps the server's user from the access `bits` to `path`. A path
     /// below the working directory counts as relative.
     fn closed(&mut self, server: &VpnServer, path: &Path, bits: u16) -> Option<PathBuf> {
-        let is_below = Self::root(server) == "/" && path.starts_with(&server.directory);
+        let is_below = Self::root(server) == Path::new("/") && path.starts_with(&server.directory);
         let start = if is_below { &server.directory } else { Self::root(server) };
         let closed = Self::account(server)?.obstacle(path, start, bits)?;
         self.stamps.push(FileStamp::new(&closed));
@@ -351,7 +351,8 @@ impl ServerInspection {
             }
             Some(CrlVerify::File(file)) => {
                 self.crls = self.read_file(file).map(|pem| crls_in(&pem));
-                let is_from_directory = server.crl_is_relative && Self::root(server) == "/";
+                let is_from_directory =
+                    server.crl_is_relative && Self::root(server) == Path::new("/");
                 let start = if is_from_directory { &server.directory } else { Self::root(server) };
                 let closed =
                     Self::account(server).and_then(|user| user.obstacle(file, start, READ));

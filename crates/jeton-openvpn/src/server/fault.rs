@@ -35,7 +35,8 @@ impl ServerFault {
 
     /// Returns as much of `text` as a report has room for.
     pub fn shortened(text: &str) -> String {
-        text.get(..text.floor_char_boundary(Self::TEXT_LEN_MAX)).unwrap_or_default().to_owned()
+        let longest = (0..=Self::TEXT_LEN_MAX).rev().find_map(|len| text.get(..len));
+        longest.unwrap_or_default().to_owned()
     }
 }
 

@@ -15,9 +15,7 @@ pub(super) const PROGRESS_ENDING: &str = ".progress";
 
 /// Returns `PATH.jeton-SUFFIX`.
 fn beside(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(format!(".jeton-{suffix}"));
-    name.into()
+    durable::with_suffix(path, &format!(".jeton-{suffix}"))
 }
 
 /// Returns the path of the copy from which jeton restores the file at `path`.

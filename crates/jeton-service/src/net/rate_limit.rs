@@ -118,8 +118,15 @@ impl SubnetRates {
             at_hash(row, hash)
         });
         let due = cells.iter().flatten().map(|cell| **cell).min().unwrap_or_default();
-        change(cells, Duration::from_nanos_u128(due))
+        change(cells, from_nanos(due))
     }
+}
+
+/// Reverses [`Duration::as_nanos`].
+fn from_nanos(nanos: u128) -> Duration {
+    const PER_SECOND: u128 = 1_000_000_000;
+    let seconds = u64::try_from(nanos / PER_SECOND).unwrap_or(u64::MAX);
+    Duration::new(seconds, (nanos % PER_SECOND) as u32)
 }
 
 impl RateLimiter {

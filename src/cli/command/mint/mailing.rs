@@ -8,6 +8,7 @@ use clap::{Args, ValueHint};
 use indicatif::ProgressBar;
 use jeton_core::failure::Failure;
 use jeton_core::os::clock::SystemClock;
+use jeton_core::os::durable;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::plain_text::without_steering;
 use jeton_core::text::{counted, shell};
@@ -132,7 +133,7 @@ fn journal_of(csv: &Path) -> PathBuf {
     {
         return JOURNAL_OF_STREAM.into();
     }
-    csv.with_added_extension("mail-journal")
+    durable::with_suffix(csv, ".mail-journal")
 }
 
 impl Mailing {

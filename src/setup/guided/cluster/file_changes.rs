@@ -227,7 +227,7 @@ impl FileChanges {
         for (path, content) in &self.files {
             let write = || {
                 if let Ok(old) = input::bytes(path, input::KEY_MAX) {
-                    durable::replace(&with_suffix(path, ".old"), 0o600, &old)?;
+                    durable::replace(&durable::with_suffix(path, ".old"), 0o600, &old)?;
                 }
                 durable::create_dirs(durable::parent(path), 0o700)?;
                 durable::update(path, 0o600, content)
@@ -266,12 +266,6 @@ impl NodeView<'_> {
 /// Returns `path` as a setting in `dir` has it.
 fn relative<'a>(path: &'a Path, dir: &Path) -> Option<&'a str> {
     path.strip_prefix(dir).unwrap_or(path).to_str()
-}
-
-pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
 }
 
 /// Returns `true` if this node signs with a key that does not belong to the CA `certificate`.

@@ -18,7 +18,7 @@ use jeton_service::peers::node_files::{
     FileSources, NodeComparison, NodeDigests, PUBLIC_URL, SensitiveTopic,
 };
 
-use super::file_changes::{FileChanges, NodeView, with_suffix};
+use super::file_changes::{FileChanges, NodeView};
 use super::key_changes::{KeyChanges, KeyName, KnownKeys};
 use super::setting_changes::SensitiveChange;
 use super::settings_file::{SettingsEdit, restart_service};
@@ -216,7 +216,7 @@ impl<'a> FollowPlan<'a> {
         for (path, _) in self.keyring.iter().filter(|(_, one)| self.keys.remove.contains(&one.key))
         {
             // A name that does not end in `.pem` is ignored.
-            let renamed = durable::rename(path, &with_suffix(path, ".old"));
+            let renamed = durable::rename(path, &durable::with_suffix(path, ".old"));
             renamed.map_err(Failure::cannot("rename", path, "run this as root"))?;
         }
         Ok(edit)
