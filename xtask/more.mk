@@ -84,7 +84,8 @@ crashes: ## cut the power at each operation of a simulated disk, with many outco
 	    -- --nocapture a_power_failure_at_any_operation
 
 mutants: ## list the changes of a file or directory that no test notices (needs cargo-mutants): make mutants F=crates/jeton-ledger/src/log
-	$(CARGO) mutants --package jeton-core --package jeton-ledger $(if $(F),--package jeton-openvpn --package jeton-service) $(F:%=--file %)
+	$(CARGO) mutants --package jeton-core --package jeton-ledger $(if $(F),--package jeton-openvpn --package jeton-service --package jeton) \
+	    $(foreach path,$(F:%/=%),--file '$(path)' --file '$(path)/**')
 
 coverage: ## measure what the Rust tests reach of token, ledger and redeem (needs cargo-llvm-cov, and llvm-cov of rustc's LLVM)
 	JETON_SEEDS=20 $(CARGO) llvm-cov --locked --workspace --lib --test 'ledger_*' --test 'token_*' --test fuzz_seeds \
