@@ -178,4 +178,24 @@ mod tests {
         assert_eq!(news, [true, false]);
         assert_eq!([0, 1].map(|s| intrusions.closed_since(&mira, NOW.plus(s))), [1, 0]);
     }
+
+    #[test]
+    fn counts_only_closed_tunnels_and_forgets_them_after_an_hour() {
+        let mira = UserName::new("mira").unwrap();
+        for (is_closed, later_s, count) in [(false, 0, 1), (true, 3_599, 2), (true, 3_600, 1)] {
+            let mut intrusions = Intrusions::default();
+            intrusions.note(&mira, "a.conf", &Tunnel { is_closed, ..tunnel(1) }, NOW);
+            intrusions.note(&mira, "a.conf", &tunnel(2), NOW.plus(later_s));
+            assert_eq!(intrusions.closed_since(&mira, NOW), count, "{later_s}");
+        }
+    }
+
+    #[test]
+    fn the_last_sighting_is_the_latest_of_any_user() {
+        let mut intrusions = Intrusions::default();
+        for (name, at) in [("mira", NOW.plus(9)), ("olga", NOW)] {
+            intrusions.note(&UserName::new(name).unwrap(), "a.conf", &tunnel(1), at);
+        }
+        assert_eq!(intrusions.last_seen_at(), Some(NOW.plus(9)));
+    }
 }

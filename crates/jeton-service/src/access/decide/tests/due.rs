@@ -37,7 +37,7 @@ fn requests_once_what_a_user_holds_at_a_block() {
     let mut cursor = BlockCursor::at_start(&office.state, day(0));
     office.now = day(1);
     let valid = [office.pki("mira", 100, None)];
-    let _expired = office.pki("mira", 0, None);
+    let _expired = office.pki("mira", 1, None);
     let _colleague = office.pki("noor", 100, None);
 
     block(&mut office, 1, "mira");

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use jeton_ledger::NodeId;
 use jeton_openvpn::findings::UnnamedServer;
 
+use super::scene::Scene;
 use crate::access::decide::doubt::Doubt;
 use crate::access::decide::facts::AccessFacts;
 use crate::enforce::coordinator::ServerRun;
@@ -72,4 +73,11 @@ fn knows_the_pki_only_if_it_has_read_one_and_failed_to_read_none() {
         facts.add_pkis(&office.view_with(&pkis));
         assert_eq!((facts.knows_pki, facts.blind_spots.len()), (knows_pki, doubts));
     }
+}
+
+#[test]
+fn the_only_pki_explains_the_only_unknown_ca_of_a_server() {
+    let mut scene = Scene::after(|it| it.facts.servers[0].foreign_cas.push("CA".to_owned()));
+    scene.facts.add_pkis(&scene.office.view());
+    assert_eq!(scene.case("mira").reasons.doubts, []);
 }

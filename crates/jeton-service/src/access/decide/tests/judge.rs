@@ -1,8 +1,10 @@
 //! Each decision of the judgment, with the nearest case on its other side.
 
+use std::sync::Arc;
+
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_ledger::{PkiDevice, PkiSerial};
-use jeton_openvpn::findings::{FormerCa, ServerAdmission, UnnamedServer};
+use jeton_openvpn::findings::{EasyRsaRecipe, FormerCa, ServerAdmission, UnnamedServer};
 use jeton_openvpn::pki::UnindexedCertificate;
 use jeton_openvpn::server::Restart;
 
@@ -409,5 +411,25 @@ fn doubts_an_unknown_certificate_only_where_nothing_else_explains_the_tunnel() {
         ("no PKI is known", without_pki, mira(), false),
     ] {
         assert_eq!(facts.unknown_certificate_doubt(&holdings).is_some(), is_doubted, "{case}");
+    }
+}
+
+#[test]
+fn offers_easy_rsa_only_if_the_name_stands_for_one_valid_certificate_of_that_pki() {
+    let mut facts = facts([server("a", "/a", &[])]);
+    facts.servers[0].files.easy_rsa = Some(EasyRsaRecipe {
+        enter: "cd /a".to_owned(),
+        call: "./easyrsa".to_owned(),
+        finish: Vec::new(),
+        issued: Arc::new(["mira".to_owned()].into()),
+    });
+    for (pki, is_revoked, expected) in
+        [("/a", false, false), ("/a", true, true), ("/b", false, true)]
+    {
+        let mut holdings = with_certificate(Some("/a"), false);
+        let second = with_certificate(Some(pki), is_revoked).certificates.remove(0);
+        holdings.certificates.push(HeldCertificate { serial: serial(2), ..second });
+        let remedy = facts.judge(&holdings).open_ways.remove(0).remedy;
+        assert_eq!(remedy.contains("./easyrsa revoke mira"), expected, "{remedy}");
     }
 }

@@ -3,10 +3,12 @@
 mod doubts;
 mod due;
 mod facts;
+mod holdings;
 mod judge;
 mod model;
 mod nodes;
 mod problems;
+mod revocations;
 mod scene;
 mod tunnels;
 mod verdicts;

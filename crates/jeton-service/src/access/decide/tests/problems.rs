@@ -231,4 +231,5 @@ fn takes_from_another_node_only_what_this_one_cannot_find() {
     assert_eq!(names, [(true, "way-in-open", true), (false, "block-unchecked", false)]);
     assert!(taken[0].1.remedy.as_ref().unwrap().starts_with("at the node vpn:7443: as root"));
     assert_eq!(from_node("vpn:7443", sent(), &theirs), []);
+    assert_eq!(from_node("vpn:7443", sent(), &theirs[..1]), taken[1..]);
 }

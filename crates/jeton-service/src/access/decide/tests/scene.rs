@@ -24,6 +24,7 @@ use crate::access::decide::verdict::decide;
 use crate::api::connections::{SocketState, Tunnel};
 use crate::api::servers::{Proof, ServerConfirmation, ServerInfo, ServerState};
 use crate::api::verdict::AccessVerdict;
+use crate::api::ways_in::Verdict;
 use crate::enforce::coordinator::ServerRun;
 use crate::people::connections::ServerTunnels;
 use crate::people::tests::{Office, day, user};
@@ -267,6 +268,17 @@ impl Scene {
 
     pub(super) fn problems(&self) -> Vec<UserProblem> {
         self.with_evidence(problems)
+    }
+}
+
+/// Checks the verdict about the `subject` of a new scene after each list of changes.
+#[track_caller]
+pub(super) fn assert_verdicts(subject: fn(&mut Scene) -> Judged, table: &[(&[Change], Verdict)]) {
+    for (row, (changes, expected)) in table.iter().enumerate() {
+        let mut scene = Scene::after_all(changes);
+        let judged = subject(&mut scene);
+        let found = scene.verdict(judged);
+        assert_eq!(found.verdict, *expected, "row {row}: {found:?}");
     }
 }
 

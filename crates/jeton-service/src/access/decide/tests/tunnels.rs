@@ -6,9 +6,11 @@ use jeton_openvpn::server::TunnelNames::{self, CommonName, Login, OtherFields};
 use super::scene::{Scene, held, tunnel, unusable, with_login};
 use crate::access::decide::cases::{Case, Judged};
 use crate::access::decide::doubt::Doubt;
+use crate::access::decide::owners::possible_owners;
 use crate::access::decide::servers::{asked_lists, may_still_answer};
 use crate::api::connections::{SocketState, Tunnel};
 use crate::api::revocations::NewRevocation;
+use crate::people::ViewOf;
 use crate::people::connections::{GATE_STATUS, ServerTunnels};
 use crate::people::tests::{day, user};
 
@@ -222,4 +224,44 @@ fn waits_only_for_the_lists_of_this_machine() {
         assert_eq!(Vec::from_iter(lists.iter().map(|list| list.server.as_str())), expected);
         assert_eq!(may_still_answer(&lists, &local), may_answer, "{lists:?}");
     }
+}
+
+#[test]
+fn a_login_that_two_users_may_have_counts_once_both_are_blocked() {
+    for (naming, name, before) in [(CommonName, "nobody", 0), (Login, "mira", 1)] {
+        let mut scene = scene_with(&["Mira"], naming, with_login(name, "mira"));
+        assert_eq!(
+            (closings(&scene, &[]).len(), scene.case("mira").reasons.doubts.len()),
+            (0, before)
+        );
+        scene.block("Mira");
+        assert_eq!(scene.case("mira").reasons.connected.len(), 1);
+    }
+}
+
+#[test]
+fn a_blocked_login_with_a_shared_profile_is_closed_even_if_that_is_revoked() {
+    let mut scene = scene_with(&[], CommonName, with_login("olga", "mira"));
+    scene.lists[0].has_duplicate_cn = true;
+    scene.revoke_olgas_device();
+    assert_eq!(claim(&scene), "closed");
+}
+
+#[test]
+fn looks_for_the_owner_of_a_tunnel_by_its_login_and_each_part_of_its_name() {
+    let scene = scene_with(&[], OtherFields, with_login("Sales_olga", "mira"));
+    let ViewOf::Names(names) = possible_owners(&scene.lists) else { panic!() };
+    for name in ["Sales_olga", "olga", "mira"] {
+        assert!(names.iter().any(|it| it == name), "{names:?}");
+    }
+}
+
+#[test]
+fn keeps_the_older_list_of_a_local_server_that_has_not_answered() {
+    let mut scene = scene_with(&[], CommonName, tunnel("mira"));
+    scene.add_server("tcp.conf");
+    scene.lists[0].socket = None;
+    scene.lists = asked_lists(scene.lists, &scene.facts.servers);
+    assert!(may_still_answer(&scene.lists, &scene.facts.servers));
+    assert_eq!(scene.case("mira").reasons.connected.len(), 1);
 }

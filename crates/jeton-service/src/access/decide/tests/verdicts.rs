@@ -52,7 +52,7 @@ fn with_stopped_copy(scene: &mut Scene) {
     scene.stop(1);
 }
 
-fn with_unnamed(scene: &mut Scene, lacks_revocation: bool) {
+pub(super) fn with_unnamed(scene: &mut Scene, lacks_revocation: bool) {
     let refuses_only = lacks_revocation.then(Default::default);
     scene.facts.unnamed.push(UnnamedServer { refuses_only, ..UnnamedServer::default() });
 }

@@ -1,0 +1,107 @@
+//! What a user holds besides devices from jeton, and what follows from that.
+
+use jeton_ledger::PkiDevice;
+use jeton_openvpn::pki::UnindexedCertificate;
+use jeton_openvpn::server::TunnelNames;
+
+use super::scene::{Scene, assert_verdicts};
+use crate::access::decide::cases::Judged;
+use crate::access::decide::facts::HeldProfile;
+use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
+use crate::api::ways_in::WayInKind;
+use crate::people::tests::{day, user};
+
+fn mira(_: &mut Scene) -> Judged {
+    Judged::User(user("mira"))
+}
+
+/// Gives `name` the certificate 0A, which the PKI has only as a file.
+fn add_file(scene: &mut Scene, name: &str) {
+    let certificate =
+        PkiDevice { serial: "0A".parse().unwrap(), user: user(name), not_after: day(100) };
+    let file = UnindexedCertificate { certificate, pki: "/a".into(), file: "/a/0A.pem".into() };
+    scene.office.index.unindexed.push(file);
+}
+
+/// Gives mira a profile with the certificate 0A.
+fn add_profile(scene: &mut Scene) {
+    let (serial, fingerprint) = ("0A".parse().unwrap(), String::new());
+    scene.profiles.insert(user("mira"), HeldProfile::Certificate { serial, fingerprint });
+}
+
+fn refuse(scene: &mut Scene) {
+    scene.facts.servers[0].revoked.insert("0A".parse().unwrap());
+}
+
+#[test]
+fn a_certificate_outside_the_index_counts_for_its_user_and_no_probe_covers_it() {
+    assert_verdicts(
+        mira,
+        &[
+            (&[|it| add_file(it, "mira")], Open),
+            (&[|it| add_file(it, "olga")], Out),
+            (&[|it| add_file(it, "mira"), refuse], Out),
+            (&[|it| add_file(it, "mira"), refuse, Scene::touch], Unchecked),
+            (&[add_profile, refuse], Out),
+            (&[add_profile, refuse, Scene::touch], Unchecked),
+        ],
+    );
+}
+
+#[test]
+fn a_similar_name_is_a_doubt_only_if_its_user_can_connect_or_get_a_profile() {
+    assert_verdicts(
+        mira,
+        &[
+            (&[|it| _ = it.office.bind("mira-b")], Unchecked),
+            (&[|it| it.set_last_day("mira-b", day(9))], Out),
+            (&[|it| _ = it.office.bind("mira-b"), |it| it.block("mira-b")], Out),
+            (&[|it| add_file(it, "mira-b")], Unchecked),
+            (&[|it| add_file(it, "mira-b"), |it| it.block("mira-b")], Unchecked),
+        ],
+    );
+}
+
+#[test]
+fn one_certificate_or_server_is_enough_to_explain_a_listed_name() {
+    fn was_listed(scene: &mut Scene) -> Judged {
+        scene.office.clients.last_listed.insert("mira".to_owned(), day(0));
+        mira(scene)
+    }
+    assert_verdicts(
+        was_listed,
+        &[
+            (&[], Unchecked),
+            (&[|it| add_file(it, "mira"), refuse], Out),
+            (&[|it| it.add_server("b"), |it| it.lists[1].naming = TunnelNames::Login], Out),
+        ],
+    );
+}
+
+#[test]
+fn only_a_fingerprint_of_the_user_shows_that_an_unlisted_name_is_right() {
+    for (owner, expected) in [(Some("noor"), true), (Some("olga"), false), (None, false)] {
+        let mut scene = Scene::after(|it| it.block("noor"));
+        let server = &mut scene.facts.servers[0];
+        server.fingerprints.insert("AA".to_owned(), "/server.conf".into());
+        if let Some(owner) = owner {
+            server.files.fingerprint_owners.insert("AA".to_owned(), [owner.to_owned()].into());
+        }
+        let case = scene.case("noor");
+        assert_eq!(
+            [case.subject.user().unwrap().is_known, case.reasons.can_connect()],
+            [expected; 2]
+        );
+    }
+}
+
+#[test]
+fn a_user_is_open_until_the_block_whether_or_not_jeton_knows_the_name() {
+    let scene = Scene::after(|it| it.facts.servers[0].password_line = Some("a:9".to_owned()));
+    for name in ["olga", "nobody"] {
+        let case = scene.case(name);
+        let kinds: Vec<_> = case.reasons.open_ways.iter().map(|way| way.kind).collect();
+        assert_eq!(kinds, [WayInKind::Device, WayInKind::Password]);
+        assert!(!case.subject.user().unwrap().is_past_last_day);
+    }
+}
