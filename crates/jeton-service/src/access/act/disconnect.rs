@@ -197,3 +197,17 @@ impl Access {
         to_close.len()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_step_is_due_at_first_and_then_once_in_each_period() {
+        let mut last = None;
+        for (seconds, expected) in [(0, true), (3, false), (1, true), (3, false), (9, true)] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            assert_eq!(is_due(&mut last, Duration::from_secs(4)), expected);
+        }
+    }
+}

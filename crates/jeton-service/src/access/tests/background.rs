@@ -3,11 +3,13 @@
 use std::fs;
 use std::time::Duration;
 
-use jeton_ledger::{AccessChange, LastDayState, Ledger as _, RegistryChange};
-use tokio::time::timeout;
+use jeton_ledger::{AccessChange, LastDayState, Ledger as _, NodeId, RegistryChange};
+use tokio::time::{Instant, timeout};
 
-use super::site::{Site, add_pki, run_until};
-use crate::access::AccessSettings;
+use super::site::{PATIENCE, Site, add_pki, run_until};
+use crate::access::decide::due::pending_last_days;
+use crate::access::{AccessSettings, Judged};
+use crate::api::connections::Tunnel;
 use crate::people::tests::{day, user};
 
 /// How long a test watches a task that must do nothing.
@@ -102,4 +104,94 @@ async fn knows_after_a_restart_that_older_devices_have_plain_names() {
     let _pki = add_pki(&node, &[]);
     node.connect("mira");
     assert_eq!(node.block("mira").await.doubts, [""; 0]);
+}
+
+#[tokio::test]
+async fn the_audit_log_records_a_last_day_that_has_taken_effect_but_not_a_held_one() {
+    for (now, expected) in [(day(0).plus(9), vec![user("mira")]), (day(5), vec![])] {
+        let site = Site::new();
+        let node = site.bare_node();
+        let change = RegistryChange::SetLastDay { user: user("mira"), until: Some(day(0).plus(9)) };
+        site.ledger.register(vec![change]).await.unwrap();
+        site.clock.set(now);
+        let has_acted = || pending_last_days(&node.access.state()).next().is_none();
+        run_until(node.access.enforce_last_days(), has_acted).await;
+        assert_eq!(node.audited_users(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_last_day_waits_until_the_node_is_no_longer_cut_off() {
+    let site = Site::new();
+    let node = site.bare_node();
+    let change = RegistryChange::SetLastDay { user: user("mira"), until: Some(day(0).plus(9)) };
+    site.ledger.register(vec![change]).await.unwrap();
+    site.clock.set(day(0).plus(9));
+    let mut task = Box::pin(node.access.enforce_last_days());
+    for (cut_off_s, pending) in [(60, 1), (0, 0)] {
+        *site.ledger.cut_off.lock().unwrap() = Duration::from_secs(cut_off_s);
+        timeout(Duration::from_secs(2), &mut task).await.unwrap_err();
+        assert_eq!(pending_last_days(&node.access.state()).count(), pending);
+    }
+}
+
+/// No event announces these connections, so the node has to keep asking the server.
+#[tokio::test(start_paused = true)]
+async fn stops_and_records_each_connection_within_seconds_after_a_recent_block() {
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let node = site.node().await;
+    let name = site.issue("mira").await.common_name(&user("mira"));
+    site.block("mira").await;
+    let mut task = Box::pin(node.access.watch_intruders(dir.path()));
+    timeout(Duration::from_secs(2), &mut task).await.unwrap_err();
+
+    for count in 1..=2 {
+        site.clock.set(site.ledger.now().plus(5));
+        node.connect(&name);
+        timeout(Duration::from_secs(7), &mut task).await.unwrap_err();
+        assert_eq!((node.closed().len(), node.audited_users()), (count, vec![user("mira"); count]));
+        assert_eq!(node.access.intrusions.lock().closed_since(&user("mira"), day(0)), count);
+    }
+}
+
+#[tokio::test]
+async fn a_connection_in_the_second_of_the_block_is_new_only_if_the_verdict_saw_the_tunnels() {
+    for (wait, is_new) in [(PATIENCE, true), (Duration::ZERO, false)] {
+        let site = Site::new();
+        let (access, mira) = (site.node().await.access, user("mira"));
+        site.block("mira").await;
+        access.verdicts(&[Judged::User(mira.clone())], None, Instant::now() + wait).await.unwrap();
+        let tunnel = Tunnel { since: Some(day(0).get()), ..Tunnel::default() };
+        assert_eq!(access.intrusions.lock().note(&mira, "server.conf", &tunnel, day(0)), is_new);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn wakes_up_for_the_earliest_last_day() {
+    let site = Site::new();
+    let node = site.bare_node();
+    let changes = [("mira", day(0).plus(1)), ("olga", day(9))]
+        .map(|(name, until)| RegistryChange::SetLastDay { user: user(name), until: Some(until) });
+    site.ledger.register(changes.into()).await.unwrap();
+    let mut task = Box::pin(node.access.enforce_last_days());
+    timeout(A_WHILE, &mut task).await.unwrap_err();
+    site.clock.set(day(0).plus(1));
+    timeout(Duration::from_secs(2), &mut task).await.unwrap_err();
+    assert_eq!(node.audited_users(), [user("mira")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn notices_without_an_event_that_an_older_block_has_come_into_effect() {
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let node = site.node().await;
+    let _pki = add_pki(&node, &["mira"]);
+    site.block("mira").await;
+    site.clock.set(day(0).plus(120));
+    site.report(NodeId(1), |_| {}).await;
+    let mut task = Box::pin(node.access.watch_intruders(dir.path()));
+    for (seconds, is_in_effect) in [(1, false), (5, false), (30, true)] {
+        timeout(Duration::from_secs(seconds), &mut task).await.unwrap_err();
+        assert_eq!(node.access.intrusions.lock().is_in_effect(&user("mira")), is_in_effect);
+        node.files.lock().servers[0].revoked.insert("01".parse().unwrap());
+    }
 }

@@ -1,14 +1,19 @@
 //! Blocks and revocations on one node.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use jeton_core::os::clock::Clock;
+use jeton_core::token::UnixSeconds;
+use jeton_ledger::volatile::VolatileLedger;
 use jeton_ledger::{
-    AccessChange, DeviceId, DeviceRef, Ledger as _, NodeId, PkiSerial, RegistryChange,
-    RevocationCause, RevocationPosition,
+    AccessChange, DeviceId, DeviceRef, DownloadRule, Ledger as _, NodeId, PkiSerial,
+    RegistryChange, RevocationCause, RevocationPosition,
 };
 use jeton_openvpn::probe::RemoteAddress;
 use jeton_openvpn::server::VpnProtocol;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::site::{PATIENCE, Site, TestNode, add_pki};
 use crate::access::{AccessSettings, Judged, revoke_device};
@@ -24,7 +29,7 @@ fn serial(number: u8) -> PkiSerial {
 }
 
 /// Returns the certificates that root is asked to revoke, as `jeton enforce` would.
-fn requests(node: &TestNode) -> Vec<PkiSerial> {
+pub(super) fn requests(node: &TestNode) -> Vec<PkiSerial> {
     let query = PkiQuery { has: None, obstacles: Some(Vec::new()) };
     let answer = node.access.machine.answer(query, &node.access.state(), day(0)).unwrap();
     answer.certificates.iter().map(|certificate| certificate.serial).collect()
@@ -196,6 +201,7 @@ async fn a_list_of_tunnels_outweighs_the_remark_of_a_server() {
 
         let name = id.common_name(&user("mira"));
         assert_eq!(node.access.own_device_verdict(&user("mira"), &name).await, Some(expected));
+        assert_eq!(node.access.own_device_verdict(&user("mira"), "another").await, None);
         assert_eq!(node.access.own_device_verdict(&user("olga"), &name).await, None);
     }
 }
@@ -252,4 +258,112 @@ async fn only_a_held_last_day_can_be_confirmed() {
     let users = vec![user("mira"), user("olga")];
     let confirmed = node.access.judge_last_days(users, None, Instant::now()).await.unwrap();
     assert_eq!(Vec::from_iter(confirmed.users.into_iter().map(|it| it.user)), [user("mira")]);
+}
+
+#[tokio::test]
+async fn a_block_counts_the_unexpired_devices_and_says_what_the_servers_must_confirm() {
+    for (now, certificates) in [(day(100).minus(1), 1), (day(100), 0)] {
+        let site = Site::new();
+        let node = site.bare_node();
+        site.issue("mira").await;
+        site.clock.set(now);
+        let info = node.block("mira").await;
+        assert!(info.blocked && info.ends_downloads);
+        assert_eq!(
+            (info.certificates, info.since, info.position),
+            (certificates, Some(1), Some(node.access.state().access().position().0))
+        );
+    }
+}
+
+/// A clock that advances by a second whenever it is read.
+#[derive(Debug)]
+struct TickingClock(AtomicU64);
+
+impl Clock for TickingClock {
+    fn uptime(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn now(&self) -> UnixSeconds {
+        day(0).plus(self.0.fetch_add(1, Ordering::Relaxed))
+    }
+}
+
+#[tokio::test]
+async fn a_block_covers_the_downloads_until_its_commit() {
+    let block = Site::new().bare_node().access.prepare_blocks(&[user("mira")]).await.remove(0);
+    let ledger = VolatileLedger::new(day(0), Arc::new(TickingClock(AtomicU64::new(0))));
+    let made_until = block.record(&ledger).await.unwrap().issued_until.unwrap();
+    assert!(made_until > day(0));
+    assert!(ledger.download_rules().has(&DownloadRule::User { user: user("mira"), made_until }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_answer_waits_until_the_deadline_only_while_a_way_in_is_about_to_close() {
+    let site = Site::new();
+    let node = site.node().await;
+    let _pki = add_pki(&node, &["mira"]);
+    node.block("mira").await;
+    for root_runs in [false, true] {
+        if root_runs {
+            requests(&node);
+        }
+        let deadline = Instant::now() + Duration::from_secs(1);
+        let found = node.access.ways_in(&[user("mira")], deadline).await.unwrap();
+        assert_eq!([found[0].open_ways[0].closing, deadline <= Instant::now()], [root_runs; 2]);
+
+        let deadline = Instant::now() + Duration::from_secs(1);
+        let list = node.access.verdicts(&[Judged::User(user("mira"))], None, deadline).await;
+        assert_eq!([!list.unwrap().is_settled, deadline <= Instant::now()], [root_runs; 2]);
+    }
+}
+
+#[tokio::test]
+async fn a_verdict_is_not_settled_while_a_probe_is_pending() {
+    let site = Site::new();
+    let node = site.node().await;
+    site.block("mira").await;
+    site.report(NodeId(1), |facts| facts.probe.as_mut().unwrap().remotes.is_pending = true).await;
+    let list = node.access.verdicts(&[Judged::User(user("mira"))], None, Instant::now()).await;
+    assert!(!list.unwrap().is_settled);
+    assert!(!node.access.intrusions.lock().is_in_effect(&user("mira")));
+}
+
+#[tokio::test]
+async fn a_request_looks_at_the_tunnels_if_any_of_its_subjects_needs_that() {
+    let site = Site::new();
+    let node = site.node().await;
+    let id = site.issue("mira").await;
+    site.block("mira").await;
+    let judged = [Judged::Device(user("mira"), DeviceId::Jeton(id)), Judged::User(user("mira"))];
+    node.connect(&id.common_name(&user("mira")));
+    node.access.verdicts(&judged, None, Instant::now() + PATIENCE).await.unwrap();
+    assert_eq!(node.closed().len(), 1);
+}
+
+#[tokio::test]
+async fn only_an_operator_gets_the_verdict_about_a_certificate_of_the_pki() {
+    let node = Site::new().node().await;
+    let _pki = add_pki(&node, &["mira"]);
+    let people = node.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
+    let device = people.find_device("01").unwrap();
+    let judged = node.access.judge_revoked_device(device, None, Instant::now()).await.unwrap();
+    assert_eq!(judged.open_ways[0].serial, Some(serial(1)));
+    assert_eq!(node.access.own_device_verdict(&user("mira"), &device.name()).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_verdict_gives_up_on_a_held_socket_after_three_seconds_or_at_a_later_deadline() {
+    let site = Site::new();
+    let node = site.node().await;
+    site.block("mira").await;
+    node.server.lock().obstacle =
+        Some(SocketState::Held { cause: String::new(), remedy: String::new() });
+    for (wait_s, took_s) in [(1, 3), (5, 5)] {
+        let (began, judged) = (Instant::now(), [Judged::User(user("mira"))]);
+        let asked = node.access.verdicts(&judged, None, began + Duration::from_secs(wait_s));
+        let list = timeout(PATIENCE, asked).await.unwrap().unwrap();
+        assert_eq!((list.verdicts[0].verdict, began.elapsed().as_secs()), (Open, took_s));
+    }
 }

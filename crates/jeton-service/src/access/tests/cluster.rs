@@ -9,13 +9,17 @@ use futures_util::future::BoxFuture;
 use jeton_ledger::NodeId;
 use jeton_ledger::raft::PeerAddress;
 use jeton_openvpn::findings::UnnamedServer;
-use tokio::time::Instant;
+use serde_json::json;
+use tokio::time::{Instant, timeout};
 
+use super::blocks::requests;
 use super::site::{Site, TestNode, add_pki, run_until};
-use crate::access::Access;
+use crate::access::decide::doubt::Doubt;
+use crate::access::{Access, Judged};
 use crate::api::ways_in::Verdict::{Open, Out, Unchecked};
 use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
 use crate::people::tests::user;
+use crate::people::{ViewOf, ViewScope};
 
 /// The line to the one other member.
 #[derive(Debug)]
@@ -166,4 +170,129 @@ async fn the_node_with_the_pki_completes_the_block_of_another_node() {
     };
     tokio::join!(run_until(first.access.follow_blocks(), || requested() > 0), blocked_later);
     assert_eq!(requested(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_answers_only_if_it_is_current_and_has_the_revocation() {
+    let site = Site::new();
+    let node = site.node().await;
+    site.block("mira").await;
+    let at = node.access.state().access().position().0;
+    for (position, cut_off_s, answers) in
+        [(0, 0, true), (at, 0, true), (at + 1, 0, false), (at, 60, false)]
+    {
+        *site.ledger.cut_off.lock().unwrap() = Duration::from_secs(cut_off_s);
+        let question = json!({ "judged": [], "position": position, "wait_ms": 0 });
+        let answer = node.access.answer_about_verdicts(serde_json::from_value(question).unwrap());
+        assert_eq!(answer.await.is_ok(), answers, "{position} {cut_off_s}");
+    }
+}
+
+#[tokio::test]
+async fn no_node_calls_a_verdict_settled_while_root_is_about_to_revoke() {
+    let site = Site::new();
+    let (nodes, _lines) = cluster(&site).await;
+    let _pki = add_pki(&nodes[0], &["olga"]);
+    for (name, is_settled) in [("mira", true), ("olga", false)] {
+        site.block(name).await;
+        for node in nodes.iter().rev() {
+            requests(&nodes[0]);
+            let list =
+                node.access.verdicts(&[Judged::User(user(name))], None, Instant::now()).await;
+            assert_eq!(list.unwrap().is_settled, is_settled, "{name}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_node_without_a_server_refers_to_the_member_that_has_one() {
+    let site = Site::new();
+    let ([first, second], _lines) = cluster(&site).await;
+    site.report(NodeId(2), |_| {}).await;
+    let third = site.bare_node();
+    line(&third, &second, 3);
+    for (node, expected) in [(first, None), (second, Some("other:7443")), (third, None)] {
+        let people = node.access.view(ViewScope::Devices, ViewOf::All).await.unwrap();
+        assert_eq!(people.server_node.as_deref(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn asks_a_new_member_for_its_servers_each_second_and_a_known_one_every_ten() {
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let ([first, second], [to_second, _]) = cluster(&site).await;
+    let file = dir.path().join("members-without-server");
+    fs::write(&file, "0000000000000009\n").unwrap();
+    let mut task = Box::pin(first.access.follow_members(dir.path()));
+    let mut saved_after = async |milliseconds| {
+        timeout(Duration::from_millis(milliseconds), &mut task).await.unwrap_err();
+        fs::read_to_string(&file).unwrap()
+    };
+
+    to_second.is_down.store(true, Ordering::Relaxed);
+    assert_eq!(saved_after(500).await, "");
+    to_second.is_down.store(false, Ordering::Relaxed);
+    assert_eq!(saved_after(1_000).await, "0000000000000002\n");
+    start_unnamed_server(&second, "b");
+    site.block("mira").await;
+    assert_eq!(saved_after(8_000).await, "0000000000000002\n");
+    assert_eq!(saved_after(1_000).await, "");
+}
+
+#[tokio::test]
+async fn the_page_of_a_user_shows_only_the_problems_of_that_user_on_each_node() {
+    let site = Site::new();
+    let (nodes, _lines) = cluster(&site).await;
+    let _pki = add_pki(&nodes[0], &["mira", "olga"]);
+    site.block("mira").await;
+    site.block("olga").await;
+    for node in &nodes {
+        let people = node.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
+        let found = node.access.problems_of(&people, people.user(&user("mira")).unwrap()).await;
+        let found: Vec<_> = found.into_iter().map(|(user, problem)| (user, problem.name)).collect();
+        assert_eq!(found, [(Some(user("mira")), Some("way-in-open"))]);
+    }
+}
+
+#[tokio::test]
+async fn a_block_suggests_a_user_whom_only_another_node_knows() {
+    let site = Site::new();
+    let ([first, second], _lines) = cluster(&site).await;
+    let _pki = add_pki(&first, &["olga"]);
+    let info = second.block("Olga").await;
+    assert_eq!((info.known, info.did_you_mean), (Some(false), Some(user("olga"))));
+}
+
+#[tokio::test]
+async fn a_member_leaves_the_servers_of_the_asking_node_out_of_its_answer() {
+    let site = Site::new();
+    let ([first, _], _lines) = cluster(&site).await;
+    site.report(NodeId(2), |_| {}).await;
+    site.block("mira").await;
+    let question = json!({ "judged": [{ "User": "mira" }], "position": 0, "wait_ms": 20_000 });
+    let answer = first.access.answer_about_verdicts(serde_json::from_value(question).unwrap());
+    assert_eq!(json!(answer.await.unwrap())["verdicts"][0]["doubts"], json!([]));
+
+    let people = first.access.view(ViewScope::Everything, ViewOf::All).await.unwrap();
+    let files = first.access.file_evidence(&people, vec![], &[].into()).await.unwrap();
+    assert!(matches!(files.facts.blind_spots[..], [Doubt::ServerElsewhere { .. }]));
+}
+
+#[tokio::test]
+async fn a_block_is_completed_once_and_so_spares_a_later_certificate() {
+    let site = Site::new();
+    let node = site.bare_node();
+    site.block("mira").await;
+    node.access.request_pki_revocations().await.unwrap();
+    let _pki = add_pki(&node, &["mira", "olga"]);
+    site.block("olga").await;
+    node.access.request_pki_revocations().await.unwrap();
+    assert_eq!(requests(&node), ["02".parse().unwrap()]);
+}
+
+#[tokio::test]
+async fn a_member_without_a_server_gives_no_verdict() {
+    let question = serde_json::from_value(json!({ "judged": [], "position": 0, "wait_ms": 0 }));
+    let access = Site::new().bare_node().access;
+    assert!(access.answer_about_verdicts(question.unwrap()).await.unwrap().is_none());
 }

@@ -3,4 +3,5 @@
 mod background;
 mod blocks;
 mod cluster;
+mod evidence;
 pub(crate) mod site;

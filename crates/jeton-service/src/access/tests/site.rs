@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::gather::machine::{AdmissionSource, Machine};
 use crate::access::{Access, AccessParts, AccessSettings, Judged};
-use crate::activity::Activity;
+use crate::activity::{Activity, EventKind};
 use crate::api::connections::{Closing, ConnectionOrders, ConnectionReport, SocketState, Tunnel};
 use crate::api::enforcement::ServerFacts;
 use crate::api::probe::{ProbeStatus, ServerIdentity};
@@ -130,6 +130,7 @@ pub(crate) struct Site {
 
 pub(super) struct TestNode {
     pub(super) access: Arc<Access>,
+    activity: Arc<Activity>,
     pub(super) files: FakeFiles,
     pub(super) server: Arc<Mutex<FakeServer>>,
 }
@@ -151,13 +152,21 @@ impl Site {
     }
 
     pub(crate) fn redeemer(&self) -> Arc<Redeemer> {
+        self.redeemer_of(Box::new(IssuedProfiles))
+    }
+
+    fn redeemer_of(&self, profiles: Box<dyn ProfileSource>) -> Arc<Redeemer> {
         let (keys, sizes) = (Keyring::new([]).unwrap(), CacheSizes::default());
-        Arc::new(Redeemer::new(keys, Box::new(IssuedProfiles), self.ledger.clone(), sizes))
+        Arc::new(Redeemer::new(keys, profiles, self.ledger.clone(), sizes))
     }
 
     /// Returns a node on a machine without a VPN server.
     pub(super) fn bare_node(&self) -> TestNode {
-        let (redeemer, activity) = (self.redeemer(), Arc::<Activity>::default());
+        self.bare_node_with(Box::new(IssuedProfiles))
+    }
+
+    pub(super) fn bare_node_with(&self, profiles: Box<dyn ProfileSource>) -> TestNode {
+        let (redeemer, activity) = (self.redeemer_of(profiles), Arc::<Activity>::default());
         let (profiles, ledger) = (Arc::clone(&redeemer.profiles), self.ledger.clone());
         let issuing = Arc::clone(&redeemer.issuing);
         let coordinator =
@@ -165,11 +174,18 @@ impl Site {
         let people =
             Arc::new(PeopleSources::new(profiles.clone(), ledger.clone(), activity.clone()));
         let (coordinator, nodes) = (Arc::new(coordinator), Arc::default());
-        let parts = AccessParts { ledger, profiles, coordinator, people, activity, nodes };
+        let parts = AccessParts {
+            ledger,
+            profiles,
+            coordinator,
+            people,
+            activity: activity.clone(),
+            nodes,
+        };
 
         let files = FakeFiles::default();
         let access = Arc::new(Access::on(Machine::new(Box::new(files.clone())), parts));
-        TestNode { access, files, server: Arc::default() }
+        TestNode { access, activity, files, server: Arc::default() }
     }
 
     /// Returns a node whose server refuses each revoked device at once, and reports its tunnels.
@@ -289,6 +305,13 @@ impl TestNode {
 
     pub(super) fn closed(&self) -> Vec<(String, bool)> {
         self.server.lock().closed.clone()
+    }
+
+    /// Returns the user of each operation in the audit log.
+    pub(super) fn audited_users(&self) -> Vec<UserName> {
+        let events = self.activity.recent(100, |_| true).into_iter();
+        let user = |kind| if let EventKind::Operation { user, .. } = kind { user } else { None };
+        events.filter_map(|event| user(event.kind)).collect()
     }
 
     /// Blocks a user as the API does.
