@@ -15,14 +15,19 @@ const FREE_MIN: u64 = 64 << 10;
 
 /// Returns a fault for each full file system that holds one of `dirs`. This blocks.
 pub(super) fn full_disks(dirs: &[PathBuf]) -> Vec<Problem> {
+    let usage = |dir: &PathBuf| Some((dir.clone(), dir.metadata().ok()?.dev(), statvfs(dir).ok()?));
+    problems(dirs.iter().filter_map(usage))
+}
+
+/// Returns one fault for each full device. Each directory comes with its device and its usage.
+fn problems(dirs: impl IntoIterator<Item = (PathBuf, u64, StatVfs)>) -> Vec<Problem> {
     let mut seen_devices = Vec::new();
     let mut problems = Vec::new();
-    for dir in dirs {
-        let (Ok(metadata), Ok(usage)) = (dir.metadata(), statvfs(dir)) else { continue };
+    for (dir, device, usage) in dirs {
         if let Some(fault) = shortage(&usage)
-            && !seen_devices.contains(&metadata.dev())
+            && !seen_devices.contains(&device)
         {
-            seen_devices.push(metadata.dev());
+            seen_devices.push(device);
             let problem = Problem::fault(format!("{}: {fault}", dir.display()));
             problems.push(problem.named(DISK_FAULT).with_remedy(fault.remedy()));
         }
@@ -56,6 +61,8 @@ mod tests {
             ([900, 16], [9, 1], writable, None),
             ([900, 15], [9, 1], writable, Some(DiskFault::Full)),
             ([900, 16], [9, 0], writable, Some(DiskFault::NoInodes)),
+            ([900, 0], [9, 1], writable, Some(DiskFault::Full)),
+            ([900, 15], [9, 1], read_only, Some(DiskFault::Full)),
             ([0, 0], [0, 0], writable, None),
             ([900, 0], [9, 0], read_only, None),
         ] {
@@ -64,6 +71,22 @@ mod tests {
             [usage.f_files, usage.f_favail] = inodes;
             (usage.f_bfree, usage.f_frsize, usage.f_flag) = (usage.f_bavail, 4_096, flags);
             assert_eq!(shortage(&usage), expected, "{blocks:?} {inodes:?}");
+        }
+    }
+
+    #[test]
+    fn each_full_device_is_one_error() {
+        let dirs = [("/a", 1, 0), ("/b", 1, 0), ("/c", 2, 900), ("/d", 3, 0)];
+        let found = problems(dirs.map(|(dir, device, free)| {
+            let mut usage = statvfs(".").unwrap();
+            (usage.f_blocks, usage.f_bavail, usage.f_frsize) = (900, free, 4_096);
+            (usage.f_files, usage.f_flag) = (0, StatVfsMountFlags::empty());
+            (PathBuf::from(dir), device, usage)
+        }));
+        assert_eq!(found.len(), 2);
+        for (problem, dir) in found.iter().zip(["/a", "/d"]) {
+            assert!(problem.is_fault() && problem.cause.contains(dir), "{problem:?}");
+            assert_eq!(problem.name, Some(DISK_FAULT));
         }
     }
 }

@@ -1,19 +1,27 @@
 //! The list of problems of a service whose ledger is in memory.
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use jeton_core::problem::Problem;
-use jeton_core::token::UnixSeconds;
-use jeton_ledger::{Ledger as _, NodeId, RegistryChange};
+use jeton_core::token::{KeyId, UnixSeconds};
+use jeton_ledger::raft::PeerAddress;
+use jeton_ledger::{
+    AccessChange, DownloadRule, IndexGap, Ledger as _, MemberList, MemberRole, MemberStatus,
+    NodeId, RegistryChange, StalledMember,
+};
 use jeton_openvpn::findings::{FindingName, VpnFinding};
 use jeton_openvpn::probe::{ControlFailure, FailureStage};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::survey::Survey;
 use crate::access::tests::site::{NoMembers, Site};
 use crate::api::connections::{ConnectionReport, Tunnel};
 use crate::api::enforcement::ServerFacts;
+use crate::peers::calls::{AnswerBytes, NodeCallError, NodeCalls, NodeTopic};
+use crate::people::sources::PeopleSettings;
 use crate::people::tests::{day, user};
 use crate::service::{ServedCertificate, Service};
 
@@ -146,4 +154,141 @@ async fn the_background_survey_follows_the_ledger_unless_the_node_is_cut_off() {
         () = service.keep_surveying() => panic!("the survey has ended"),
         () = steps => {}
     }
+}
+
+#[tokio::test]
+async fn a_survey_reports_the_provider_and_an_unreadable_pki_unless_that_is_ignored() {
+    let service = service(&Site::new(), None);
+    let outdated = VpnFinding::warning(FindingName::DevicesExpire, "cause", "remedy");
+    service.findings.store(Arc::new(vec![outdated]));
+    let mut people = service.people().await.unwrap();
+    people.pki_doubts.push("why".to_owned());
+    for (ignored, provider_error, expected) in [
+        ("other-ca-trusted", None, "pki-unreadable"),
+        ("pki-unreadable", Some("no answer".to_owned()), "sign-in-unavailable"),
+    ] {
+        let settings = PeopleSettings { ignore: vec![ignored.to_owned()], ..Default::default() };
+        service.people_sources.settings.store(Arc::new(settings));
+        assert_eq!(
+            names(&service, &service.full_survey(&people, provider_error).await),
+            [expected]
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_restore_loses_no_bindings_where_nobody_signs_in() {
+    let site = Site::new();
+    let gap = IndexGap { from: day(0), until: day(0), expires_at: day(9) };
+    site.ledger.change_access(AccessChange::Gap(gap)).await.unwrap();
+    assert!(!surveyed(&service(&site, None)).await.contains(&"bindings-lost"));
+}
+
+/// Returns a list with node 2 as a learner that is behind.
+fn lagging_member() -> MemberList {
+    let member = MemberStatus {
+        node_id: NodeId(2),
+        address: "far:7443".to_owned(),
+        role: MemberRole::Learner,
+        is_leader: false,
+        lag: Some(9),
+        last_contact: Some(Duration::ZERO),
+        clock_offset: None,
+        version: None,
+    };
+    MemberList { members: vec![member], is_by_leader: true, is_half_changed: false }
+}
+
+fn has_problem(service: &Service, name: &str) -> bool {
+    service.problems(&lagging_member(), &Survey::default()).iter().any(|it| it.name == Some(name))
+}
+
+/// Two other nodes, of which only node 1 knows that node 2 is stalled.
+#[derive(Debug)]
+struct StallReports;
+
+impl NodeCalls for StallReports {
+    fn knows_members(&self) -> bool {
+        true
+    }
+
+    fn members(&self) -> Vec<PeerAddress> {
+        [2, 1].map(|id| PeerAddress { node_id: NodeId(id), address: String::new() }).into()
+    }
+
+    fn call<'a>(
+        &'a self,
+        to: &'a PeerAddress,
+        _: NodeTopic,
+        _: Vec<u8>,
+        _: Duration,
+    ) -> BoxFuture<'a, Result<AnswerBytes, NodeCallError>> {
+        let stalled =
+            (to.node_id == NodeId(1)).then_some(StalledMember { node_id: NodeId(2), seconds: 25 });
+        Box::pin(ready(Ok(AnswerBytes::new(serde_json::to_vec(stalled.as_slice()).unwrap()))))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_does_not_lead_shows_the_stalls_from_the_leaders_last_answer() {
+    let site = Site::new();
+    let service = service(&site, None);
+    service.nodes.reach(Arc::new(StallReports));
+    let one_round = || timeout(Duration::from_secs(6), service.follow_stalls());
+    one_round().await.unwrap_err();
+    assert!(!has_problem(&service, "node-stalled"));
+
+    // The ledger in memory leads until it is cut off, and then knows no leader.
+    *site.ledger.cut_off.lock().unwrap() = Duration::from_secs(60);
+    assert!(has_problem(&service, "node-stalled"));
+    one_round().await.unwrap_err();
+    assert!(!has_problem(&service, "node-stalled"));
+}
+
+#[test]
+fn the_list_includes_the_comparison_with_other_nodes() {
+    let service = service(&Site::new(), None);
+    service.comparisons.known.lock().insert(NodeId(2), Err(NodeCallError::TooOld));
+    assert!(has_problem(&service, "node-not-compared"));
+}
+
+#[tokio::test]
+async fn the_list_includes_a_ledger_that_was_set_back_and_a_server_that_lags() {
+    let site = Site::new();
+    let service = service(&site, None);
+    site.report(NodeId(1), |_| {}).await;
+    let rules = vec![DownloadRule::Key(KeyId([1; 4]))];
+    let adoption = AccessChange::Adopt { rules, serials: Vec::new(), were_lost: true };
+    site.ledger.change_access(adoption).await.unwrap();
+    site.clock.set(day(1));
+    assert!(has_problem(&service, "ledger-set-back"));
+    assert!(service.recent_problems().contains(&service.coordinator.problems()[0]));
+}
+
+#[tokio::test]
+async fn the_list_leaves_out_a_guess_once_a_probe_has_settled_it() {
+    let site = Site::new();
+    let service = service(&site, None);
+    let mut guess = VpnFinding::warning(FindingName::ServerNotRestarted, "cause", "remedy");
+    (guess.server, guess.yields_to_probe) = (Some("/etc/openvpn/server.conf".into()), true);
+    service.findings.store(Arc::new(vec![guess]));
+    assert!(has_problem(&service, "server-not-restarted"));
+    site.report(NodeId(1), |_| {}).await;
+    assert!(!has_problem(&service, "server-not-restarted"));
+}
+
+#[tokio::test]
+async fn a_device_that_has_connected_also_ends_a_warning_about_the_test_device() {
+    let site = Site::new();
+    let service = service(&site, None);
+    let name = Some(site.issue("mira").await.common_name(&user("mira")));
+    let (stage, since) = (FailureStage::MaybeRefusedName, Some(day(0)));
+    let failure = ControlFailure { address: String::new(), stage, max_clients: None, since };
+    site.report(NodeId(1), |it| it.probe.as_mut().unwrap().control_failure = Some(failure)).await;
+    assert!(surveyed(&service).await.contains(&"test-device-refused"));
+
+    let tunnels = Some(vec![Tunnel { name, since: Some(day(0).get() + 1), ..Tunnel::default() }]);
+    let report = ConnectionReport { server: "server.conf".into(), tunnels, ..Default::default() };
+    service.people_sources.connections.store(report, day(0));
+    assert!(!surveyed(&service).await.contains(&"test-device-refused"));
 }
