@@ -53,3 +53,35 @@ impl Service {
         Ok(self.ledger.register(placeholder_removals(&self.ledger.copy().state)).await?)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use jeton_ledger::{Ledger as _, Note};
+    use tokio::time::timeout;
+
+    use super::*;
+    use crate::access::tests::site::{NoMembers, Site};
+    use crate::people::tests::{Office, user};
+
+    #[tokio::test(start_paused = true)]
+    async fn notes_an_expired_invitation_soon_after_the_node_is_ready() {
+        let site = Site::new();
+        let (ledger, cluster) = (site.ledger.clone(), Arc::new(NoMembers));
+        let service =
+            Service::new(site.redeemer(), ledger, cluster, Arc::default(), Arc::default(), None);
+        let link = Office::new().link("carol", None);
+        site.ledger.record(link.clone(), Note::default()).await.unwrap();
+        site.clock.set(link.expires_at);
+
+        let mut task = Box::pin(service.keep_invitations());
+        for (cut_off_s, is_noted) in [(60, false), (0, true)] {
+            *site.ledger.cut_off.lock().unwrap() = Duration::from_secs(cut_off_s);
+            timeout(Duration::from_secs(10), &mut task).await.unwrap_err();
+            let state = site.ledger.copy().state;
+            let noted_at = state.registry().user(&user("carol")).and_then(|it| it.invited_at);
+            assert_eq!(noted_at.is_some(), is_noted);
+        }
+    }
+}

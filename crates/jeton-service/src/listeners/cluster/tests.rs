@@ -10,9 +10,12 @@ use std::time::Duration;
 
 use jeton_core::problem::Problem;
 use jeton_core::token::UnixSeconds;
-use jeton_ledger::raft::{Identity, MESSAGE_LEN_MAX, PeerAddress, Transport, TransportError};
+use jeton_ledger::raft::{
+    Identity, MESSAGE_FORMAT, MESSAGE_LEN_MAX, PeerAddress, Transport, TransportError,
+};
 use jeton_ledger::{
     MemberList, MemberRole, MemberStatus, Membership, MembershipError, MembershipFuture, NodeId,
+    OutcomeUnknown,
 };
 use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
@@ -510,6 +513,55 @@ async fn the_secret_is_sent_only_to_the_authority_of_the_join_line() {
     let refused = join(&line, NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
     assert!(matches!(refused, JoinError::Refused { .. }), "{refused:?}");
     assert!(node.members.added.lock().unwrap().is_empty());
+}
+
+/// The node may have become a member, and one invitation must not admit two.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invitation_is_spent_if_the_outcome_of_the_join_is_unknown() {
+    let node = TestNode::new();
+    let line = node.invite(1);
+    let unknown = MembershipError::OutcomeUnknown(OutcomeUnknown::TimedOut);
+    *node.members.refuses.lock().unwrap() = Some(unknown);
+    join(&line, NodeId(2), &own_address(), "1.2.3").await.unwrap_err();
+    assert!(!node.invites.forget_ended());
+}
+
+/// An operator who records the nodes that have joined.
+impl Sponsor for Arc<Mutex<Vec<NodeId>>> {
+    fn is_revoked(&self) -> bool {
+        false
+    }
+
+    fn joined(&self, node_id: NodeId, _address: &NodeAddress) {
+        self.lock().unwrap().push(node_id);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_compatible_node_with_an_address_spends_the_invitation_and_is_recorded() {
+    let (node, secret) = (TestNode::new(), Secret::new([1; 32]));
+    let joined = Arc::new(Mutex::new(Vec::<NodeId>::new()));
+    node.invites.open(&secret, Box::new(Arc::clone(&joined)), Enclosures::default()).unwrap();
+    let mut tls = certificate(&node.authority, 2).client_config().unwrap();
+    tls.client_auth_cert_resolver = Arc::new(NoCertificate);
+
+    for (address, format, status) in [
+        ("", MESSAGE_FORMAT, 400),
+        ("127.0.0.1:9", u16::MAX, 409),
+        ("127.0.0.1:9", MESSAGE_FORMAT, 200),
+    ] {
+        let request = serde_json::json!({
+            "secret": *secret.to_text(), "node_id": NodeId(2), "address": address,
+            "version": "1.2.3", "format": format,
+        });
+        let opening =
+            PeerConnection::open(node.address.as_str(), NODE_1.to_owned(), Arc::new(tls.clone()));
+        let mut connection = opening.await.map_err(|error| error.why).unwrap();
+        let answer = connection.post(JOIN_PATH, request.to_string().into_bytes(), 100_000).await;
+        assert_eq!(answer.ok().map(|answer| answer.status.as_u16()), Some(status));
+        assert_eq!(node.invites.forget_ended(), status != 200);
+    }
+    assert_eq!(*joined.lock().unwrap(), [NodeId(2)]);
 }
 
 /// Returns `true` if the other end has closed the connection.
