@@ -177,4 +177,23 @@ mod tests {
         let key = keys(&[1])[0];
         assert!(key.sha256().to_uppercase().parse::<KeyName>().unwrap().names(&key));
     }
+
+    #[test]
+    fn refuses_a_second_key_with_the_id_of_a_trusted_one() {
+        let [one, twin] = [69_265_u32, 86_678].map(|number| {
+            let seed: [u8; 32] = number.to_be_bytes().repeat(8).try_into().unwrap();
+            *SigningKey::from_seed(&seed).verifying_key()
+        });
+        assert_eq!(one.id(), twin.id());
+        for (own, named, is_ok) in [
+            (vec![], vec![twin], true),
+            (vec![one], vec![twin], false),
+            (vec![], vec![one, twin], false),
+        ] {
+            let known =
+                KnownKeys { own, made_here: Vec::new(), wanted: None, offered: vec![one, twin] };
+            let names: Vec<_> = named.iter().map(|key| KeyName(key.sha256())).collect();
+            assert_eq!(known.changes(&names).is_ok(), is_ok);
+        }
+    }
 }

@@ -229,4 +229,18 @@ mod tests {
         assert!(config.public.listen.ip().is_loopback() && config.public.plain_http);
         assert!(config.acme.is_none() && config.public.tls_key.is_none());
     }
+
+    #[test]
+    fn a_node_has_its_own_certificate_or_else_trusts_only_its_own_web_server() {
+        let settings =
+            json!({ "public.trusted_proxies": ["192.0.2.7"], "public.proxy_protocol": true });
+        for (is_taken, proxy, key) in
+            [(false, "192.0.2.7", Some("/n/tls/key.pem")), (true, "127.0.0.1", None)]
+        {
+            let Config { public, keys, .. } = config(&settings, &[], is_taken);
+            assert_eq!(public.trusted_proxies, [proxy.parse().unwrap()]);
+            assert_eq!((public.tls_key, public.proxy_protocol), (key.map(Into::into), !is_taken));
+            assert_eq!(keys.signing, Some("/n/keys/signing".into()));
+        }
+    }
 }

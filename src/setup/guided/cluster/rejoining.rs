@@ -50,8 +50,7 @@ impl<'a> RejoinPlan<'a> {
         check_origin(config, &keys, &joining::terms(line)?)?;
 
         let known = config.cluster.listener.as_ref();
-        let kept = known.filter(|known| listen.is_none() && address.is_none() && is_local(known));
-        let new = kept.cloned().map_or_else(|| joining::addresses(line, listen, address), Ok)?;
+        let new = choose_listener(known, line, (listen, address))?;
         check_free(new.listen)?;
         let edit =
             (known != Some(&new)).then(|| SettingsEdit::new(config, &listener_changes(&new)));
@@ -81,6 +80,17 @@ impl<'a> RejoinPlan<'a> {
         join::add_member(&applicant, self.layout, &["ledger"], |_, _| Ok(()), joining::retry_hint)?;
         Ok(NodeStart::new(self.layout, Config::load(Some(&self.layout.path("jeton.toml")))?))
     }
+}
+
+/// Returns the `known` addresses of the backup if this machine has them and no option replaces them,
+/// and otherwise those of a new node.
+pub(super) fn choose_listener(
+    known: Option<&ClusterAddresses>,
+    line: &JoinLine,
+    (listen, address): (Option<SocketAddr>, Option<&str>),
+) -> Result<ClusterAddresses, Failure> {
+    let kept = known.filter(|known| listen.is_none() && address.is_none() && is_local(known));
+    kept.cloned().map_or_else(|| joining::addresses(line, listen, address), Ok)
 }
 
 /// Returns `true` if the address leads to this machine. It sends nothing.

@@ -124,6 +124,7 @@ fn to_revoke<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::setup::tests::Machine;
 
     fn certificate(user: &str, serial: &str, not_after: u64) -> PkiDevice {
         let (user, serial) = (user.parse().unwrap(), serial.parse().unwrap());
@@ -147,6 +148,24 @@ mod tests {
             let client = PkiClient { certificate, revoked_at };
             let found = to_revoke([&client].into_iter(), &blocked, &recorded, now);
             assert_eq!(found.len(), expected, "{client:?}");
+        }
+    }
+
+    #[test]
+    fn names_each_user_whose_certificate_it_will_revoke_or_has_to_leave_valid() {
+        let machine = Machine::new();
+        for (may_revoke, count) in [(true, 1), (true, 0), (false, 1), (false, 0)] {
+            let mut config = machine.config("");
+            config.openvpn.revoke_in_pki = may_revoke;
+            let targets = vec![certificate("mira", "01", 200).into(); count];
+            let pki = RestoredPki { config: &config, name: "/old/pki".to_owned(), targets };
+            let named: Vec<_> = pki.steps().iter().map(|step| step.contains("mira")).collect();
+            assert_eq!(named, vec![true; if may_revoke { count } else { 0 }]);
+            assert!(pki.warning().contains("/old/pki"));
+            if !may_revoke {
+                let left = pki.apply_blocks(&PassphraseArgs::default()).unwrap();
+                assert_eq!(left.map(|text| text.contains("mira")), (count > 0).then_some(true));
+            }
         }
     }
 }

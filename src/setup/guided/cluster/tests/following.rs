@@ -1,5 +1,6 @@
 //! What `jeton setup` changes on a member.
 
+use jeton_core::keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_service::certificates::ca::self_signed;
 use jeton_service::peers::node_files::SensitiveTopic::{self, Proxies, PublicUrl, SignIn};
@@ -239,6 +240,7 @@ fn takes_an_https_certificate_only_if_it_works_with_the_settings_to_come() {
     let good = || certificate("vpn.example.com", 0);
     let certbot = "public.tls_cert = '@/live/cert.pem'\npublic.tls_key = '@/live/key.pem'";
     let one_file = "public.tls_cert = 'tls/cert.pem'\npublic.tls_key = 'tls/cert.pem'";
+    let half_outside = "public.tls_cert = 'tls/cert.pem'\npublic.tls_key = '@/live/key.pem'";
     let with_acme = format!("{TLS}{ACME}");
     for (own, other, offer, confirmed, is_taken, is_left) in [
         (TLS, "", good(), None, true, false),
@@ -254,6 +256,7 @@ fn takes_an_https_certificate_only_if_it_works_with_the_settings_to_come() {
         (PROXY, PROXY, good(), None, false, false),
         (PROXY, "", good(), Some(Proxies), true, false),
         (certbot, "", good(), None, false, true),
+        (half_outside, "", good(), None, false, true),
         (one_file, "", good(), None, false, true),
     ] {
         let node =
@@ -328,6 +331,7 @@ fn a_service_that_lags_behind_its_files_is_reloaded_or_restarted() {
     let equal = || node.compared_with(&node);
     for (comparison, steps, needs_restart) in [
         (equal(), "", false),
+        (NodeComparison { needs_restart: true, ..equal() }, "", false),
         (NodeComparison { trusted: [].into(), ..equal() }, "reload jeton", false),
         (NodeComparison { differs: true, ..equal() }, "reload jeton", false),
         (NodeComparison { differs: true, needs_restart: true, ..equal() }, "reload jeton", true),
@@ -374,4 +378,54 @@ fn edits_jeton_toml_only_if_the_result_works_and_no_tool_manages_it() {
         }
         assert_eq!(node.machine.read("node/jeton.toml"), old);
     }
+}
+
+#[test]
+fn a_new_plan_lists_what_waits_for_the_administrator() {
+    let (node, other) = (TestNode::new(""), TestNode::new("public_url = 'https://b'").trusting(2));
+    let comparison =
+        NodeComparison { unanswered: vec!["n3".to_owned()], ..node.compared_with(&other) };
+    let config = node.config();
+    let plan = FollowPlan::from_comparison(&node.layout, &config, comparison).unwrap();
+    assert_eq!(plan.followed_url(), other.config().public_url);
+    assert_eq!(plan.unconfirmed_keys(), [key(2)]);
+    assert_eq!(plan.unconfirmed_settings()[0].topic, PublicUrl);
+    assert_eq!(plan.unanswered(), ["n3"]);
+    assert!(plan.is_in_effect(&node.compared_with(&other), false));
+}
+
+#[test]
+fn a_node_may_keep_differing_by_a_key_that_the_administrator_has_named() {
+    let (node, other) = (TestNode::new("").trusting(2), TestNode::new(""));
+    let config = node.config();
+    let mut plan =
+        FollowPlan::from_comparison(&node.layout, &config, node.compared_with(&other)).unwrap();
+    plan.confirm(&[key(2).sha256().parse().unwrap()], &[]).unwrap();
+    assert!(plan.left().is_empty() && plan.is_in_effect(&node.compared_with(&other), false));
+}
+
+#[test]
+fn an_admin_key_is_neither_removed_nor_trusted_for_links() {
+    let file = "node/keys/trusted/admin/own.pem";
+    let node = TestNode::new("").with(file, &keyring::encode_public(&key(2)));
+    follow(&node, &TestNode::new(""));
+    assert!(node.machine.path(file).exists());
+
+    let (config, comparison) = (node.config(), node.compared_with(&TestNode::new("").trusting(2)));
+    let mut plan = FollowPlan::from_comparison(&node.layout, &config, comparison).unwrap();
+    plan.confirm(&[key(2).sha256().parse().unwrap()], &[]).unwrap();
+    assert!(plan.write().is_err());
+    assert_eq!(node.trusted().len(), 1);
+}
+
+#[test]
+fn a_node_that_keeps_its_profiles_still_takes_the_logo_and_a_first_certificate() {
+    let node = TestNode::new(&format!("{SERVER}{ORIGINAL}"));
+    let certificate = Some(certificate("vpn.example.com", 0));
+    run(&node, NodeComparison { certificate, ..node.compared_with(&with_logo("b")) }, &[]);
+    assert_eq!(node.machine.read("node/logo"), "b");
+    assert_eq!(
+        ["node/tls", "node/tls/key.pem"].map(|name| node.machine.mode(name)),
+        [0o700, 0o600]
+    );
 }

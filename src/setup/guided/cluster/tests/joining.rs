@@ -1,17 +1,21 @@
 //! What an invitation encloses, what a join stores, and what it says afterwards.
 
+use jeton_core::keyring;
 use jeton_openvpn::pki::read_certificates;
 use jeton_openvpn::server::VpnServer;
 use jeton_service::api::cluster::MemberInfo;
 use jeton_service::listeners::cluster::{JoinLine, NodeSupplies, Secret};
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
+use jeton_service::node::config::ClusterAddresses;
+use jeton_service::peers::node_files::FileContent;
 use serde_json::{Value, json};
 
 use super::super::inviting::{ca_key, own_address};
 use super::super::joining::{addresses, check_repeated, write_admin_key};
+use super::super::rejoining::choose_listener;
 use super::super::starting::{earlier_attempts, membership_advice};
-use super::super::{JoinPlan, LocalServers, NodeStart, is_joined};
-use super::{TestNode, URL};
+use super::super::{JoinPlan, LocalServers, NodeStart, check_same_cluster, is_joined};
+use super::{TestNode, URL, key};
 use crate::setup::layout::Layout;
 use crate::setup::staging::Staging;
 use crate::setup::tests::{Machine, assert_has};
@@ -97,7 +101,7 @@ fn fails_if_something_that_the_plan_has_named_is_not_sent() {
     }
 }
 
-fn servers(machine: &Machine, ca: &str, revokes_in_pki: bool) -> LocalServers {
+pub(super) fn servers(machine: &Machine, ca: &str, revokes_in_pki: bool) -> LocalServers {
     let server = || VpnServer::read(&machine.path("vpn/server.conf")).unwrap();
     let mut tunnel = server();
     (tunnel.is_multi_client, tunnel.file) = (false, machine.path("tunnel.conf"));
@@ -159,6 +163,7 @@ fn a_joined_node_is_known_by_an_admin_key_that_no_other_node_gets() {
     let staging = Staging::begin(&Layout::in_one(&machine.path("node")), &[]).unwrap();
     write_admin_key(&staging).unwrap();
     staging.publish(&["keys"]).unwrap();
+    machine.write("node/keys/trusted/admin/inviter.pem", &keyring::encode_public(&key(1)));
     assert!(is_joined(&machine.config("")));
     assert!(!machine.path("node/keys/trusted/profile").exists());
 }
@@ -275,4 +280,65 @@ fn advises_a_learner_to_replace_the_one_dead_voter_or_else_to_be_promoted() {
     ] {
         assert_eq!(membership_advice(&members(words), &servers), expected, "{words}");
     }
+}
+
+#[test]
+fn a_restored_node_keeps_its_address_unless_it_has_moved_or_an_option_replaces_it() {
+    for (old, listen, address, expected) in [
+        ("127.0.0.1:1", None, None, "127.0.0.1:1"),
+        ("127.0.0.1:1", Some("127.0.0.1:2"), None, "127.0.0.1:2"),
+        ("127.0.0.1:1", None, Some("node2"), "node2:7443"),
+        ("192.0.2.1:1", None, None, "127.0.0.1:7443"),
+    ] {
+        let known =
+            ClusterAddresses { listen: old.parse().unwrap(), address: old.parse().unwrap() };
+        let options = (listen.map(|text| text.parse().unwrap()), address);
+        let found = choose_listener(Some(&known), &line(), options).unwrap();
+        assert_eq!(found.address.as_str(), expected);
+    }
+}
+
+#[test]
+fn creates_an_https_certificate_only_if_the_node_needs_one_and_gets_none() {
+    for (plain_http, is_sent, is_created) in
+        [(false, false, Some(true)), (false, true, Some(false)), (true, true, None)]
+    {
+        let (machine, line, mut supplies) = (Machine::new(), line(), supplies());
+        let mut files = vec!["profiles.template", "profiles.ca_cert"];
+        for name in ["public.tls_cert", "public.tls_key"] {
+            files.extend(is_sent.then_some(name));
+            supplies.files.insert(name.to_owned(), FileContent::new(b"sent"));
+        }
+        let settings = json!({
+            "public_url": "https://127.0.0.1:9", "profiles.source": "issue",
+            "public.plain_http": plain_http,
+        });
+        let layout = Layout::in_one(&machine.path("node"));
+        let terms = json!({ "settings": settings, "files": files });
+        let staging = Staging::begin(&layout, &[]).unwrap();
+        plan(&layout, &line, &terms, LocalServers::default())
+            .write_files(&staging, &supplies)
+            .unwrap();
+        let stored = std::fs::read(staging.path("tls/key.pem")).ok();
+        assert_eq!(stored.map(|key| key != b"sent"), is_created);
+    }
+}
+
+#[test]
+fn the_plan_names_the_acme_server_and_has_a_step_for_the_test_download() {
+    let (machine, line) = (Machine::new(), line());
+    let layout = Layout::in_one(&machine.path("node"));
+    let steps = |terms| plan(&layout, &line, &terms, LocalServers::default()).steps();
+    assert_eq!(steps(json!({ "has_test_link": true })).len(), steps(json!({})).len() + 1);
+    let settings = json!({
+        "public_url": "https://vpn.example.com", "profiles.source": "issue",
+        "public.listen": "192.0.2.1:9", "acme.agree_to_terms": true,
+        "acme.directory": "https://acme.invalid/directory",
+    });
+    assert_has(&steps(json!({ "settings": settings })).concat(), "acme.invalid");
+}
+
+#[test]
+fn a_single_node_is_in_no_cluster_even_if_it_has_a_listener() {
+    check_same_cluster(&TestNode::new(LISTENER).config(), &line(), None).unwrap_err();
 }

@@ -2,6 +2,7 @@
 
 mod following;
 mod joining;
+mod starting;
 
 use std::collections::BTreeSet;
 
