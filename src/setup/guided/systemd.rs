@@ -63,10 +63,12 @@ pub(super) fn unit_for(server: &VpnServer) -> Option<String> {
 
     // Some installers change the directory of this unit to /etc/openvpn.
     let upstream = format!("openvpn-server@{name}");
-    if dir == "/etc/openvpn/server" || dir == Path::new(&property(&upstream, "WorkingDirectory")) {
+    if dir == Path::new("/etc/openvpn/server")
+        || dir == Path::new(&property(&upstream, "WorkingDirectory"))
+    {
         return Some(upstream);
     }
-    (dir == "/etc/openvpn").then(|| format!("openvpn@{name}"))
+    (dir == Path::new("/etc/openvpn")).then(|| format!("openvpn@{name}"))
 }
 
 /// What has become of a VPN server that was restarted.
