@@ -328,7 +328,12 @@ def a_last_day_in_a_leap_needs_a_confirmation(site: Site) -> None:
     node = site.start("node", site.program, "serve", "--config", site.config)
     assert node.logs("ledger ready")
     wait_until("the new time", lambda: site.jeton("ledger", "trust-clock").returncode == 0)
-    held = wait_until("the fault", lambda: faults(site, "last-day-held"))
+
+    def to_confirm() -> list[dict[str, str]]:
+        """Until the service has acted on the trusted clock, this problem has another remedy."""
+        return [one for one in faults(site, "last-day-held") if "confirm-last-day" in one["remedy"]]
+
+    held = wait_until("the fault", to_confirm)
     assert not revoked(site)
 
     run_as_printed(site, held[0]["remedy"])
