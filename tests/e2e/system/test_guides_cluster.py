@@ -45,8 +45,9 @@ class ThreeMachines(Case):
         vpn.require_tunnel()
         self.machines = {name: Machine(self) for name in NODES[:3]}
         self.first, self.second, self.third = self.machines.values()
-        # The switch is in the third machine, which stays on.
-        self.third.must("ip link add switch up type bridge")
+        # The switch is in the third machine, which stays on. It also answers ARP for that machine,
+        # and without a fixed address, it would change its address when a port is added.
+        self.third.must("ip link add switch address 02:00:00:00:00:01 up type bridge")
         for at, machine in enumerate(self.machines.values(), 1):
             self.plug_in(at, machine)
 
