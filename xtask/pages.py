@@ -20,7 +20,7 @@ def here_and_now():
     """Returns the date and this machine's processors."""
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     kind = model[1] if model else os.uname().machine
-    return f"{datetime.date.today()}, {os.cpu_count()} processors ({kind})"
+    return f"{datetime.date.today()}, {os.cpu_count()} CPUs ({kind})"
 
 
 def pages_with(parts):
