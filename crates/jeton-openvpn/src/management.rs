@@ -15,7 +15,6 @@ use socket2::Socket;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-use super::server::process::ServerProcess;
 use super::server::{ClientDetails, ListedClient, ManagementAddress, VpnServer, listed_clients};
 
 /// How long the server may be silent. It has one thread, which also runs its scripts.
@@ -122,8 +121,7 @@ impl Management {
     /// Fails if the process of another server answers. Of two servers with the same `management`
     /// line, the later one takes the socket.
     fn check_process(&mut self, server: &VpnServer) -> Result<(), ManagementError> {
-        let own = server.process.and_then(|id| id.running());
-        let Some(own) = own.or_else(|| ServerProcess::find(server)) else { return Ok(()) };
+        let Some(own) = server.current_process() else { return Ok(()) };
         // A container numbers its processes by itself.
         if own.has_own_namespace("pid") {
             return Ok(());
@@ -249,9 +247,10 @@ impl Management {
 
 /// Connects to an address in the network of the server, which may be that of a container.
 fn connect_to_server(server: &VpnServer, host: &str, port: u16) -> Result<Socket, ManagementError> {
-    let Some(id) = server.process else { return connect(host, port) };
-    let process = id.running().or_else(|| ServerProcess::find(server));
-    let process = process.ok_or(ManagementError::NotRunning)?;
+    if server.process.is_none() {
+        return connect(host, port);
+    }
+    let process = server.current_process().ok_or(ManagementError::NotRunning)?;
     let Some(addresses) = process.own_network() else { return connect(host, port) };
     if let Some(result) = process.in_network(|| connect(host, port)) {
         return result;

@@ -159,8 +159,7 @@ impl ServerInspection {
         inspection.read_control_keys(&server);
 
         // The files that are stamped so far are the files that the server reads only at its start.
-        let known = server.process.and_then(|id| id.running());
-        let process = known.or_else(|| ServerProcess::find(&server));
+        let process = server.current_process();
         if let Some(process) = &process {
             inspection.has_other_options =
                 server.process != Some(process.id()) && may_affect_clients(process);

@@ -73,6 +73,11 @@ impl VpnServer {
         Self::running_beside(&[], &[]).into_iter().filter_map(readable).collect()
     }
 
+    /// Returns the process with which this server was read, or else the one that has started since.
+    pub(crate) fn current_process(&self) -> Option<ServerProcess> {
+        self.process.and_then(ProcessId::running).or_else(|| ServerProcess::find(self))
+    }
+
     /// Returns the servers that may run on this machine beside the `known` ones, each with its
     /// process. Only root and the `administrators` are believed.
     pub(crate) fn running_beside(
@@ -86,8 +91,7 @@ impl VpnServer {
         let mut seen = Vec::new();
         let mut known_ids = Vec::new();
         for server in known {
-            let running = server.process.and_then(|id| id.running());
-            let Some(process) = running.or_else(|| ServerProcess::find(server)) else { continue };
+            let Some(process) = server.current_process() else { continue };
             seen.push(same(&server.file, &process));
             known_ids.push(process.id());
         }
