@@ -1,5 +1,6 @@
 //! The directory of a process in `/proc`. Source: proc(5).
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::os::unix::fs::MetadataExt as _;
@@ -16,6 +17,9 @@ use zeroize::Zeroizing;
 /// By how many milliseconds the start of a process may seem earlier than it was: it is counted in
 /// ticks of 10.
 const SLACK_MS: i64 = 20;
+
+/// The flag of a kernel thread in the file `stat`. Source: `PF_KTHREAD` in Linux's `sched.h`.
+const KERNEL_THREAD: u32 = 0x0020_0000;
 
 /// The directory of the calling thread.
 pub(super) const OWN_ENTRY: &str = "/proc/thread-self";
@@ -55,7 +59,9 @@ impl ServerProcess {
     /// Returns the visible processes whose name begins with `program`, the newest first. Leaves out
     /// their forks: OpenVPN forks for each script, and for some plugins.
     pub(super) fn all(program: &str) -> Vec<Self> {
-        let named = all_pids().into_iter().filter(|pid| is_named(*pid, program));
+        let of_kernel = kernel_threads(Path::new("/proc"));
+        let others = all_pids().into_iter().filter(|pid| !of_kernel.contains(pid));
+        let named = others.filter(|pid| is_named(*pid, program));
         let mut found: Vec<_> =
             named.filter_map(Self::open).filter(|process| process.executes(program)).collect();
 
@@ -68,9 +74,7 @@ impl ServerProcess {
     pub(super) fn open(pid: u32) -> Option<Self> {
         let entry = PathBuf::from(format!("/proc/{pid}"));
         let stat = read(&entry, "stat");
-        // The name in parentheses may contain spaces. The state, which is field 3, follows it.
-        let fields: Vec<_> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-        let field = |number: usize| fields.get(number - 3).copied();
+        let field = |number| stat_field(&stat, number);
         if field(3)? == "Z" {
             return None;
         }
@@ -168,6 +172,22 @@ pub(super) fn read(entry: &Path, name: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
+/// Returns a field after the name in the file `stat`, numbered as in proc(5).
+fn stat_field(stat: &str, number: usize) -> Option<&str> {
+    // The name in parentheses may contain spaces. Field 3 follows it.
+    stat.rsplit_once(')')?.1.split_whitespace().nth(number.checked_sub(3)?)
+}
+
+/// Returns the kernel's own threads, as far as they are known. They are most of the processes of a
+/// small server, and children of process 2. In a container, that is an ordinary process.
+fn kernel_threads(proc: &Path) -> BTreeSet<u32> {
+    let flags = stat_field(&read(proc, "2/stat"), 9).and_then(|flags| flags.parse::<u32>().ok());
+    if flags.is_none_or(|flags| flags & KERNEL_THREAD == 0) {
+        return BTreeSet::new();
+    }
+    read(proc, "2/task/2/children").split_whitespace().filter_map(|pid| pid.parse().ok()).collect()
+}
+
 /// Returns the ids of all visible processes.
 pub(super) fn all_pids() -> Vec<u32> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
@@ -191,4 +211,25 @@ fn unix_ms(ticks: i64) -> Option<i64> {
     };
     // The times of files are by this clock, whatever the node thinks of it.
     Some(ms(ClockId::Realtime) - ms(ClockId::Boottime) + since_boot)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_children_of_a_kernel_thread_are_left_out_of_a_search() {
+        let proc = tempfile::tempdir().unwrap();
+        fs::create_dir_all(proc.path().join("2/task/2")).unwrap();
+        fs::write(proc.path().join("2/task/2/children"), "3 14 ").unwrap();
+        for (stat, expected) in [
+            ("2 (kthreadd) S 0 0 0 0 -1 2129984 0", vec![3, 14]),
+            ("2 (kthreadd) S 1 2 2 0 -1 4194560 0", vec![]),
+            ("2 (a) S 0 0 0 0 -1 2129984 ) S 1 2 2 0 -1 4194560 0", vec![]),
+            ("", vec![]),
+        ] {
+            fs::write(proc.path().join("2/stat"), stat).unwrap();
+            assert_eq!(Vec::from_iter(kernel_threads(proc.path())), expected, "{stat}");
+        }
+    }
 }
