@@ -149,7 +149,7 @@ fn publish(publisher: &mut Publisher) -> Option<Problem> {
 pub(crate) fn wait_for_change(files: &FileEvents, publisher: Option<&mut Publisher>) -> bool {
     let Some(publisher) = publisher else { return files.block(RECHECK, pending::<()>()) };
     let began = Instant::now();
-    while !files.block(publisher.time_left(), pending::<()>()) {
+    while !files.block(publisher.time_left().unwrap_or(RECHECK), pending::<()>()) {
         if publisher.have_processes_changed() || began.elapsed() >= RECHECK {
             return false;
         }

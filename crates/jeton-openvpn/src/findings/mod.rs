@@ -7,6 +7,7 @@
 //!   unnamed            the running servers that trust the same CA, and that no setting names
 //!   user_files         what the files of users in `client-config-dir` do
 //!   published          what root writes for a node that may not read those files
+//!   duty               which publisher makes the timed checks
 //!   loading            chooses between the files and what root has published
 //!   access_files       whose the fingerprints are, and how easy-rsa revokes: only root can read that
 //! checks of one profile with one server (a `pair`)
@@ -38,6 +39,7 @@ mod admission;
 mod authority;
 mod comparison;
 mod crls;
+mod duty;
 mod examination;
 mod finding;
 mod gate;

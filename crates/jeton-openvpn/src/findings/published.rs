@@ -17,11 +17,12 @@ use jeton_core::token::UnixSeconds;
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use serde::{Deserialize, Serialize};
 
+use super::duty::Duty;
 use super::inspection::ServerInspection;
 use super::unnamed::UnnamedServer;
 use crate::pki::PkiIndex;
 use crate::pki::reader::{PkiPlaces, PkiReader};
-use crate::server::process::{NewProcesses, ProcessId, ServerProcess};
+use crate::server::process::ProcessWatch;
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -42,6 +43,9 @@ const TRUSTED_S: u64 = 120;
 
 /// After how many seconds root renews the time of an unchanged file, at its next [`REFRESH`].
 const RENEWED_S: u64 = TRUSTED_S / 2;
+
+/// After how many seconds without that renewal another publisher does the timed checks, too.
+const NEGLECTED_S: u64 = TRUSTED_S - 20;
 
 /// How many seconds root gets to publish a change.
 const GRACE_S: u64 = 3;
@@ -108,9 +112,9 @@ pub struct Publisher {
     pki_reader: PkiReader,
     /// The indexes that were last published.
     pkis: Arc<[PkiIndex]>,
-    /// The OpenVPN processes, and when they were looked for.
-    processes: Option<(Vec<ProcessId>, Instant)>,
-    new_processes: NewProcesses,
+    processes: ProcessWatch,
+    next_search: Instant,
+    duty: Duty,
 }
 
 impl Publisher {
@@ -127,8 +131,9 @@ impl Publisher {
             pki_places: PkiPlaces::default(),
             pki_reader: PkiReader::default(),
             pkis: Arc::default(),
-            processes: None,
-            new_processes: NewProcesses::default(),
+            processes: ProcessWatch::default(),
+            next_search: Instant::now(),
+            duty: Duty::Unclaimed,
         }
     }
 
@@ -171,20 +176,11 @@ impl Publisher {
     /// Returns `true` if an OpenVPN process has started or ended since the last search. The next
     /// [`refresh`](Self::refresh) then reads the servers again.
     pub fn have_processes_changed(&mut self) -> bool {
-        if self.processes.as_ref().is_some_and(|(_, at)| at.elapsed() < SEARCH_EVERY) {
+        if self.time_left() != Some(Duration::ZERO) {
             return false;
         }
-        if !self.new_processes.include_openvpn()
-            && let Some((ids, at)) = &mut self.processes
-            && ids.iter().all(|id| id.running().is_some())
-        {
-            *at = Instant::now();
-            return false;
-        }
-        let processes = ServerProcess::configured_by(&[]);
-        let ids: Vec<_> = processes.iter().map(|(process, _)| process.id()).collect();
-        let has_changed = self.processes.as_ref().is_none_or(|(before, _)| *before != ids);
-        self.processes = Some((ids, Instant::now()));
+        let has_changed = self.processes.has_changed();
+        self.next_search = Instant::now() + SEARCH_EVERY;
         if has_changed {
             self.watch = FileWatch::default();
         }
@@ -192,20 +188,26 @@ impl Publisher {
     }
 
     /// Returns how soon to look at the processes again, because no event announces a new one.
-    pub fn time_left(&self) -> Duration {
-        let left =
-            self.processes.as_ref().and_then(|(_, at)| SEARCH_EVERY.checked_sub(at.elapsed()));
-        left.unwrap_or(SEARCH_EVERY)
+    /// Returns `None` while another publisher does that.
+    pub fn time_left(&self) -> Option<Duration> {
+        self.duty.is_own().then(|| self.next_search.saturating_duration_since(Instant::now()))
     }
 
     /// Publishes what has changed, and returns whether anything has. While nothing changes, it
     /// reads only metadata.
     pub fn refresh(&mut self) -> io::Result<bool> {
+        let is_changed = self.publish_if_due().inspect_err(|_| self.duty = Duty::Unclaimed)?;
+        self.duty.claim(&self.path, SystemClock.now().minus(NEGLECTED_S));
+        Ok(is_changed)
+    }
+
+    fn publish_if_due(&mut self) -> io::Result<bool> {
         if self.keeps_cache {
             self.restore_cache()?;
         }
         let pkis = self.pki_reader.read(&self.pki_places);
-        let is_due = self.have_processes_changed() || self.watch.is_due(REFRESH);
+        let max_age = if self.duty.is_own() { REFRESH } else { Duration::MAX };
+        let is_due = self.have_processes_changed() || self.watch.is_due(max_age);
         let published_at = FileStamp::new(&self.path).changed_at();
         if Arc::ptr_eq(&pkis, &self.pkis) && !is_due && published_at.is_some() {
             return Ok(false);
@@ -350,6 +352,22 @@ mod tests {
         assert!(published().unwrap_err().contains("more.conf:1"));
         fs::write(&more, "port 443\n").unwrap();
         assert_eq!(published().unwrap().server.files, [server.clone(), more]);
+    }
+
+    #[test]
+    fn a_second_publisher_follows_the_files_but_searches_for_no_process() {
+        let dir = tempfile::tempdir().unwrap();
+        let (config, server) = (dir.path().join("jeton.toml"), dir.path().join("server.conf"));
+        let own = rustix::process::geteuid().as_raw();
+        let [first, mut second] = [true, false].map(|is_news| {
+            let mut publisher = Publisher::new(&config, std::slice::from_ref(&server), own);
+            assert_eq!(publisher.refresh().unwrap(), is_news);
+            publisher
+        });
+        assert!(first.time_left().is_some() && second.time_left().is_none());
+
+        fs::write(&server, "dev tun\ntls-server\n").unwrap();
+        assert!(second.refresh().unwrap());
     }
 
     #[test]

@@ -7,12 +7,33 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::entry::{all_pids, is_named, read};
+use super::entry::{ProcessId, ServerProcess, all_pids, is_named, read};
 use super::launch::PROGRAM;
 
 /// How long a new process may take until it executes OpenVPN. Only a full search finds a script that
 /// replaces itself later than that.
 const STARTING_MAX: Duration = Duration::from_secs(10);
+
+/// Notices that an OpenVPN process of this machine starts or ends.
+#[derive(Debug, Default)]
+pub struct ProcessWatch {
+    /// The result of the last search.
+    known: Option<Vec<ProcessId>>,
+    new_processes: NewProcesses,
+}
+
+impl ProcessWatch {
+    /// Returns `true` at the first call, and if the processes differ from those at the last call.
+    pub fn has_changed(&mut self) -> bool {
+        let all_run = |known: &[ProcessId]| known.iter().all(|id| id.running().is_some());
+        if !self.new_processes.include_openvpn() && self.known.as_deref().is_some_and(all_run) {
+            return false;
+        }
+        let found = ServerProcess::configured_by(&[]);
+        let before = self.known.replace(found.iter().map(|(process, _)| process.id()).collect());
+        before != self.known
+    }
+}
 
 /// Knows which processes have started recently.
 #[derive(Debug, Default)]

@@ -12,7 +12,7 @@ mod mounts;
 mod network;
 mod view;
 
-pub use arrivals::NewProcesses;
+pub use arrivals::{NewProcesses, ProcessWatch};
 pub(crate) use entry::ProcessId;
 pub use entry::ServerProcess;
 pub use launch::container_configs;
