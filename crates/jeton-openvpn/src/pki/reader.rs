@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::file_version::{FileStamp, FileWatch};
@@ -19,13 +19,18 @@ use jeton_core::x509::{CLIENT_AUTH, Certificate, PkiDevice, PkiSerial};
 use super::copies::have_same_ca;
 use super::find_copies;
 use super::renewed_root::RenewedRoot;
-use super::trusted::{certificates_at, read_certificates};
+use super::trusted::{ca_certificate_file, certificates_at, read_certificates};
 use super::unindexed::{CertificateFiles, DIRECTORIES};
 use crate::pki::{PkiClient, PkiIndex};
 use crate::server::VpnServer;
 
 /// After what time the PKIs are searched again although no file seems to have changed.
 const REFRESH: Duration = Duration::from_secs(60);
+
+/// How long a PKI that seems unchanged goes unread, for each of its certificates and at most. Only a
+/// read notices a certificate file that was overwritten in place, without a change of the index.
+const UNREAD_PER_CERTIFICATE: Duration = Duration::from_millis(500);
+const UNREAD_MAX: Duration = Duration::from_secs(3_600);
 
 /// Where to look for PKIs.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -45,12 +50,66 @@ impl PkiPlaces {
     }
 }
 
+/// The PKIs in some places, and the versions of their main files.
+#[derive(Debug, Default, Eq, PartialEq)]
+struct FoundPkis {
+    /// A new entry in these directories may be any file, so it waits for the next search.
+    dirs: Vec<FileStamp>,
+    server_certificates: Vec<Certificate>,
+    stamps: Vec<FileStamp>,
+}
+
+impl FoundPkis {
+    fn search(places: &PkiPlaces) -> Self {
+        let stamps = places.servers.iter().map(|file| FileStamp::new(file)).collect();
+        let mut found = Self { stamps, ..Self::default() };
+        places.dirs.iter().for_each(|dir| found.add(dir));
+        for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
+            let copies = find_copies(&server);
+            copies.in_use.iter().for_each(|dir| found.add(dir));
+            // The administrator may go on with another copy.
+            let unused = copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt")));
+            found.stamps.extend(unused);
+            found.server_certificates.extend(certificates_at(server.cert.as_ref()));
+        }
+        found
+    }
+
+    fn add(&mut self, dir: &Path) {
+        let dir = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
+        if self.dirs.iter().any(|known| known.path == dir) {
+            return;
+        }
+        // easy-rsa writes the index before it moves the certificate into place.
+        let watched = DIRECTORIES.into_iter().filter(|name| !name.is_empty()).chain(["index.txt"]);
+        self.stamps.extend(watched.map(|name| FileStamp::new(&dir.join(name))));
+        self.stamps.push(FileStamp::new(&ca_certificate_file(&dir)));
+        self.dirs.push(FileStamp::new(&dir));
+    }
+}
+
+/// Returns how long `indexes` hold while their PKIs seem unchanged.
+fn lifetime(indexes: &[PkiIndex]) -> Duration {
+    // An expiry can end each of these, and so can a remedy that changes no watched file.
+    let has_problem = |index: &PkiIndex| {
+        index.doubt.is_some() || !index.unindexed.is_empty() || !index.odd_names.is_empty()
+    };
+    if indexes.iter().any(has_problem) {
+        return Duration::ZERO;
+    }
+    let count: usize = indexes.iter().map(|index| index.clients.len()).sum();
+    (UNREAD_PER_CERTIFICATE * count.try_into().unwrap_or(u32::MAX)).min(UNREAD_MAX)
+}
+
 /// Reads indexes, and keeps the result until a file changes.
 #[derive(Debug, Default)]
 pub struct PkiReader {
     places: PkiPlaces,
     watch: FileWatch,
+    found: FoundPkis,
     indexes: Arc<[PkiIndex]>,
+    /// Until when the `indexes` hold, as long as the same PKIs are `found`.
+    valid_until: Option<Instant>,
     /// For each PKI, whether each certificate that was opened is a client's.
     purposes: HashMap<PathBuf, HashMap<PkiSerial, bool>>,
     /// For each PKI, the start date of each certificate that was opened.
@@ -65,32 +124,23 @@ impl PkiReader {
             return Arc::clone(&self.indexes);
         }
 
-        let mut stamps: Vec<_> = places.servers.iter().map(|file| FileStamp::new(file)).collect();
-        let mut dirs = places.dirs.clone();
-        let mut server_certificates = Vec::new();
-        for server in places.servers.iter().filter_map(|file| VpnServer::read(file).ok()) {
-            let copies = find_copies(&server);
-            dirs.extend(copies.in_use);
-            // The administrator may go on with another copy.
-            stamps.extend(copies.unused.iter().map(|dir| FileStamp::new(&dir.join("index.txt"))));
-            server_certificates.extend(certificates_at(server.cert.as_ref()));
-        }
-
-        let mut indexes = Vec::<PkiIndex>::new();
-        for dir in dirs {
-            let dir = fs::canonicalize(&dir).unwrap_or(dir);
-            if indexes.iter().all(|index| index.dir != dir) {
-                // easy-rsa writes the index before it moves the certificate into place.
-                let watched = DIRECTORIES.into_iter().filter(|name| !name.is_empty());
-                let watched = watched.chain(["index.txt"]);
-                stamps.extend(watched.map(|name| FileStamp::new(&dir.join(name))));
-                let index = self.read_index(&dir, &server_certificates);
-                indexes.push(without_repeats(index, &indexes));
-            }
-        }
-
+        let found = FoundPkis::search(places);
         self.places = places.clone();
-        self.watch = FileWatch::from_stamps(stamps);
+        self.watch = FileWatch::from_stamps(found.stamps.clone());
+        let is_unchanged = found == self.found;
+        if is_unchanged && self.valid_until.is_some_and(|end| Instant::now() < end) {
+            return Arc::clone(&self.indexes);
+        }
+
+        let mut indexes = Vec::new();
+        for dir in &found.dirs {
+            let index = self.read_index(&dir.path, &found.server_certificates);
+            indexes.push(without_repeats(index, &indexes));
+        }
+
+        // The first read after a change may have seen only half of it.
+        self.valid_until = is_unchanged.then(|| Instant::now() + lifetime(&indexes));
+        self.found = found;
         if *self.indexes != *indexes {
             self.indexes = indexes.into();
         }
@@ -183,4 +233,53 @@ fn find_certificate(dir: &Path, serial: PkiSerial, name: &str) -> Option<Certifi
 
 fn has_serial(certificate: &Certificate, serial: PkiSerial) -> bool {
     PkiSerial::from_bytes(certificate.serial()) == Some(serial)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pki_of(dir: &Path, count: u32) -> PkiPlaces {
+        let line = |number| format!("V\t490101000000Z\t\t10{number:04X}\tunknown\t/CN=u{number}\n");
+        let lines: Vec<_> = (0..count).map(line).collect();
+        fs::write(dir.join("index.txt"), lines.concat()).unwrap();
+        PkiPlaces { dirs: vec![dir.to_owned()], servers: Vec::new() }
+    }
+
+    #[test]
+    fn reads_a_large_pki_twice_after_each_change_and_then_rarely() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut reader = PkiReader::default();
+        let reads_a_minute_later = |reader: &mut PkiReader, places: &PkiPlaces| {
+            (reader.watch, reader.indexes) = Default::default();
+            !reader.read(places).is_empty()
+        };
+        for count in [500, 501] {
+            let places = pki_of(dir.path(), count);
+            let reads = [(); 3].map(|()| reads_a_minute_later(&mut reader, &places));
+            assert_eq!(reads, [true, true, false]);
+
+            reader.valid_until = Some(Instant::now());
+            assert!(reads_a_minute_later(&mut reader, &places));
+        }
+    }
+
+    #[test]
+    fn an_index_without_problems_holds_longer_the_larger_it_is() {
+        let dir = tempfile::tempdir().unwrap();
+        let read = PkiReader::default().read(&pki_of(dir.path(), 1));
+        let with = |count| PkiIndex {
+            clients: vec![read[0].clients[0].clone(); count],
+            ..read[0].clone()
+        };
+        for (index, seconds) in [
+            (with(10), 5),
+            (with(2_000), 1_000),
+            (with(20_000), 3_600),
+            (PkiIndex { doubt: Some(String::new()), ..with(2_000) }, 0),
+            (PkiIndex { odd_names: vec![String::new()], ..with(2_000) }, 0),
+        ] {
+            assert_eq!(lifetime(&[index]).as_secs(), seconds);
+        }
+    }
 }
