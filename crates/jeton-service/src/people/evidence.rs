@@ -133,8 +133,41 @@ pub struct ClientNames {
 }
 
 impl ClientNames {
+    /// Returns `true` if a client has come or gone since the `earlier` names.
+    pub(super) fn has_news(&self, earlier: &Self) -> bool {
+        let is_connected = |name| self.connected.as_ref().is_some_and(|names| names.contains(name));
+        let has_come_and_gone =
+            |(name, at)| !is_connected(name) && earlier.last_listed.get(name) != Some(at);
+        self.connected != earlier.connected || self.last_listed.iter().any(has_come_and_gone)
+    }
+
     /// Returns all names. Some occur twice.
     pub(super) fn all(&self) -> impl Iterator<Item = &str> {
         self.last_listed.keys().chain(self.connected.iter().flatten()).map(String::as_str)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_list_of_the_same_clients_is_no_news() {
+        let names = |connected: Option<&str>, [ann, bob]: [u64; 2]| ClientNames {
+            connected: connected.map(|all| all.split_whitespace().map(str::to_owned).collect()),
+            last_listed: [("ann", ann), ("bob", bob)]
+                .map(|(name, at)| (name.to_owned(), UnixSeconds::new(at)))
+                .into(),
+        };
+        let earlier = names(Some("ann"), [2, 1]);
+        for (case, later, is_news) in [
+            ("ann stays", names(Some("ann"), [4, 1]), false),
+            ("ann has gone", names(Some(""), [2, 1]), true),
+            ("bob has come", names(Some("ann bob"), [4, 4]), true),
+            ("bob has come and gone", names(Some("ann"), [4, 3]), true),
+            ("no server reports", names(None, [2, 1]), true),
+        ] {
+            assert_eq!(later.has_news(&earlier), is_news, "{case}");
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use jeton_core::profile::{Fingerprint, ProfileError};
-use jeton_core::token::{ProfileKind, UserName};
+use jeton_core::token::{ProfileKind, UnixSeconds, UserName};
 use jeton_ledger::{DeviceOrigin, Ledger, ProfileChange, SeenParts, StateVersion};
 use jeton_openvpn::findings::{PublishedPkis, ServerNames, VpnFinding};
 use jeton_openvpn::pki::PkiIndex;
@@ -20,6 +20,11 @@ use super::index::{IndexedSources, UserIndex};
 use crate::activity::Activity;
 use crate::people::{ClientNames, Evidence, People, ViewOf, ViewScope};
 use crate::redeem::ProfileStore;
+
+/// While only time passes, the summary is renewed every minute for up to this many devices, every two
+/// minutes for twice as many, and so on.
+const DEVICES_PER_MINUTE: usize = 500;
+const MINUTES_MAX: usize = 10;
 
 /// The sources of the view of users and devices.
 #[derive(Debug)]
@@ -51,7 +56,7 @@ pub(crate) struct ViewWatch {
     settings: Arc<PeopleSettings>,
     pkis: Arc<[PkiIndex]>,
     clients: Arc<ClientNames>,
-    /// The minute, the version of the state, and the files that all profiles share.
+    /// The summary's period, the version of the state, and the files that all profiles share.
     values: Option<(u64, StateVersion, Fingerprint)>,
 }
 
@@ -79,6 +84,15 @@ pub struct PeopleSummary {
     pub(crate) devices_due: usize,
     /// The users for whom something was revoked, or is to be revoked.
     pub(crate) may_have_faults: Vec<UserName>,
+}
+
+impl PeopleSummary {
+    /// Returns a number that changes whenever time alone has outdated this summary.
+    fn period(&self, now: UnixSeconds) -> u64 {
+        let devices: usize = self.devices.iter().map(|(_, count)| count).sum();
+        let minutes = devices.div_ceil(DEVICES_PER_MINUTE).clamp(1, MINUTES_MAX);
+        now.get() / (60 * minutes as u64)
+    }
 }
 
 impl PeopleSources {
@@ -183,7 +197,7 @@ impl PeopleSources {
     }
 
     /// Returns `true` if the view of devices may differ from that at the last call with `watch`. Time
-    /// alone counts once a minute. Reads only the metadata of files, unless one has changed.
+    /// alone counts at most once a minute. Reads only the metadata of files, unless one has changed.
     pub(crate) fn has_changed(&self, watch: &mut ViewWatch) -> bool {
         let state = self.ledger.copy().state;
         let settings = self.settings.load_full();
@@ -192,14 +206,15 @@ impl PeopleSources {
         let shared_files = self
             .profiles
             .with_source(|source| source.fingerprint(&UserName::doctor(), ProfileKind::UserLocked));
-        let values = Some((self.ledger.now().get() / 60, state.version(), shared_files));
+        let period = self.summary.load().period(self.ledger.now());
+        let values = Some((period, state.version(), shared_files));
 
         let has_changed = state.have_users_changed(&mut watch.state)
             || settings.has_profile_files
             || values != watch.values
             || settings != watch.settings
             || !Arc::ptr_eq(&pkis, &watch.pkis)
-            || !Arc::ptr_eq(&clients, &watch.clients);
+            || (!Arc::ptr_eq(&clients, &watch.clients) && clients.has_news(&watch.clients));
         (watch.values, watch.settings, watch.pkis, watch.clients) =
             (values, settings, pkis, clients);
         has_changed
@@ -253,4 +268,21 @@ fn merge(own: &[PkiIndex], published: Vec<PkiIndex>) -> Vec<PkiIndex> {
         }
     }
     merged
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn time_outdates_a_summary_of_many_devices_less_often() {
+        for (count, per_hour) in [(0, 60), (250, 60), (251, 30), (1_000, 15), (50_000, 6)] {
+            let devices = vec![("valid", count), ("revoked", count)];
+            let summary = PeopleSummary { devices, ..PeopleSummary::default() };
+            let periods = (0..3_600).map(|second| summary.period(UnixSeconds::new(second)));
+            assert_eq!(periods.collect::<BTreeSet<_>>().len(), per_hour, "{count}");
+        }
+    }
 }
