@@ -1,5 +1,6 @@
 //! The enforcement loop: fetches the desired state, applies it, and reports what is in effect.
 
+use std::mem;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
@@ -166,12 +167,21 @@ impl<'a, S: StateSource, T: EnforcementTarget> EnforcementLoop<'a, S, T> {
             scope.spawn(|| keep_restored(source, &target, restorer));
 
             let mut recheck_at = Instant::now() + RECHECK;
+            let mut must_recheck = false;
             while !waiter.is_stopped() {
                 if recheck_at <= Instant::now() {
                     recheck_at = Instant::now() + RECHECK;
-                    self.target.lock().recheck();
+                    must_recheck = true;
                 }
-                let result = waiter.watch(|| (!source.is_paused()).then(|| self.round()));
+                let result = waiter.watch(|| {
+                    if source.is_paused() {
+                        return None;
+                    }
+                    if mem::take(&mut must_recheck) {
+                        self.target.lock().recheck();
+                    }
+                    Some(self.round())
+                });
                 let must_retry = result.as_ref().is_some_and(|result| self.must_retry(result));
                 if let Some(result) = result {
                     observe(result);

@@ -15,8 +15,8 @@
 //! | `following_names` | notes until when devices had their user's name | `comparing` | |
 //! | `following_remotes` | has the other addresses in the profiles probed | `comparing` | its timer |
 //! | `noting_invitations` | keeps expired invitations visible | its timer | 1 h |
-//! | `watching_people` | counts devices, and records who was connected | any entry, a list of tunnels, the PKI's files | 1 min |
-//! | `comparing` | compares the profiles with the VPN servers | their files, a reload, an expiry | 10 s to 1 min |
+//! | `watching_people` | counts devices, and records who was connected | any entry, a list of tunnels, the PKI's files | 1 min; up to 10 min with many devices |
+//! | `comparing` | compares the profiles with the VPN servers | their files, a reload, an expiry | 1 min; 10 s for their processes, or after an error |
 //! | `surveying` | finds the problems for the metrics and the health check | a change of access, a list of tunnels, `comparing` | 1 min; 5 s for the disks |
 //! | `counting` | counts the certificates that expire soon | its timer | 1 h |
 //! | `wiping` | wipes the keys of past downloads, and ended invitations | its timer, which is 1 s while it has any | 1 min |

@@ -1,5 +1,6 @@
 //! Compares the profiles with the VPN servers, again whenever one of the files changes.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,10 +14,11 @@ use jeton_core::token::UnixSeconds;
 use jeton_openvpn::findings::{
     Examination, Examiner, IssuedTerms, Sampling, VpnFinding, published_path,
 };
+use jeton_openvpn::server::process::ProcessWatch;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::access::AccessSettings;
 use crate::node::config::{Config, ControlKey, ProfilesConfig, source};
@@ -116,8 +118,8 @@ struct Compared {
     files: FileWatch,
     ended: Instant,
     took: Duration,
-    /// Whether an event will announce the next finding. That holds while there is none, root publishes
-    /// what it sees, and no event has hinted at a change that the files' versions do not show.
+    /// Whether there is no error, and no event or process has hinted at a change that the files'
+    /// versions do not show.
     is_settled: bool,
 }
 
@@ -186,15 +188,14 @@ impl VpnWatch {
             // The VPN server goes by the clock of this machine, whatever the ledger says.
             let now = SystemClock.now();
             move || {
-                let result = profiles.with_source(|source| {
+                profiles.with_source(|source| {
                     examine_source(&config, Ok(source), Sampling::HEALTH, now)
-                });
-                (result, granted_service(&config).is_some())
+                })
             }
         });
 
-        let (mut result, is_published) = examining.await.unwrap_or_default();
-        let is_settled = is_published && result.findings.is_empty();
+        let mut result = examining.await.unwrap_or_default();
+        let is_settled = !result.findings.iter().any(VpnFinding::is_fault);
         service.redeemer.profiles.replace_stops(std::mem::take(&mut result.stops));
         service.redeemer.issuing.replace_curve(result.curve);
         let files = FileWatch::from_stamps(std::mem::take(&mut result.stamps));
@@ -213,6 +214,7 @@ impl VpnWatch {
         self.compared.send_replace(());
 
         let mut files = FileEvents::default();
+        let mut processes = pin!(next_process_change(ProcessWatch::default()));
         loop {
             let people = service.people_sources.summary.load_full();
             show(service, last.result.findings.iter().chain(&people.findings).cloned().collect());
@@ -220,6 +222,10 @@ impl VpnWatch {
             if !pause.is_zero() {
                 tokio::select! {
                     has_event = files.changed(pause) => last.is_settled &= !has_event,
+                    known = &mut processes => {
+                        processes.set(next_process_change(known));
+                        last.is_settled = false;
+                    }
                     () = self.outdated.notified() => {}
                 }
                 continue;
@@ -242,6 +248,17 @@ impl VpnWatch {
             self.compared.send_replace(());
         }
     }
+}
+
+/// Returns `processes` when an OpenVPN process has started or ended. No event tells that.
+async fn next_process_change(mut processes: ProcessWatch) -> ProcessWatch {
+    let mut has_changed = false;
+    while !has_changed {
+        sleep(REFRESH_MIN).await;
+        let checking = spawn_blocking(move || (processes.has_changed(), processes));
+        (has_changed, processes) = checking.await.unwrap_or_default();
+    }
+    processes
 }
 
 /// Gives the view of users and the surveys what they need of `config` and of the last comparison.
