@@ -207,7 +207,7 @@ mod tests {
         bar: &ProgressBar,
     ) -> Result<(), Failure> {
         let design =
-            SheetDesign { sender: Sender::default(), language: Language::ENGLISH, passwords };
+            SheetDesign { sender: Sender::default(), language: Language::english(), passwords };
         super::write(path, minted, &[], &design, bar)
     }
 

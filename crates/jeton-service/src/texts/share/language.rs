@@ -67,12 +67,14 @@ static TRANSLATIONS: [Locale; 13] = [
 pub struct UnknownLanguage;
 
 impl Language {
-    /// The language that the others are translated from.
-    pub(crate) const ENGLISH: Self = Self(&ENGLISH);
+    /// Returns the language that the others are translated from.
+    pub(crate) fn english() -> Self {
+        Self(&ENGLISH)
+    }
 
     /// Returns all languages, English first.
     pub fn all() -> impl Iterator<Item = Self> {
-        [Self::ENGLISH].into_iter().chain(TRANSLATIONS.iter().map(Self))
+        [Self::english()].into_iter().chain(TRANSLATIONS.iter().map(Self))
     }
 
     /// Returns the language of a tag such as `de`, `de-CH` or `pt_BR.UTF-8`.
@@ -125,7 +127,7 @@ impl FromStr for Language {
 
 impl Default for Language {
     fn default() -> Self {
-        Self::ENGLISH
+        Self::english()
     }
 }
 

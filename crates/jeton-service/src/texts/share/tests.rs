@@ -34,7 +34,7 @@ fn messages(files: [&str; 3]) -> BTreeMap<String, String> {
 
 /// Returns what a translation lacks or has too much.
 fn faults(tag: &str, files: [&str; 3]) -> Vec<String> {
-    let (english, own) = (messages(Language::ENGLISH.files()), messages(files));
+    let (english, own) = (messages(Language::english().files()), messages(files));
     let part = Regex::new(r"\$[\w-]+|</?\w+").unwrap();
     let parts = |text: &str| -> BTreeSet<String> {
         part.find_iter(text).map(|found| found.as_str().to_owned()).collect()
@@ -95,7 +95,7 @@ fn finds_a_missing_text_argument_or_plural() {
 fn every_text_that_a_template_names_exists() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("templates");
     let named = Regex::new(r#"language\.(?:text|html|message)\("([\w-]+)"\)"#).unwrap();
-    let (english, mut count) = (messages(Language::ENGLISH.files()), 0);
+    let (english, mut count) = (messages(Language::english().files()), 0);
     let entries = [root.join("sheet"), root].into_iter().flat_map(|dir| dir.read_dir().unwrap());
     for text in entries.filter_map(|entry| fs::read_to_string(entry.unwrap().path()).ok()) {
         for found in named.captures_iter(&text) {
@@ -124,7 +124,7 @@ fn counts_have_the_plural_of_their_language() {
     }
     assert_eq!(ago("ru", 21), format!("2{}", ago("ru", 1)));
     assert_ne!(ago("ru", 11), format!("1{}", ago("ru", 1)));
-    assert_eq!(Language::ENGLISH.beginning(AT, AT.minus(61)).relative, "in 2 minutes");
+    assert_eq!(Language::english().beginning(AT, AT.minus(61)).relative, "in 2 minutes");
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn dates_read_as_in_their_language() {
         assert_eq!(language(tag).date(AT, &TimeZone::UTC), text);
     }
     let east = TimeZone::fixed(offset(3));
-    assert_eq!(Language::ENGLISH.date(AT, &east), "1 December 2026, 15:00 UTC+03");
+    assert_eq!(Language::english().date(AT, &east), "1 December 2026, 15:00 UTC+03");
 }
 
 #[test]
