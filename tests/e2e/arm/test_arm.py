@@ -7,12 +7,15 @@ from machine import NAME
 from processes import ROOT, must
 from test_setup_safety import Story
 
-LIBRARIES = "/usr/aarch64-linux-gnu"
+CROSS_LIBRARIES = "/usr/aarch64-linux-gnu/lib"
+# Where an ARM system has them. With the emulator's option -L, jeton would open that directory as /.
+LIBRARIES = "/usr/lib/aarch64-linux-gnu"
 BINARY = "/usr/lib/jeton-arm64"
 # The kernel's binfmt_misc is shared with the host, so a script starts the emulator instead.
 INSTALL = f"""
+ln -s {LIBRARIES}/ld-linux-aarch64.so.1 /lib/
 dpkg-divert --local --no-rename --divert {BINARY} /usr/bin/jeton
-printf '#!/bin/sh\\nexec qemu-aarch64-static -L {LIBRARIES} -0 jeton {BINARY} "$@"\\n' > /usr/bin/jeton
+printf '#!/bin/sh\\nexec qemu-aarch64-static -0 jeton {BINARY} "$@"\\n' > /usr/bin/jeton
 chmod 755 /usr/bin/jeton
 # The emulator generates code, and makes system calls of its own.
 for unit in jeton jeton-enforce jeton-grant; do
@@ -30,7 +33,7 @@ class Emulated(Story):
     def install_package(self):
         shutil.copy(self.deb, self.file("/root/arm64.deb"))
         shutil.copy(shutil.which("qemu-aarch64-static"), self.file("/usr/bin"))
-        shutil.copytree(LIBRARIES, self.file(LIBRARIES))
+        shutil.copytree(CROSS_LIBRARIES, self.file(LIBRARIES))
         self.must(INSTALL)
 
     def test_the_package_needs_at_most_glibc_2_28(self):
