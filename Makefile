@@ -2,7 +2,7 @@
 CARGO ?= cargo
 MAKEFLAGS += --no-print-directory
 # The last release, which the tests of upgrades run beside the present program.
-RELEASE = 33e7d8d2
+RELEASE = 30ec33b9
 TEST = $(CARGO) test --locked --no-fail-fast
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
