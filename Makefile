@@ -4,6 +4,8 @@ MAKEFLAGS += --no-print-directory
 # The last release, which the tests of upgrades run beside the present program.
 RELEASE = 30ec33b9
 TEST = $(CARGO) test --locked --no-fail-fast
+# Selecting this package builds nothing more, and gives one crate the features of the whole workspace.
+SAME_FEATURES = -p jeton-benches
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
 # With an example beside it, the program has the dependencies that `cargo test` builds.
@@ -65,7 +67,7 @@ ifeq ($(T)$(F)$(P),)
 	@# test-long has the other tests of the ledger's engine.
 	$(TEST) --lib -- raft::tests::formats raft::tests::upgrade
 else
-	$(TEST) $(if $(P),-p $(P)) $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T)
+	$(TEST) $(if $(P),-p $(P) $(SAME_FEATURES)) $(if $(F),--test $(F),$(if $(P),--lib,--tests)) -- $(T)
 endif
 
 test-e2e: ## end-to-end tests with curl, easy-rsa and Chromium; no root. Select with T=test_uses, T=test_uses.Races, T=a_test
@@ -101,7 +103,7 @@ lint: ## run clippy on the binary and on the library without features, then lint
 	$(CARGO) clippy --locked -p jeton --lib --no-default-features -- -D warnings
 	$(MAKE) lint-layout lint-docs
 
-check: fmt-check test lint lint-scripts deny check-licenses check-core doc simulate-short e2e-short fuzz-short
+check: fmt-check test lint lint-scripts deny check-licenses check-core check-features doc simulate-short e2e-short fuzz-short
 check: ## the checks that CI runs; needs root and test-deps
 
 check-release: ## all other checks, which take hours; needs root, and installs their tools

@@ -17,6 +17,11 @@ fn main() {
     println!("cargo::rerun-if-env-changed=SOURCE_COMMIT");
     let is_id = |id: &String| id.len() >= DIGITS && id.bytes().all(|c| c.is_ascii_hexdigit());
     let given = env::var("SOURCE_COMMIT").ok().filter(is_id);
+    // Watching the checkout would recompile the commands and their tests after every commit.
+    if given.is_none() && env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
+        println!("cargo::rustc-env=BUILT_FROM=debug build");
+        return;
+    }
     let commit = given.or_else(of_packed_crate).or_else(of_checkout).filter(is_id);
     let commit = commit.as_deref().and_then(|id| id.get(..DIGITS)).unwrap_or("unknown commit");
     println!("cargo::rustc-env=BUILT_FROM={commit}");

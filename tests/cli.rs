@@ -453,10 +453,18 @@ mod with_tools {
 
     #[test]
     #[ignore = "needs git and a checkout"]
-    fn the_version_names_the_commit() {
+    fn only_an_optimized_build_depends_on_the_commit() {
         let said = |command: &mut Command| String::from_utf8(command.output().unwrap().stdout);
         let head = said(Command::new("git").args(["rev-parse", "HEAD"])).unwrap();
-        let version = said(Command::new(env!("CARGO_BIN_EXE_jeton")).arg("--version")).unwrap();
-        assert_eq!(version, format!("jeton {} ({})\n", env!("CARGO_PKG_VERSION"), &head[..7]));
+        let dir = tempfile::tempdir().unwrap();
+        let script = dir.path().join("build");
+        said(Command::new("rustc").args(["--edition=2024", "build.rs", "-o"]).arg(&script))
+            .unwrap();
+        for (profile, built_from) in [("release", &head[..7]), ("debug", "debug build")] {
+            let variables = [("CARGO_FEATURE_SERVER", "1"), ("PROFILE", profile)];
+            let output = said(Command::new(&script).envs(variables)).unwrap();
+            assert!(output.ends_with(&format!("BUILT_FROM={built_from}\n")), "{output}");
+            assert_eq!(output.contains("HEAD"), profile == "release", "{output}");
+        }
     }
 }

@@ -161,6 +161,15 @@ check-core: ## check that the library without features needs no tokio, actix, ru
 	@! $(CARGO) tree --locked -p jeton -e normal --prefix none --format '{p} {f}' | grep test-support || \
 	    { echo 'the program has the above, which only tests may have'; exit 1; }
 
+FEATURE_LIST = $(CARGO) tree --locked --prefix none --no-dedupe --format '{p} {f}'
+
+check-features: ## check that `make test P=CRATE` reuses the dependencies of `make test`
+	@mkdir -p target && $(FEATURE_LIST) | sort -u > target/features.txt
+	@for crate in jeton $(notdir $(wildcard crates/*)); do \
+	    ! $(FEATURE_LIST) -p $$crate $(SAME_FEATURES) | sort -u | grep -vxFf target/features.txt || \
+	    { echo "P=$$crate would rebuild the above: enable their other features in benches/Cargo.toml"; exit 1; }; \
+	done
+
 check-portable: ## check that the library without features compiles for Windows and macOS
 	xtask/portable.sh
 
