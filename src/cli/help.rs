@@ -9,11 +9,11 @@ use clap::Command;
 
 /// The commands with which each form of the help begins.
 pub(super) const EVERYDAY: &str = concat!(
-    "  jeton setup                    run this once, as root on the VPN server\n",
-    "  jeton mint --user alice --qr   create a link that imports her profile\n",
-    "  jeton user block alice         revoke her links and devices, disconnect her\n",
-    "  jeton status                   see the users, the VPN servers, and problems\n",
-    "  jeton doctor                   test that a link gives a profile that connects",
+    "  jeton setup                   # run this once, as root on the VPN server\n",
+    "  jeton mint --user alice --qr  # create a link that imports her profile\n",
+    "  jeton user block alice        # revoke her links and devices, disconnect her\n",
+    "  jeton status                  # see the users, the VPN servers, and problems\n",
+    "  jeton doctor                  # test that a link gives a working profile",
 );
 
 /// A heading, and the names of the commands under it.

@@ -29,16 +29,16 @@ use crate::client::login_name;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton admin-link                           a browser session as admin, for 8 hours
+  jeton admin-link                           # a browser session as admin, for 8 hours
   jeton admin-link --role viewer --user carol --expires 30d
 
-  With curl, through the socket of the service. Other users cannot see the token:
+  # With curl, through the socket of the service. Other users cannot see the token:
   jeton admin-link --role viewer --expires 5m --format header |
     curl -H @- --unix-socket /run/jeton/admin.sock http://localhost/api/v1/tokens
 
-  From another machine, through SSH:
+  # From another machine, through SSH:
   ssh -L 8444:127.0.0.1:8444 root@vpn.example.com
-  jeton admin-link                           in that SSH session, which must stay open
+  jeton admin-link                           # in that SSH session, which must stay open
 
 Anyone who has the link has its role until it expires. To revoke it: `jeton revoke ID`, or
 `jeton revoke -` with the link on stdin.";

@@ -56,9 +56,9 @@ struct ExampleArgs {}
 #[command(after_help = "\
 Examples:
   jeton config grant
-  jeton config grant --follow          keep doing it, as a service of root
-  getfacl /etc/jeton/ca/ca.key         show who can read a file
-  setfacl -R -x user:jeton PATH        take the access back")]
+  jeton config grant --follow          # keep doing it, as a service of root
+  getfacl /etc/jeton/ca/ca.key         # show who can read a file
+  setfacl -R -x user:jeton PATH        # take the access back")]
 struct GrantArgs {
     /// Keep running, and grant access again whenever a file changes
     #[arg(long)]
@@ -69,7 +69,7 @@ const CHECK_EXAMPLES: &str = "\
 Examples:
   jeton config check
   jeton config check --config /etc/jeton/jeton.toml
-  jeton config check --for mint              on a machine that only mints
+  jeton config check --for mint              # on a machine that only mints
 
 Exit codes: 0 no problems, or only warnings; 1 problems, or warnings with --strict. Each has
 its own line on stderr. A problem of a single user, such as an expired certificate, is only

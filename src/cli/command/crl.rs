@@ -22,9 +22,9 @@ use crate::client::public::PublicClient;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton crl | openssl crl -noout -text      show which certificates are revoked
+  jeton crl | openssl crl -noout -text      # show which certificates are revoked
   jeton crl follow --to /etc/openvpn/server/crl.pem --url https://vpn.example.com \\
-      --ca-cert jeton-ca.crt                on the VPN server, as a service that always runs
+      --ca-cert jeton-ca.crt                # on the VPN server, as a service that always runs
 
 --to takes the file that `crl-verify` names in the configuration of the server. The server
 reads it at each new connection.";

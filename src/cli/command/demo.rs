@@ -21,11 +21,11 @@ use crate::setup::new_node::{self, Front, MintingKey, Plan, Vpn};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton demo                  on port 8443, or on a free one
+  jeton demo                  # on port 8443, or on a free one
   jeton demo --port 9443 --keep
-                              keep the directory to look around
-  jeton demo --qr             with a QR code of the link
-  jeton demo --log-level info with the service's log
+                              # keep the directory to look around
+  jeton demo --qr             # with a QR code of the link
+  jeton demo --log-level info # with the service's log
 
 The demo creates a temporary directory with a small PKI in the layout of easy-rsa (the users
 alice and bob, and carol, whose certificate is revoked), a client template, a matching

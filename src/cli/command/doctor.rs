@@ -20,8 +20,8 @@ use crate::setup::doctor::{self, CheckResult, DoctorCheck};
 const EXAMPLES: &str = "\
 Examples:
   jeton doctor
-  jeton doctor --openvpn /etc/openvpn/server/tcp.conf    also with this server
-  jeton doctor alice.ovpn                                why does this profile not connect?
+  jeton doctor --openvpn /etc/openvpn/server/tcp.conf    # also with this server
+  jeton doctor alice.ovpn                                # why does this profile not connect?
 
 Exit codes: 0 there is no error; 1 there is an error.";
 

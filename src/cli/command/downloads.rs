@@ -23,10 +23,10 @@ use crate::client::{AdminClient, ClientError};
 const EXAMPLES: &str = "\
 Examples:
   jeton downloads
-  jeton downloads --user alice --all           also revoked devices
-  jeton downloads QmF0Y2hFeGFtcGxlSWQwMQ       the devices that used one link
-  jeton downloads QmF0Y2hFeGFtcGxlSWQwMQ/2     the same, by the name in a profile's first line
-  jeton downloads --expiring 21d               whose certificates expire within 21 days
+  jeton downloads --user alice --all           # also revoked devices
+  jeton downloads QmF0Y2hFeGFtcGxlSWQwMQ       # the devices that used one link
+  jeton downloads QmF0Y2hFeGFtcGxlSWQwMQ/2     # the same, by the name in a profile's first line
+  jeton downloads --expiring 21d               # whose certificates expire within 21 days
   jeton downloads --format json | jq -r '.[] | select(.serial == \"5D1E...\") | .user'
 
 To renew what expires soon: `jeton device renew`.

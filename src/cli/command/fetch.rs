@@ -11,9 +11,9 @@ use crate::client::fetch::{fetch, file_name};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton fetch https://vpn.example.com/t/ARLsv7YA...     write alice.ovpn here
-  jeton fetch - --out /etc/openvpn/client/vpn.conf      read the link from stdin: other users see
-                                                        the arguments of commands in `ps`
+  jeton fetch https://vpn.example.com/t/ARLsv7YA...     # write alice.ovpn here
+  jeton fetch - --out /etc/openvpn/client/vpn.conf      # read the link from stdin, because other
+                                                        # users can see arguments in `ps`
 
 Then connect: openvpn --config alice.ovpn, or import the file into a client.";
 

@@ -25,9 +25,10 @@ use crate::setup::check::{is_self_signed, service, vpn};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton healthcheck                                    ask the service on this machine
+  jeton healthcheck                                    # ask the service on this machine
   jeton healthcheck --url https://vpn.example.com/readyz
-  HEALTHCHECK CMD [\"jeton\", \"healthcheck\"]             in a Dockerfile
+
+In a Dockerfile, write `HEALTHCHECK CMD [\"jeton\", \"healthcheck\"]`.
 
 Exit codes: 0 the service is ready; 1 it is not ready or does not answer, and stderr says
 why.";

@@ -19,16 +19,17 @@ use crate::setup::openvpn_server::{self, DevicesWish, ServerSearch};
 const EXAMPLES: &str = "\
 Examples:
   jeton init --openvpn /etc/openvpn/server --public-url https://vpn.example.com
-                                     for the OpenVPN server of this machine
-  jeton init --openvpn /etc/openvpn/server --issue ...
-                                     with a certificate of its own for each device
-  jeton init --openvpn /etc/openvpn/server --pki ~/easy-rsa/pki --template ~/base.conf ...
-                                     if these are not near the server
+                                     # for the OpenVPN server of this machine
+  jeton init --openvpn /etc/openvpn/server --issue --public-url https://vpn.example.com
+                                     # with a certificate of its own for each device
+  jeton init --openvpn /etc/openvpn/server --pki ~/easy-rsa/pki --template ~/base.conf \\
+      --public-url https://vpn.example.com
+                                     # if these are not near the server
   jeton init --public-url https://vpn.example.com:8443
-                                     set [profiles] by hand
-  jeton init --dir node1 ...         in a directory, and not as the service of the packages
-  jeton init                         to try it on this machine: https://localhost:8443
-  jeton init --demo --dir demo       with a small OpenVPN PKI
+                                     # set [profiles] by hand
+  jeton init --dir node1             # in a directory, and not as the service of the packages
+  jeton init                         # to try it on this machine: https://localhost:8443
+  jeton init --demo --dir demo       # with a small OpenVPN PKI
 
 This creates jeton.toml, keys/trusted, keys/signing, ledger and tls. Anyone who has the
 profile-*.pem in keys/signing can mint. A machine that only serves links does not need it,

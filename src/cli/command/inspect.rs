@@ -26,10 +26,10 @@ use crate::client::endpoint::NodeUrl;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton inspect -                      paste the link and press Enter; it stays out of
-                                       the shell history
-  jeton inspect - --node < link.txt    also ask the service whether the link works
-  jeton inspect - --keys ./trusted     check the signature with these keys
+  jeton inspect -                      # paste the link and press Enter; it stays out of
+                                       # the shell history
+  jeton inspect - --node < link.txt    # also ask the service whether the link works
+  jeton inspect - --keys ./trusted     # check the signature with these keys
 
 This does not use up the link. The exit code is 1 if the text is not a link or token, or if
 its signature was checked and is not valid. An expired link is shown as such, with exit code

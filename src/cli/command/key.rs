@@ -22,7 +22,7 @@ use crate::cli::terminal::table::Table;
 const EXAMPLES: &str = "\
 Examples:
   jeton key list
-  jeton key new                              create a key; the newest key signs
+  jeton key new                              # create a key; the newest key signs
   jeton key new --encrypt --passphrase-file passphrase.txt
   jeton key retire 3f2a9c01
 
@@ -43,8 +43,8 @@ and another key with the same id can be made within a day.";
 
 const NEW_EXAMPLES: &str = "\
 Examples:
-  jeton key new                              for links; the newest key signs
-  jeton key new --purpose admin              for operators: `jeton admin-link`
+  jeton key new                              # for links; the newest key signs
+  jeton key new --purpose admin              # for operators: `jeton admin-link`
   jeton key new --encrypt --passphrase-file passphrase.txt
 
 Reload the service before you send the first link. With several nodes, then run
@@ -52,8 +52,8 @@ Reload the service before you send the first link. With several nodes, then run
 
 const RETIRE_EXAMPLES: &str = "\
 Examples:
-  jeton key retire 3f2a9c01                  stop signing with it; its links keep working
-  jeton revoke --key 3f2a9c01                refuse its links as well, as after a theft";
+  jeton key retire 3f2a9c01                  # stop signing with it; its links keep working
+  jeton revoke --key 3f2a9c01                # refuse its links as well, as after a theft";
 
 /// List, create and retire the keys that sign links
 #[derive(clap::Args)]

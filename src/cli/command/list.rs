@@ -24,7 +24,7 @@ Examples:
   jeton list
   jeton list --user alice
   jeton list --state unused --profile-type autologin
-  jeton list --state all --batch 0a1b2c3d    every link of a batch
+  jeton list --state all --batch 0a1b2c3d    # every link of a batch
   jeton list --format json | jq -r '.[] | select(.uses_left == null) | .id'
   jeton list --format csv > links.csv
 

@@ -16,8 +16,8 @@ use crate::cli::terminal::{output, table};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton mail test you@example.com    send an email without a link
-  jeton mail test                    connect, log in and name the sender, but send nothing
+  jeton mail test you@example.com    # send an email without a link
+  jeton mail test                    # connect, log in and name the sender, but send nothing
 
 To email links, use `jeton mint --mail`. `jeton config example` shows [mail].";
 

@@ -15,8 +15,8 @@ use crate::cli::terminal::output;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton man | man -l -                   read the first page
-  jeton man --dir /usr/share/man/man1    write jeton.1, jeton-mint.1, ...";
+  jeton man | man -l -                   # read the first page
+  jeton man --dir /usr/share/man/man1    # write jeton.1, jeton-mint.1, ...";
 
 /// Print the manual page, or write all pages into a directory
 #[derive(clap::Args)]

@@ -33,17 +33,17 @@ use crate::client::typos::{alike_warning, kind_and_id, unmatched_warning};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton revoke QmF0Y2hFeGFtcGxlSWQwMQ      one link, by its id
-  jeton revoke - < links.txt               the link on each line of stdin
-  jeton revoke --user alice                all links minted for alice so far
-  jeton revoke --user $'alice\\u0020'       the same for a name that is listed with escapes
-  jeton revoke --batch 0a1b2c3d            all links of a batch, such as a lost sheet
-  jeton revoke --key 3f2a9c01              all links of a key, such as a stolen one
-  jeton revoke --user alice --format json  print what is revoked as JSON
+  jeton revoke QmF0Y2hFeGFtcGxlSWQwMQ      # one link, by its id
+  jeton revoke - < links.txt               # the link on each line of stdin
+  jeton revoke --user alice                # all links minted for alice so far
+  jeton revoke --user $'alice\\u0020'       # the same for a name that is listed with escapes
+  jeton revoke --batch 0a1b2c3d            # all links of a batch, such as a lost sheet
+  jeton revoke --key 3f2a9c01              # all links of a key, such as a stolen one
+  jeton revoke --user alice --format json  # print what is revoked as JSON
 
-  jeton revoke --downloads --user alice    these links, and the devices that used them
+  jeton revoke --downloads --user alice    # these links, and the devices that used them
   jeton revoke --downloads QmF0Y2hFeGFtcGxlSWQwMQ/2
-                                           one device, by the name in its profile's first line
+                                           # one device, by the name in its profile's first line
 
 A revocation cannot be undone. Without --downloads, a profile that was downloaded before
 keeps working. With --downloads, this command waits until each VPN server has confirmed that

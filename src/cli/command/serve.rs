@@ -20,13 +20,13 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton serve                                 with ./jeton.toml, else /etc/jeton/jeton.toml
+  jeton serve                                 # with ./jeton.toml, else /etc/jeton/jeton.toml
   jeton serve --config /etc/jeton/jeton.toml --log-format json
-  jeton serve --wait                          in a container: wait for the files from
-                                              `jeton init` or `jeton cluster join`
-  kill -HUP PID                               reload keys, profiles and the certificate
-  kill -TERM PID                              finish the downloads that have begun, then stop;
-                                              a second signal stops at once
+  jeton serve --wait                          # in a container: wait for the files from
+                                              # `jeton init` or `jeton cluster join`
+  kill -HUP PID                               # reload keys, profiles and the certificate
+  kill -TERM PID                              # finish the downloads that have begun, then stop;
+                                              # a second signal stops at once
 
 Each setting can also be a variable: JETON_PUBLIC_LISTEN is `listen` in [public]. If
 JETON_PUBLIC_URL and the other required settings are variables, the service needs no

@@ -28,16 +28,16 @@ use crate::setup::staging;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton setup                  shows its plan, and asks
-  jeton setup --dry-run        shows every step, and changes nothing
+  jeton setup                  # shows its plan, and asks
+  jeton setup --dry-run        # shows every step, and changes nothing
   jeton setup --yes --restart-openvpn --public-url https://vpn.example.com
-                               asks nothing
+                               # asks nothing
   jeton setup --public-url https://links.example.com
-                               later: corrects the public URL
+                               # later: corrects the public URL
   jeton setup --several-devices
-                               later: lets each user connect several devices at once
-  jeton setup --join -         makes this machine another node: see `jeton cluster --help`
-  jeton setup --undo           removes jeton's lines from server.conf, and stops the services
+                               # later: lets each user connect several devices at once
+  jeton setup --join -         # makes this machine another node: see `jeton cluster --help`
+  jeton setup --undo           # removes jeton's lines from server.conf, and stops the services
 
 Exit codes: 0 setup is done, except for any steps that it printed for you; 1 a step has
 failed, you declined the plan, or `jeton doctor` has found an error.";

@@ -21,8 +21,8 @@ use crate::setup::sign_in;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton sign-in test             check, and then wait for a sign-in in any browser
-  jeton sign-in test --wait 0    only check, and print the redirect addresses
+  jeton sign-in test             # check, and then wait for a sign-in in any browser
+  jeton sign-in test --wait 0    # only check, and print the redirect addresses
 
 `jeton config example` shows [sign_in].
 

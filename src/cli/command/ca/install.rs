@@ -14,8 +14,8 @@ use crate::setup::authority::renewal;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton ca install answer.crt            as `jeton ca sign` printed it
-  jeton ca install jeton.crt root.crt    as easy-rsa signed it, and the ca.crt of that PKI";
+  jeton ca install answer.crt            # as `jeton ca sign` printed it
+  jeton ca install jeton.crt root.crt    # as easy-rsa signed it, and the ca.crt of that PKI";
 
 /// Install the certificate that the parent CA has signed for jeton's CA
 ///

@@ -16,16 +16,16 @@ use crate::cli::global::Global;
 const EXAMPLES: &str = "\
 Examples:
   jeton ca new --parent /etc/openvpn/server/easy-rsa/pki
-                                     signed by your VPN's CA, whose key is not copied
-  jeton ca new                       a new root CA, which the VPN server must trust, too
-  jeton ca show                      until when it is valid, and when to renew it
+                                     # signed by your VPN's CA, whose key is not copied
+  jeton ca new                       # a new root CA, which the VPN server must trust, too
+  jeton ca show                      # until when it is valid, and when to renew it
   jeton ca renew --parent /etc/openvpn/server/easy-rsa/pki
 
 If the key of the VPN's CA is on another machine:
-  jeton ca new --request             here: writes ca.key and ca.csr
+  jeton ca new --request             # here: writes ca.key and ca.csr
   jeton ca sign ca.csr --parent PKI > answer.crt
-                                     there
-  jeton ca install answer.crt        here
+                                     # there
+  jeton ca install answer.crt        # here
 
 The manual explains what the VPN server needs, and how to replace the CA after a theft.";
 

@@ -24,8 +24,8 @@ Examples:
   jeton ca new --parent /etc/openvpn/server/easy-rsa/pki
   jeton ca new --parent PKI --parent-passphrase-file root.txt --encrypt --passphrase-file new.txt
   jeton ca new --parent Office_CA.crt --ca-key Office_CA.pem
-  jeton ca new --request                 if the parent's key is on another machine
-  jeton ca new                           a root CA; prints what the VPN server then needs
+  jeton ca new --request                 # if the parent's key is on another machine
+  jeton ca new                           # a root CA; prints what the VPN server then needs
 
 With --parent or --request, the VPN server accepts the new certificates without a change,
 because it trusts the parent CA.";

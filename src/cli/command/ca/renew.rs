@@ -16,8 +16,8 @@ use crate::setup::authority::renewal::{self, next_steps};
 const EXAMPLES: &str = "\
 Examples:
   jeton ca renew --parent /etc/openvpn/server/easy-rsa/pki
-  jeton ca renew --request           if the parent's key is on another machine: writes ca.csr
-  jeton ca renew                     for a root CA, which signs itself
+  jeton ca renew --request           # if the parent's key is on another machine: writes ca.csr
+  jeton ca renew                     # for a root CA, which signs itself
 
 Name and key stay the same, so certificates that were issued before stay valid.
 `jeton ca show` says when renewal is due.";

@@ -22,7 +22,7 @@ pub(super) enum ChangeCommand {
     /// for the learners to catch up.
     #[command(after_help = "\
 Examples:
-  jeton cluster promote --all                from one voter to three
+  jeton cluster promote --all                # from one voter to three
   jeton cluster promote 3f2a 9c01
   jeton cluster promote node2.example.com:7443 node3.example.com:7443")]
     Promote {
@@ -41,7 +41,7 @@ Examples:
     /// Demote voters to learners, all in one change
     #[command(after_help = "\
 Examples:
-  jeton cluster demote 3f2a 9c01             from three voters to one")]
+  jeton cluster demote 3f2a 9c01             # from three voters to one")]
     Demote(NodesArgs),
 
     /// Replace a voter with a learner, and remove the voter
@@ -49,7 +49,7 @@ Examples:
     /// Use this for a voter that is lost. The number of voters stays the same.
     #[command(after_help = "\
 Examples:
-  jeton cluster replace 3f2a --by 77b0       remove 3f2a for good, make 77b0 a voter")]
+  jeton cluster replace 3f2a --by 77b0       # remove 3f2a for good, make 77b0 a voter")]
     Replace {
         /// Voter to remove: its id, at least the first 4 digits of it, or its address
         #[arg(value_name = "NODE")]
@@ -69,8 +69,8 @@ Examples:
     /// machine back, move its ledger away and let it join again.
     #[command(after_help = "\
 Examples:
-  jeton cluster remove 3f2a                  remove a learner
-  jeton cluster replace 3f2a --by 77b0       remove a voter; a learner takes its place
+  jeton cluster remove 3f2a                  # remove a learner
+  jeton cluster replace 3f2a --by 77b0       # remove a voter; a learner takes its place
 
 A removed node still has the private key of the cluster's CA. If its disk was stolen, see
 \"A node is stolen\" in the manual.")]

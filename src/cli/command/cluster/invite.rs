@@ -16,7 +16,7 @@ use crate::setup::guided::cluster;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton cluster invite --address node1.example.com --signer      for the second node
+  jeton cluster invite --address node1.example.com --signer      # for the second node
   jeton cluster invite
   jeton cluster invite | ssh node3 jeton setup --join - --yes
 

@@ -16,7 +16,7 @@ use crate::setup::layout::Layout;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton cluster join -                       paste the line and press Enter
+  jeton cluster join -                       # paste the line and press Enter
   ssh node1 jeton cluster invite | jeton cluster join -
   jeton cluster join - --listen 0.0.0.0:7443 --address node2.example.com:7443
 

@@ -13,7 +13,7 @@ use crate::cli::global::Global;
 const EXAMPLES: &str = "\
 From one node to three:
   node1# jeton cluster invite --address node1.example.com --signer
-  node2# jeton setup --join -                paste the line
+  node2# jeton setup --join -                # paste the line
   node1# jeton cluster invite
   node3# jeton setup --join -
   node1# jeton cluster promote --all

@@ -13,7 +13,7 @@ use crate::client::AdminClient;
 const EXAMPLES: &str = "\
 Examples:
   jeton device label alice.4f3c2a10 'work phone'
-  jeton device label alice.4f3c2a10 ''            remove the label
+  jeton device label alice.4f3c2a10 ''            # remove the label
 
 A new device has the --note of its link as its label.";
 

@@ -15,8 +15,8 @@ use crate::client::query::DeviceFilter;
 const EXAMPLES: &str = "\
 Examples:
   jeton device list
-  jeton device list --user alice --all     also expired and revoked devices
-  jeton device list --due                  the devices that need a new link
+  jeton device list --user alice --all     # also expired and revoked devices
+  jeton device list --due                  # the devices that need a new link
 
 STATE is valid, expiring (within 30 days), outdated (the server's address, TLS key or root CA
 has changed), replaced (its renewal link was used), expired or revoked.

@@ -36,11 +36,11 @@ use crate::client::renewing::RenewalRecords;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton device renew --dry-run             which devices would get a link
-  jeton device renew --mail                email the links to the stored addresses
-  jeton device renew > links.csv           pass the links on yourself
-  jeton device renew --outdated --mail     after a new TLS key, address or port
-  jeton device renew --from-pki --mail     replace the profiles from before jeton
+  jeton device renew --dry-run             # which devices would get a link
+  jeton device renew --mail                # email the links to the stored addresses
+  jeton device renew > links.csv           # pass the links on yourself
+  jeton device renew --outdated --mail     # after a new TLS key, address or port
+  jeton device renew --from-pki --mail     # replace the profiles from before jeton
 
 It is safe to run this each day. With the packages:
   systemctl enable --now jeton-renew.timer";

@@ -22,12 +22,12 @@ use crate::client::endpoint::NodeUrl;
 
 const EXAMPLES: &str = "\
 Examples:
-  systemctl enable --now jeton-enforce     for the servers in [openvpn] of jeton.toml
+  systemctl enable --now jeton-enforce     # for the servers in [openvpn] of jeton.toml
   jeton enforce add gateway2 > gateway2.credential
-                                           here, for a VPN server on another machine
+                                           # here, for a VPN server on another machine
   jeton enforce --node https://node1.example.com:8444 --token-file gateway2.credential \\
       --ca-cert jeton-ca.crt --openvpn /etc/openvpn/server/server.conf
-                                           on that machine, as root
+                                           # on that machine, as root
 
 A command that revokes devices waits until each VPN server has confirmed. `jeton status`
 lists the servers. If `jeton serve` may write a server's files and open its management
@@ -46,8 +46,8 @@ does not expire. If you add the same name again, the new credential replaces the
 
 const REMOVE_EXAMPLES: &str = "\
 Examples:
-  jeton enforce remove gateway2            a machine, its servers and its credential
-  jeton enforce remove gateway2/tcp.conf   one server; it is back if it reports again";
+  jeton enforce remove gateway2            # a machine, its servers and its credential
+  jeton enforce remove gateway2/tcp.conf   # one server; it is back if it reports again";
 
 /// Make VPN servers refuse and disconnect revoked devices
 ///

@@ -16,7 +16,7 @@ use crate::setup::local_pki::{self, LocalPki};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton enforce approve                    lists the certificates that wait, and asks
+  jeton enforce approve                    # lists the certificates that wait, and asks
   jeton enforce approve --yes
 
 `jeton user unblock` cancels the waiting revocations that the user's block has caused.";

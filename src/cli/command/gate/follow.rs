@@ -19,9 +19,9 @@ use crate::client::work_feed::WorkFeed;
 const EXAMPLES: &str = "\
 Examples:
   jeton admin-link --role viewer --expires 366d --format token > viewer.token
-                                           on a machine with the admin key
+                                           # on a machine with the admin key
   jeton gate follow --node https://node1.example.com:8444 --token-file viewer.token
-                                           on the VPN server, as a service that always runs
+                                           # on the VPN server, as a service that always runs
 
 Anyone who has that token can see which links there are, and can change nothing.";
 

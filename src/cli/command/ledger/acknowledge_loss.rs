@@ -12,7 +12,7 @@ use crate::cli::terminal::output;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton revoke --downloads QmF0Y2hFeGFtcGxlSWQwMQ/1   for each device that is not in the backup
+  jeton revoke --downloads QmF0Y2hFeGFtcGxlSWQwMQ/1   # for each device that is not in the backup
   jeton ledger acknowledge-loss
 
 jeton does not list the devices that were added after the backup. You can revoke them only

@@ -14,9 +14,9 @@ use crate::cli::terminal::output;
 const EXAMPLES: &str = "\
 Examples:
   jeton ledger backup /backup/jeton-$(date +%F).ledger
-                                             each night, from cron or a systemd timer
+                                             # each night, from cron or a systemd timer
   jeton ledger restore /backup/jeton-2026-12-21.ledger
-                                             after the ledger was lost
+                                             # after the ledger was lost
 
 Back up the keys, jeton.toml and the profiles, too: the file is only the ledger. It
 contains user names, but no link, key or profile.";

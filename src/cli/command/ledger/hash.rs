@@ -14,7 +14,7 @@ use crate::cli::terminal::output;
 const EXAMPLES: &str = "\
 Examples:
   jeton ledger hash
-  jeton ledger hash --format json            on each node of a cluster, at the same time
+  jeton ledger hash --format json            # on each node of a cluster, at the same time
 
 The hash covers all uses, revocations and permissions. Nodes that have applied the same log
 entries have the same hash. A cluster writes an entry each second, so compare only hashes

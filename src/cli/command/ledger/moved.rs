@@ -13,7 +13,7 @@ use crate::setup::ledger::become_owner_above;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton ledger moved --is-newest             after moving it to another disk
+  jeton ledger moved --is-newest             # after moving it to another disk
 
 Do not use this for a backup, or if the original was used after you copied it: links that
 are used up would work again. Use `jeton ledger restore` for these.

@@ -15,7 +15,7 @@ use crate::setup::ledger::replace_lost;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton ledger new                                 create the ledger that jeton.toml names
+  jeton ledger new                                 # create the ledger that jeton.toml names
   jeton ledger new --config /etc/jeton/jeton.toml
 
 Use this if the disk is lost and there is no backup; from a backup, `jeton ledger restore`

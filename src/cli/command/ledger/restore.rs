@@ -19,11 +19,11 @@ use crate::setup::takeover::Takeover;
 
 const EXAMPLES: &str = "\
 Examples:
-  mv ledger ledger.old                             an existing ledger is never replaced
-  jeton ledger restore ledger.old                  create the ledger that jeton.toml names
-  jeton ledger restore ledger.old --others-are-gone   the same, for a member of a cluster
+  mv ledger ledger.old                             # an existing ledger is never replaced
+  jeton ledger restore ledger.old                  # create the ledger that jeton.toml names
+  jeton ledger restore ledger.old --others-are-gone   # the same, for a member of a cluster
   jeton ledger restore /backup/jeton-2026-12-21.ledger --config /etc/jeton/jeton.toml
-                                                   from a file of `jeton ledger backup`
+                                                   # from a file of `jeton ledger backup`
 
 Use this for the backup of a single machine. If most voters of a cluster are lost for good,
 use it for a remaining one: stop all nodes, and take the directory with the newest time. The

@@ -12,7 +12,7 @@ use crate::cli::terminal::output;
 
 const EXAMPLES: &str = "\
 Examples:
-  date; jeton ledger trust-clock               look at the clock first
+  date; jeton ledger trust-clock               # look at the clock first
 
 jeton refuses links while its clock may be wrong: after the clock was set, the machine was
 paused, or the clock was ahead for more than an hour. This command makes jeton accept links

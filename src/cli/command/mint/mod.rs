@@ -47,20 +47,20 @@ const CARDS_MAX: usize = 100_000;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton mint --user alice                              one use, one hour
-  jeton mint --user alice --user bob --expires 7d      a link for each, in one batch
+  jeton mint --user alice                              # one use, one hour
+  jeton mint --user alice --user bob --expires 7d      # a link for each, in one batch
   jeton mint --user alice --uses unlimited --expires 2026-12-01T12:00Z
-  jeton mint --user alice --qr                         with a QR code for the phone
-  jeton mint --user alice --note 'new phone'           label the device
-  jeton mint --user carl --access-until 2027-03-31     a contractor
-  jeton mint --user alice --mail alice@example.com     email the share link
-  jeton mint --csv people.csv --mail --expires 7d      to each address in the column email
-  jeton mint --csv people.csv > links.csv              a link for each line, in one batch
-  jeton mint --csv export.xlsx --dry-run               who would get what
-  jeton mint --csv entra.csv --user-column mail        name the column of the users
-  jeton mint --csv people.csv --sheet links.html       a page to print, with QR codes
+  jeton mint --user alice --qr                         # with a QR code for the phone
+  jeton mint --user alice --note 'new phone'           # label the device
+  jeton mint --user carl --access-until 2027-03-31     # a contractor
+  jeton mint --user alice --mail alice@example.com     # email the share link
+  jeton mint --csv people.csv --mail --expires 7d      # to each address in the column email
+  jeton mint --csv people.csv > links.csv              # a link for each line, in one batch
+  jeton mint --csv export.xlsx --dry-run               # who would get what
+  jeton mint --csv entra.csv --user-column mail        # name the column of the users
+  jeton mint --csv people.csv --sheet links.html       # a page to print, with QR codes
   jeton mint --user alice --key k.pem --public-url https://vpn.example.com
-                                                       on a machine without jeton.toml
+                                                       # on a machine without jeton.toml
 
 The header of people.csv names its columns: user, and optionally profile_type, expires,
 uses, network, access_until and note. The options apply to empty cells. Other columns, such

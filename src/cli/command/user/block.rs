@@ -22,8 +22,8 @@ use crate::client::{self, AdminClient};
 const BLOCK_EXAMPLES: &str = "\
 Examples:
   jeton user block alice
-  jeton user block bob carol                several users at once
-  jeton user list                           shows who is blocked
+  jeton user block bob carol                # several users at once
+  jeton user list                           # shows who is blocked
 
 jeton revokes a certificate from your PKI only with `revoke_in_pki = true` under [openvpn].
 If the user can still connect in a way that jeton cannot stop, such as with a password, the

@@ -13,8 +13,8 @@ use crate::client::{self, AdminClient};
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton status                              names the users who wait for this
-  date                                      check the clock first
+  jeton status                              # names the users who wait for this
+  date                                      # check the clock first
   jeton user confirm-last-day carol";
 
 /// Confirm that a user's last day of access has passed, and revoke the devices

@@ -17,9 +17,9 @@ use crate::client::AdminClient;
 const EXAMPLES: &str = "\
 Examples:
   jeton user list
-  jeton user list --idle 90d                    who may have left
+  jeton user list --idle 90d                    # who may have left
   jeton user list --format json | jq -r '.[] | select(.connected) | .user'
-  jeton user list --format toml > users.toml    for `jeton mint --users` elsewhere
+  jeton user list --format toml > users.toml    # for `jeton mint --users` elsewhere
 
 DEVICES counts the certificates that are neither expired nor revoked, and LINKS the recorded
 links that can still be used. UNTIL is the end of the user's access. PROBLEM says why a link

@@ -27,8 +27,8 @@ Examples:
   jeton user show alice
   jeton user set carl --until 2030-03-31
   jeton user allow-autologin alice
-  jeton user block alice                        when alice leaves
-  jeton user list --format toml > users.toml    for `jeton mint --users` elsewhere";
+  jeton user block alice                        # when alice leaves
+  jeton user list --format toml > users.toml    # for `jeton mint --users` elsewhere";
 
 const ALLOW_EXAMPLES: &str = "\
 Examples:
@@ -40,7 +40,7 @@ The permission also applies to links that were minted before.";
 const DENY_EXAMPLES: &str = "\
 Examples:
   jeton user deny-autologin alice
-  jeton revoke --user alice                 revoke all links of the user as well";
+  jeton revoke --user alice                 # revoke all links of the user as well";
 
 /// List users, change their settings, and block them
 ///

@@ -19,10 +19,10 @@ use crate::client::AdminClient;
 const EXAMPLES: &str = "\
 Examples:
   jeton user set alice --email alice@example.com
-  jeton user set carl --until 2030-03-31      until the end of that day, in this machine's zone
+  jeton user set carl --until 2030-03-31      # until the end of that day, in this machine's zone
   jeton user set carl --until never
-  jeton user set mira --adopt CODE            let her company account sign in as mira
-  jeton user set mira --unbind                before she gets another company account
+  jeton user set mira --adopt CODE            # let her company account sign in as mira
+  jeton user set mira --unbind                # before she gets another company account
   jeton user set bob carol --closed-elsewhere after you have disabled their passwords
 
 When the last day ends, jeton revokes the user's devices and refuses the user's links.

@@ -29,9 +29,9 @@ const NAMED_MAX: usize = 10;
 
 const EXAMPLES: &str = "\
 Examples:
-  jeton user sync staff.csv                          show the plan
-  jeton user sync staff.csv --keep 'router-*' --yes  carry it out, but spare the routers
-  jeton user sync entra.csv --user-column mail       name the column of the users
+  jeton user sync staff.csv                          # show the plan
+  jeton user sync staff.csv --keep 'router-*' --yes  # carry it out, but spare the routers
+  jeton user sync entra.csv --user-column mail       # name the column of the users
   jeton user sync hr.xlsx --status-column Status --active Employed --leaving Left
 
 A block revokes the user's devices for good. So jeton refuses a list that names fewer than
