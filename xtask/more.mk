@@ -135,9 +135,10 @@ lint-layout: ## check the source tree: layers, import cycles, sizes, and the loc
 	$(TEST) --test architecture
 	python3 -B xtask/planted/run.py --check
 
-lint-docs: ## check that docs/reference is current and that no link is dead
+lint-docs: ## check that docs/reference is current, that no link is dead, and that examples can be pasted
 	python3 -B xtask/reference.py --check
 	python3 -B xtask/links.py
+	PYTHONPATH=tests/e2e/harness python3 -B xtask/examples.py
 
 lint-scripts: ## run ruff, mypy, shellcheck and actionlint on all files but those of xtask/exempt.txt
 	$(NEEDS) lint

@@ -15,6 +15,7 @@ from datetime import date
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+import console
 import installers
 import vpn
 from fixtures import Case
@@ -56,8 +57,7 @@ def section(page, heading=None):
 
 def commands(block):
     """Returns the commands of a console block."""
-    lines = re.sub(r" *\\\n *", " ", block).splitlines()
-    return [line[2:].partition("   ")[0] for line in lines if line.startswith(("$ ", "# "))]
+    return [step.command for step in console.steps(block) if not step.host]
 
 
 @functools.cache
@@ -354,9 +354,8 @@ class Commands(Case):
         found = set()
         for page in [ROOT / "README.md", ROOT / "SECURITY.md", *(ROOT / "docs").rglob("*.md")]:
             text = re.sub(r"\$\(.*?\)", "VALUE", page.read_text())
-            for block in re.findall(r"(?ms)^ *```console\n(.*?)^ *```$", text):
-                lines = re.findall(r"(?m)^ *\w*[$#] (.*?)(?:   .*)?$", block.replace("\\\n", " "))
-                found |= {part for line in lines for part in re.split(r" 2?[|<>]|; ", line)}
+            for step in console.steps_of_page(text):
+                found |= set(re.split(r" 2?[|<>]|; ", step.command))
             # This page has texts that begin with the program's name.
             if page.name != "token.md":
                 found |= set(re.findall(r"`(jeton [^`|]+)[`|]", text))

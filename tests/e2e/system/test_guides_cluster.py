@@ -7,6 +7,7 @@ import tempfile
 import threading
 from pathlib import Path
 
+import console
 import installers
 import vpn
 from fixtures import Case
@@ -31,7 +32,7 @@ def block_of(heading):
 
 def commands_of(heading):
     """Returns each command of a section's first block, with the node on which to run it."""
-    return re.findall(r"(?m)^(node\d)# (.+?)(?:   .*)?$", block_of(heading))
+    return [(step.host, step.command) for step in console.steps(block_of(heading))]
 
 
 def with_leavers(directory):
