@@ -55,6 +55,12 @@ def registered(node: Node, user: str) -> Any:
     return {"devices": devices, **{key: shown.get(key) for key in settings}}
 
 
+def invitation(node: Node, user: str) -> Any:
+    """Returns a user's email address, and whether their invitation has expired."""
+    shown = node.json("user", "show", user)
+    return [shown["email"], (shown.get("invitation") or {}).get("expired")]
+
+
 class Writer:
     """Fills a new home with links in every state, both in its snapshot and in its log."""
 
@@ -125,6 +131,17 @@ class Writer:
         run("user", "set", f"blocked-{place}", "--closed-elsewhere")
         self.registered += user, f"blocked-{place}"
 
+    def run_before(self) -> None:
+        """Leaves a device with its user's name as the common name, and an expired invitation. The
+        service records both at its next start."""
+        self.node.environment["JETON_PROFILES_COMMON_NAME"] = "user"
+        with self.node.serving():
+            self.add("plain common name", 1, 2, user="plain")
+            self.node.run("mint", "--user=invited", "--expires=1m", "--record", "--key", self.key)
+        del self.node.environment["JETON_PROFILES_COMMON_NAME"]
+        self.registered.append("plain")
+        time.sleep(61)
+
     def force_snapshot(self) -> None:
         """Records links with long notes until the node writes a snapshot."""
         mint = ("mint", "--csv", "-", "--key", self.key, "--expires", "366d", "--record")
@@ -159,6 +176,7 @@ class Writer:
             "autologin": ["alice", "dora"],
             "blocked": sorted(self.blocked),
             "users": [registered(node, user) for user in self.registered],
+            "invitations": {"invited": invitation(node, "invited")},
         }
         if self.issues:
             downloads = expected["downloads"] = node.json("downloads", "--all")
@@ -170,6 +188,7 @@ class Writer:
 def write(node: Node, archive: Path) -> None:
     """Stores a home that the node's program writes."""
     writer = Writer(node)
+    writer.run_before()
     with node.serving():
         expected = writer.fill()
     (node.home / "expected.json").write_text(json.dumps(expected))
@@ -224,6 +243,8 @@ def lasting(node: Node, expected: Any, when: str) -> Iterator[Comparison]:
     yield f"blocked users {when}", blocked, expected.get("blocked", [])
     for user in expected.get("users", []):
         yield f"{user['user']} {when}", registered(node, user["user"]), user
+    for user, invited in expected.get("invitations", {}).items():
+        yield f"the invitation of {user} {when}", invitation(node, user), invited
     if "downloads" in expected:
         downloads = node.json("downloads", "--all")
         yield from rows(f"downloads {when}", "download", downloads, expected["downloads"])

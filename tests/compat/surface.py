@@ -234,6 +234,9 @@ def metrics(text: str) -> Iterator[str]:
     yield from (f"metric {metric}" for metric in re.findall(r"(?m)^# TYPE (.*)", text))
     for name, labels in re.findall(r"(?m)^(\w+)\{(.*)\}", text):
         for key, value in re.findall(r'(\w+)="(.*?)"', labels):
+            # A background check raises this warning, so it may appear too late for this list.
+            if value == "block-unchecked":
+                continue
             yield f"label {name} {key}" + (f"={value}" if re.fullmatch("[a-z_-]+", value) else "")
 
 
