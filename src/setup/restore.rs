@@ -1,11 +1,13 @@
 //! Creates a ledger from an older copy.
 
 use std::collections::BTreeSet;
+use std::io::{self, IsTerminal as _};
 use std::path::Path;
 
 use jeton_core::failure::Failure;
 use jeton_core::keyring::Keyring;
 use jeton_core::os::clock::{Clock as _, SystemClock};
+use jeton_core::os::input;
 use jeton_core::token::{CLOCK_ALLOWANCE, KeyPurpose, UnixSeconds};
 use jeton_ledger::log::LogError;
 use jeton_ledger::raft::{LedgerCopy, OpenError};
@@ -15,6 +17,9 @@ use jeton_service::node::opening;
 
 use crate::setup::ledger::{become_owner_above, create_from, explain};
 use crate::setup::takeover::{Takeover, take_over};
+
+/// Maximum size in bytes of a backup on stdin, which is enough for ten million links.
+const BACKUP_LEN_MAX: usize = 2 << 30;
 
 /// A ledger that was restored.
 pub(crate) struct Restored {
@@ -51,7 +56,7 @@ pub(super) fn restore_at(
     if dir.exists() {
         return Err(explain(&OpenError::Exists(dir.clone())));
     }
-    let mut copy = LedgerCopy::read(from).map_err(|error| unreadable(&error))?;
+    let mut copy = read_copy(from)?;
     check_alone(copy.others(), others_are_gone)?;
     let is_ahead = |copy: &LedgerCopy| clock.plus(CLOCK_OFFSET_MAX) < copy.log_time();
     let is_set_back = trust_clock && is_ahead(&copy);
@@ -84,6 +89,28 @@ pub(super) fn restore_at(
     become_owner_above(dir)?;
     create_from(dir, born_at, &copy)?;
     Ok(Restored { copy, born_at, is_set_back, holds_bindings, takeover })
+}
+
+/// Reads the copy at `from`, or the backup on stdin if `from` is `-`.
+fn read_copy(from: &Path) -> Result<LedgerCopy, Failure> {
+    if from.as_os_str() == "-" {
+        let hint = "nothing was created. Pipe in a complete backup; `docker exec` and `kubectl \
+                    exec` need -i, and no -t";
+        let (stdin, name) = (io::stdin(), Path::new("stdin"));
+        if !stdin.is_terminal() {
+            let backup = input::stream(stdin, BACKUP_LEN_MAX)
+                .map_err(Failure::cannot("read", name, hint))?;
+            if !backup.is_empty() {
+                return LedgerCopy::from_backup(&backup, name)
+                    .map_err(|error| Failure::new(&error, hint));
+            }
+        }
+        // Until 0.5.0, `ledger backup -` wrote a file with this name.
+        if !from.exists() {
+            return Err(Failure::say("there is no backup on stdin", hint));
+        }
+    }
+    LedgerCopy::read(from).map_err(|error| unreadable(&error))
 }
 
 /// Fails if `others` may still serve the copy.

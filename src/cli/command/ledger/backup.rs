@@ -1,6 +1,7 @@
 //! `jeton ledger backup`: saves the ledger of a running node in a file.
 
-use std::path::PathBuf;
+use std::io::{self, IsTerminal as _, Write as _};
+use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
 use jeton_core::failure::Failure;
@@ -15,6 +16,7 @@ const EXAMPLES: &str = "\
 Examples:
   jeton ledger backup /backup/jeton-$(date +%F).ledger
                                              # each night, from cron or a systemd timer
+  kubectl exec vpn-0 -- jeton ledger backup - > jeton.ledger
   jeton ledger restore /backup/jeton-2026-12-21.ledger
                                              # after the ledger was lost
 
@@ -27,7 +29,7 @@ contains user names, but no link, key or profile.";
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct BackupArgs {
-    /// File to write; it must not exist
+    /// File to write, which must not exist, or - for stdout
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     file: PathBuf,
 
@@ -37,23 +39,46 @@ pub(super) struct BackupArgs {
 
 pub(super) fn run(args: &BackupArgs, global: &Global) -> Result<(), Failure> {
     let path = &args.file;
-    let exists = || Failure::say(format!("{} exists", path.display()), "name a new file");
-    if path.exists() {
-        return Err(exists());
+    let is_stdout = path.as_os_str() == "-";
+    if is_stdout && io::stdout().is_terminal() {
+        return Err(Failure::say(
+            "stdout is a terminal, which would damage the backup",
+            "redirect it to a file, and run `docker exec` or `kubectl exec` without -t",
+        ));
+    }
+    if !is_stdout && path.exists() {
+        return Err(Failure::say(format!("{} exists", path.display()), "name a new file"));
     }
     let backup = args.node.open(&global.load()?)?.backup()?;
-    durable::write_new(path, 0o600, &backup).map_err(Failure::cannot(
-        "write",
-        path,
-        "name a new file on a disk with space",
-    ))?;
-    let copy = LedgerCopy::read(path).map_err(|error| {
-        Failure::new(&error, "this backup is of no use: check the disk, and make another one")
-    })?;
+    let (name, copy) = if is_stdout {
+        ("The backup".into(), write_to_stdout(&backup)?)
+    } else {
+        (path.to_string_lossy(), write_to_file(path, &backup)?)
+    };
     output::remark(&format!(
-        "{} has everything until {}. To restore it: jeton ledger restore",
-        path.display(),
+        "{name} has everything until {}. To restore it: jeton ledger restore",
         copy.log_time()
     ));
     Ok(())
+}
+
+/// Checks `backup`, and then writes it. A closed pipe is an error.
+fn write_to_stdout(backup: &[u8]) -> Result<LedgerCopy, Failure> {
+    let copy = LedgerCopy::from_backup(backup, Path::new("from the service"))
+        .map_err(|error| Failure::new(&error, "run the same release of jeton as the service"))?;
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(backup).and_then(|()| stdout.flush()).map_err(|error| {
+        let hint = "the output is incomplete: check the disk, or the program that reads it";
+        Failure::say(format!("cannot write the backup: {error}"), hint)
+    })?;
+    Ok(copy)
+}
+
+/// Writes `backup` to a new file, and reads it back.
+fn write_to_file(path: &Path, backup: &[u8]) -> Result<LedgerCopy, Failure> {
+    let hint = "name a new file on a disk with space";
+    durable::write_new(path, 0o600, backup).map_err(Failure::cannot("write", path, hint))?;
+    LedgerCopy::read(path).map_err(|error| {
+        Failure::new(&error, "this backup is of no use: check the disk, and make another one")
+    })
 }

@@ -47,7 +47,7 @@ cluster invite`, `jeton setup --join`.";
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RestoreArgs {
-    /// File of `jeton ledger backup`, or directory of a copy that is not in use
+    /// File of `jeton ledger backup`, - for stdin, or directory of a copy that is not in use
     #[arg(value_name = "COPY", value_hint = ValueHint::AnyPath)]
     dir: PathBuf,
 

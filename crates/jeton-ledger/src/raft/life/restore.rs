@@ -49,7 +49,16 @@ impl LedgerCopy {
     #[expect(clippy::disallowed_methods, reason = "jeton's own format")]
     fn read_backup(path: &Path) -> Result<Self, OpenError> {
         let bytes = fs::read(path).map_err(OpenError::io("read", path))?;
-        let (state, others) = decode_backup(&bytes)
+        Self::from_backup(&bytes, path)
+    }
+
+    /// Decodes the `bytes` of [`encode_backup`](super::encode_backup). Errors call them `path`.
+    ///
+    /// # Errors
+    ///
+    /// [`OpenError`] if the backup is incomplete, damaged or from a newer release.
+    pub fn from_backup(bytes: &[u8], path: &Path) -> Result<Self, OpenError> {
+        let (state, others) = decode_backup(bytes)
             .map_err(|source| OpenError::Backup { path: path.to_owned(), source })?;
         state.version().check(StateVersion::NEWEST)?;
         Ok(Self { dir: path.to_owned(), state, others, _locked: None })
