@@ -152,6 +152,9 @@ fn admin_address(config: &Config) -> Result<AdminAddress, Failure> {
             "set `listen` in [admin], for instance to \"127.0.0.1:8444\", and restart `jeton serve`",
         )
     })?;
+    if let Some(url) = &config.admin.link_url {
+        return Ok(AdminAddress { origin: url.to_string(), tunnel_to: None });
+    }
     Ok(match config.public_url.as_ref().filter(|_| config.admin.is_exposed()) {
         Some(url) => {
             let origin = format!("https://{}:{}", url.host(), listen.port());

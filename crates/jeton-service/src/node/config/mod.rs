@@ -144,6 +144,8 @@ pub struct Admin {
     pub listen: Option<SocketAddr>,
     /// The names, besides `localhost`, under which browsers may reach it.
     pub hosts: Vec<String>,
+    /// The base URL of sign-in links, if browsers come through a proxy or a published port.
+    pub link_url: Option<PublicUrl>,
     /// The socket for the command line.
     pub socket: PathBuf,
     /// The private profile key that this node mints with; `None` if it does not mint, as is usual.
@@ -422,6 +424,7 @@ impl Admin {
         let admin = Self {
             listen,
             hosts,
+            link_url: settings.take("admin.link_url"),
             socket: socket.unwrap_or_else(|| ledger.dir.join("admin.sock")),
             signing_key: settings.take_path("admin.signing_key"),
         };
