@@ -1,11 +1,16 @@
 //! Redemption: from the text of a token to a profile.
 //!
-//! [`Redeemer::redeem`] makes the checks of `docs/reference/token.md`, section *Redemption*, in
-//! that order. A use is spent only after all other checks have passed. A counted profile is delivered
-//! only for a [`Grant`](jeton_ledger::Grant). This module does not know HTTP: a request is an
-//! [`Attempt`].
+//! [`Redeemer::redeem`] verifies the token's signature, and then takes four steps:
 //!
-//! [`KeyStore`] has the trusted keys and [`ProfileStore`] the profiles. Both save work with a [`cache`].
+//! 1. **Check** that the token may be used now, by this client.
+//! 2. **Prepare** the profile, so that a missing or broken file wastes no use.
+//! 3. **Spend** a use in the ledger, and wait for the [`Grant`](jeton_ledger::Grant) that proves
+//!    that the count is durable.
+//! 4. **Deliver** the profile, with the name and keys of this download.
+//!
+//! The checks run in the order of `docs/reference/token.md`, section *Redemption*. This module does
+//! not know HTTP: a request is an [`Attempt`]. [`KeyStore`] holds the trusted keys and
+//! [`ProfileStore`] the profiles, and both save work with a [`cache`].
 
 pub mod cache;
 mod checks;
@@ -13,40 +18,34 @@ mod checks;
 pub(crate) mod fake_profiles;
 mod key_dates;
 mod keys;
-mod new_device;
 mod profile_facts;
 mod profiles;
 mod refusal;
+mod spending;
+mod stages;
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jeton_core::keyring::Keyring;
-use jeton_core::profile::{AuthorityId, Download, DownloadName, Profile, ProfileSource, UseNumber};
-use jeton_core::token::{
-    Claims, ProfileKind, Purpose, TokenId, UnixSeconds, UseLimit, UserName, VerifiedToken,
-};
-use jeton_ledger::{
-    DeviceId, DeviceOrigin, DeviceSpend, DownloadId, Issuance, Ledger, NodeId, Platform, RequestId,
-    Spend, TokenRecord,
-};
+use jeton_core::profile::{Download, DownloadName, Profile, ProfileSource};
+use jeton_core::token::{Claims, ProfileKind, Purpose, UnixSeconds, UseLimit, VerifiedToken};
+use jeton_ledger::{DeviceId, DownloadId, Ledger, NodeId, Platform, RequestId};
 use tokio::task::yield_now;
 
 use self::cache::CacheSizes;
-use self::checks::{check_standing, check_stops, check_time_and_network, profile_end};
+use self::checks::{check_standing, check_stops, check_time_and_network};
 use self::key_dates::KeyDates;
 pub use self::keys::KeyStore;
-use self::new_device::NewDevice;
 pub use self::profiles::ProfileStore;
 pub use self::refusal::Refusal;
+use self::stages::{CheckedAttempt, PlannedCertificate, PreparedProfile, Spent};
 use crate::certificates::ca::ClientPublicKey;
-use crate::certificates::issuing::{
-    IssuedKey, Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers,
-};
+use crate::certificates::issuing::{Issuing, IssuingPeers, IssuingQuestion, IssuingReply, NoPeers};
 
-/// How long ago the files of a profile may have been looked at when an unlimited token is redeemed.
-/// Looking at them takes a system call for each.
+/// How often the files of a cached profile are checked for changes if its token is unlimited. A check
+/// takes one system call per file.
 const FILES_AGE_MAX: Duration = Duration::from_millis(500);
 
 /// Redeems tokens. It shares its parts with the rest of the service.
@@ -54,7 +53,7 @@ const FILES_AGE_MAX: Duration = Duration::from_millis(500);
 pub struct Redeemer {
     /// Verifies the tokens.
     pub keys: Arc<KeyStore>,
-    /// Has the profiles that are delivered.
+    /// Loads and renders the profiles.
     pub profiles: Arc<ProfileStore>,
     /// Issues the certificates of downloads.
     pub issuing: Arc<Issuing>,
@@ -77,7 +76,7 @@ pub struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// Returns `true` if its client can ask for the same download again.
+    /// Returns `true` if the client can retry this download without spending another use.
     fn is_repeatable(&self) -> bool {
         self.public_key.is_some()
             || matches!(self.intent, Intent::Spend(id) if id.made_at().is_some())
@@ -89,7 +88,7 @@ impl Attempt<'_> {
 pub enum Intent {
     /// Decides as [`Intent::Spend`] would, but spends nothing.
     Look,
-    /// Spends one use. A repeated attempt with the same id, for the same profile, spends no other.
+    /// Spends one use. The ID is an idempotency key: a retry for the same profile is free.
     Spend(RequestId),
 }
 
@@ -178,198 +177,154 @@ impl Redeemer {
         decision.map_err(|refusal| RefusedAttempt { refusal, token: Some(token) })
     }
 
-    /// Decides about a verified token.
+    /// Exchanges one use of a verified token for a profile.
     async fn decide(
         &self,
         attempt: Attempt<'_>,
         token: &Arc<VerifiedToken>,
     ) -> Result<Delivery, Refusal> {
+        let checked = self.check(attempt, token)?;
+        let prepared = self.prepare(&checked).await?;
+        let spent = self.spend(&checked, &prepared).await?;
+        self.deliver(&checked, &prepared, &spent)
+    }
+
+    /// Checks the token against the clock and this node's copy of the ledger, without any I/O.
+    ///
+    /// That copy may lag, so the ledger repeats these checks when it counts the use.
+    fn check<'a>(
+        &self,
+        attempt: Attempt<'a>,
+        token: &'a Arc<VerifiedToken>,
+    ) -> Result<CheckedAttempt<'a>, Refusal> {
         let claims = token.claims();
         let Purpose::Profile(kind) = claims.purpose else {
             return Err(Refusal::NotAProfileToken);
         };
         let time = self.ledger.time();
-        let now = time.latest;
         check_time_and_network(claims, time, attempt.client)?;
 
         let standing = self.ledger.standing(token)?;
         check_standing(standing, time)?;
-        // This node's state can only lag behind the ledger. A token that is used up here is used up
-        // everywhere, and then no file is read.
-        // Only a client that repeats its request may still get what that request spent.
-        let uses_left = standing.uses_left(claims.uses);
-        if uses_left == Some(0) && !attempt.is_repeatable() {
+        // Counts only grow, so a token that is used up here is used up on every node. Let a retry
+        // through, because its first attempt may have spent the last use.
+        if standing.uses_left(claims.uses) == Some(0) && !attempt.is_repeatable() {
             return Err(Refusal::UsedUp);
         }
         if kind == ProfileKind::Autologin && !standing.autologin_permitted {
             return Err(Refusal::AutologinDenied);
         }
+        Ok(CheckedAttempt { attempt, token, kind, standing, now: time.latest })
+    }
 
-        // A use is spent only for files that were looked at after its request had arrived.
-        let max_age = if uses_left.is_none() { FILES_AGE_MAX } else { let_others_arrive().await };
+    /// Loads the profile and plans the device's keys. Rejects a profile that could not connect.
+    async fn prepare(&self, checked: &CheckedAttempt<'_>) -> Result<PreparedProfile, Refusal> {
+        let CheckedAttempt { attempt, token, kind, now, .. } = *checked;
+        let user = &token.claims().user;
+
+        // Spend a counted use only on files that were checked after the request arrived.
+        let max_age = match checked.uses_left() {
+            Some(_) => yield_to_other_requests().await,
+            None => FILES_AGE_MAX,
+        };
         let profiles = self.profiles.rendered.load_full();
-        let rendered = profiles.load(&claims.user, kind, now, max_age)?;
-        let profile = &rendered.profile;
-        check_stops(&self.profiles.stops.load(), &claims.user, kind)?;
+        let rendered = profiles.load(user, kind, now, max_age)?;
+        check_stops(&self.profiles.stops.load(), user, kind)?;
 
-        let dates =
-            profile.has_download_keys().then(|| self.dates_of_keys(token, now)).transpose()?;
-        let latest = claims.user.is_doctor().then(|| now.plus(UserName::DOCTOR_LIFETIME));
-        let until = profile.certificate_until(now).map(|until| until.min(latest.unwrap_or(until)));
-        let certificate = profile.authority().zip(until);
+        let key_dates = if rendered.profile.has_download_keys() {
+            Some(self.key_dates(token, now)?)
+        } else {
+            None
+        };
+        let certificate = PlannedCertificate::new(&rendered.profile, user, now);
         if attempt.public_key.is_some() && certificate.is_none() {
             return Err(Refusal::NotSigned);
         }
+        Ok(PreparedProfile { facts: profiles.facts(&rendered), rendered, certificate, key_dates })
+    }
 
-        let device = || NewDevice::new(attempt.platform, kind, claims, profiles.facts(&rendered));
-        let spent = match (attempt.intent, certificate) {
-            (Intent::Look, _) => Spent::next(standing.used, uses_left, certificate.is_some()),
-            (Intent::Spend(id), Some((issuer, until))) => {
-                let origin = device().origin;
-                let terms = (issuer, now, until);
-                // Boxed, because every redemption would have the size of this future.
-                Box::pin(self.spend_and_issue(attempt, token, origin, id, profile, terms)).await?
+    /// Spends one use, and returns once the count is durable. No other step changes the ledger.
+    async fn spend(
+        &self,
+        checked: &CheckedAttempt<'_>,
+        prepared: &PreparedProfile,
+    ) -> Result<Spent, Refusal> {
+        let Intent::Spend(request_id) = checked.attempt.intent else {
+            return Ok(Spent::preview(checked, prepared));
+        };
+        match prepared.certificate {
+            // Box this large future, or every redemption would reserve room for it.
+            Some(certificate) => {
+                Box::pin(self.spend_and_issue(checked, prepared, request_id, certificate)).await
             }
-            (Intent::Spend(id), None) => {
-                self.spend(token, id.for_content(profile.text()), device).await?
-            }
+            None => self.spend_without_issuing(checked, prepared, request_id).await,
+        }
+    }
+
+    /// Completes the profile with the name and keys of this download.
+    ///
+    /// Fails only for the retry of a download whose device has been revoked in the meantime.
+    fn deliver(
+        &self,
+        checked: &CheckedAttempt<'_>,
+        prepared: &PreparedProfile,
+        spent: &Spent,
+    ) -> Result<Delivery, Refusal> {
+        let CheckedAttempt { attempt, token, kind, now, .. } = *checked;
+        let id = DownloadId { token: token.id(), number: spent.number.get() };
+        let download = Download {
+            name: DownloadName { token: id.token.nonce, number: spent.number },
+            key_id: id.token.key_id,
+            kind,
+            user: &token.claims().user,
+            at: prepared.key_dates.map_or(now, |dates| dates.date(spent.begun_at)),
         };
 
-        let TokenId { key_id, nonce } = token.id();
-        let name = DownloadName { token: nonce, number: spent.number };
-        let at = dates.map_or(now, |dates| dates.date(spent.begun_at));
-        let download = Download { name, key_id, kind, user: &claims.user, at };
-        if dates.is_some() && self.is_repeated_too_late(attempt, &download) {
+        let may_be_retry = attempt.intent != Intent::Look && attempt.is_repeatable();
+        if may_be_retry
+            && prepared.key_dates.is_some()
+            && self.ledger.download_rules().cover(id.token, id.number, download.user, download.at)
+        {
             return Err(Refusal::Revoked);
         }
-        let issued = spent.issued.as_ref().and_then(|issued| issued.certificate());
-        let valid_until = profile_end(profile, until, standing, now);
-        let profile = profile.for_download(&download, issued);
-        let own = DeviceId::Jeton(DownloadId { token: token.id(), number: name.number.get() });
-        let device = match certificate {
-            Some(_) => Some(own),
-            None => profiles.facts(&rendered).certificate.map(|(serial, _)| DeviceId::Pki(serial)),
-        };
-        let token = Arc::clone(token);
-        let uses_left = spent.uses_left;
-        Ok(Delivery { token, kind, profile, name, device, uses_left, judged_at: now, valid_until })
+
+        let certificate = spent.issued.as_ref().and_then(|issued| issued.certificate());
+        Ok(Delivery {
+            token: Arc::clone(token),
+            kind,
+            profile: prepared.rendered.profile.for_download(&download, certificate),
+            name: download.name,
+            device: prepared.device(id),
+            uses_left: spent.uses_left,
+            judged_at: now,
+            valid_until: prepared.valid_until(checked),
+        })
     }
 
-    /// Returns `true` if `attempt` may be the repetition of a download that is ended by now.
-    fn is_repeated_too_late(&self, attempt: Attempt<'_>, download: &Download<'_>) -> bool {
-        let Download { name, key_id, user, at, .. } = *download;
-        let token = TokenId { key_id, nonce: name.token };
-        attempt.intent != Intent::Look
-            && attempt.is_repeatable()
-            && self.ledger.download_rules().cover(token, name.number.get(), user, at)
-    }
-
-    /// Returns the dates that the TLS key of a download may have.
-    fn dates_of_keys(&self, token: &VerifiedToken, now: UnixSeconds) -> Result<KeyDates, Refusal> {
+    /// Returns the bounds for dating a device's keys. The date decides which revocations cover them.
+    fn key_dates(&self, token: &VerifiedToken, now: UnixSeconds) -> Result<KeyDates, Refusal> {
         let status = self.ledger.status();
-        // A key or a certificate from the future would not work, or could not be ended.
+        // A key that is dated in the future would not work yet, or would escape a revocation.
         if status.clock_fault.is_some() {
             return Err(Refusal::ClockUncertain);
         }
-        // The node may have caught up since it first looked.
+        // Check again, because `status` may describe a newer state than the first check saw.
         if self.ledger.standing(token)?.revoked {
             return Err(Refusal::Revoked);
         }
         let time = self.ledger.time();
-        let doubt = time.latest.get().saturating_sub(time.earliest.get());
-        let lag = status.staleness.seconds().saturating_add(doubt);
+        let uncertainty = time.latest.get().saturating_sub(time.earliest.get());
+        let lag = status.staleness.seconds().saturating_add(uncertainty);
         Ok(KeyDates { issued_at: token.claims().issued_at, now, lag })
-    }
-
-    /// Spends one use of a token, if its uses are counted.
-    async fn spend(
-        &self,
-        token: &VerifiedToken,
-        request_id: RequestId,
-        device: impl FnOnce() -> NewDevice,
-    ) -> Result<Spent, Refusal> {
-        let begun_at = request_id.made_at();
-        let Some(spend) = Spend::of(token.id(), token.claims(), request_id) else {
-            // A repeatable id begins with its time.
-            let [.., a, b, c, d] = request_id.0;
-            let number = UseNumber::Random(u32::from_be_bytes([a, b, c, d]));
-            return Ok(Spent { uses_left: None, number, begun_at, issued: None });
-        };
-        let NewDevice { origin, certificate } = device();
-        let spending = match certificate {
-            Some((serial, not_after)) => {
-                self.ledger.spend_on_device(DeviceSpend::Pki { spend, serial, not_after, origin })
-            }
-            None => self.ledger.spend(spend),
-        };
-        let grant = spending.await?;
-        let grant = grant.map_err(|refusal| Refusal::from_spend(refusal, token.claims()))?;
-        let number = UseNumber::Counted(grant.used());
-        Ok(Spent { uses_left: grant.left(), number, begun_at, issued: None })
-    }
-
-    /// Spends one use of a token, and then has `authority` sign a certificate that is valid from
-    /// `made_at` until `not_after`.
-    async fn spend_and_issue(
-        &self,
-        attempt: Attempt<'_>,
-        token: &VerifiedToken,
-        origin: DeviceOrigin,
-        request_id: RequestId,
-        profile: &Profile,
-        (authority, made_at, not_after): (AuthorityId, UnixSeconds, UnixSeconds),
-    ) -> Result<Spent, Refusal> {
-        self.issuing.ready(token.id().key_id, authority).await.map_err(Refusal::NoIssuer)?;
-        let key = self.issuing.key(token.id(), request_id, attempt.public_key);
-        let key = key.map_err(Refusal::NoIssuer)?;
-        let public_key = key.hash();
-        let node = self.ledger.status().node_id;
-        let record = TokenRecord::of(token.id(), origin.kind, token.claims());
-        let issuance = Issuance { token: record, request_id, public_key, made_at, not_after, node };
-        let grant = self.ledger.spend_on_device(DeviceSpend::Issued { issuance, origin }).await?;
-        let grant = grant.inspect_err(|_| self.issuing.drop_key(token.id(), request_id));
-        let grant = grant.map_err(|refusal| Refusal::from_spend(refusal, token.claims()))?;
-        let certifying =
-            self.issuing.certify((attempt.token, token), request_id, grant.used(), key, authority);
-        let issued = certifying.await.map_err(Refusal::from_issuer)?;
-        let number = UseNumber::Counted(grant.used());
-        // Only a TLS key has the date, which a repetition must get again.
-        let is_dated = attempt.is_repeatable() && profile.has_tls_keys();
-        let id = DownloadId { token: token.id(), number: grant.used() };
-        let record = if is_dated { self.issuing.applied(id).await } else { None };
-        let begun_at = record.map(|record| record.made_at);
-        Ok(Spent { uses_left: grant.left(), number, begun_at, issued: Some(issued) })
     }
 }
 
-/// Lets the other requests that this thread has received come as far as the caller, so that one look
-/// at the files of a profile serves them all. Returns how long that took.
-async fn let_others_arrive() -> Duration {
+/// Lets this thread's other requests run, so that concurrent downloads of a profile share one check
+/// of its files. Returns how long the caller has waited.
+async fn yield_to_other_requests() -> Duration {
     let arrived_at = Instant::now();
     yield_now().await;
     arrived_at.elapsed()
-}
-
-/// A use of a token, spent or only looked at.
-struct Spent {
-    /// `None` if they are unlimited.
-    uses_left: Option<u32>,
-    number: UseNumber,
-    /// When the download began, if its client can repeat it.
-    begun_at: Option<UnixSeconds>,
-    issued: Option<Arc<IssuedKey>>,
-}
-
-impl Spent {
-    /// Returns the use after `used` others, without spending it.
-    const fn next(used: u32, uses_left: Option<u32>, has_certificate: bool) -> Self {
-        let number = if uses_left.is_some() || has_certificate {
-            UseNumber::Counted(used.saturating_add(1))
-        } else {
-            UseNumber::Random(0)
-        };
-        Self { uses_left, number, begun_at: None, issued: None }
-    }
 }
 
 /// Answers another member of the ledger. The token in its question is verified here, too.
@@ -385,8 +340,9 @@ mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
     use jeton_core::os::clock::ManualClock;
+    use jeton_core::profile::UseNumber;
     use jeton_core::token::{
-        AdminRole, Batch, KeyPurpose, Lifetime, Nonce, SigningKey, TrustedKey, sign,
+        AdminRole, Batch, KeyPurpose, Lifetime, Nonce, SigningKey, TrustedKey, UserName, sign,
     };
     use jeton_ledger::volatile::VolatileLedger;
     use jeton_ledger::{
@@ -482,9 +438,8 @@ mod tests {
     fn a_download_is_dated_before_each_revocation_that_its_node_may_lack() {
         let world = world();
         let token = world.redeemer.keys.verify(&text(&claims(1))).unwrap();
-        let date = |now| {
-            world.redeemer.dates_of_keys(&token, UnixSeconds::new(now)).unwrap().date(None).get()
-        };
+        let date =
+            |now| world.redeemer.key_dates(&token, UnixSeconds::new(now)).unwrap().date(None).get();
         assert_eq!(date(NOW + 60), NOW + 60);
         *world.ledger.cut_off.lock().unwrap() = Duration::from_millis(4_200);
         assert_eq!(date(NOW + 60), NOW + 55);
