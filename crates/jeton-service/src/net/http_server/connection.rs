@@ -14,11 +14,13 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use actix_web::dev::RequestHead;
+use actix_web::http::ConnectionType;
 use memchr::memchr_iter;
 use rustls::ProtocolVersion;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep};
 
+use super::byte_stream::ByteStream;
 use super::unread_body::UnreadBody;
 use super::unserved::Unserved;
 use crate::net::connection_limit::Slot;
@@ -37,11 +39,6 @@ const PROXY_HEAD_LEN_MAX: usize = 64 * 1024;
 /// resets it, and the client may lose the response.
 const DISCARDED_LEN_MAX: usize = 128 * 1024;
 
-/// TCP, or TLS over it.
-pub(super) trait ByteStream: AsyncRead + AsyncWrite + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Unpin> ByteStream for T {}
-
 /// A connection after its handshake.
 pub(super) struct Connection {
     transport: Box<dyn ByteStream>,
@@ -56,6 +53,7 @@ pub(super) struct Connection {
     held_error: Option<io::Error>,
     /// What is still to be sent of the response to a head that is too long.
     refusal: Option<Vec<u8>>,
+    is_corked: bool,
 }
 
 /// How much of the current line of a head was read.
@@ -92,6 +90,8 @@ pub(super) struct Progress {
     has_head: Cell<bool>,
     /// The client does not read its responses.
     is_blocked: Cell<bool>,
+    /// The client has asked to close the connection after the response that is written next.
+    is_last_response: Cell<bool>,
     /// Of the last request.
     body: Cell<UnreadBody>,
     /// When the handshake ended, or the last response was written.
@@ -110,6 +110,7 @@ impl Progress {
             is_busy: Cell::new(true),
             has_head: Cell::default(),
             is_blocked: Cell::default(),
+            is_last_response: Cell::default(),
             body: Cell::default(),
             answered: Cell::new(Instant::now()),
             reader: Cell::default(),
@@ -125,6 +126,9 @@ impl Progress {
         self.body.set(UnreadBody::from_head(head));
         if self.has_unread_body() {
             self.wake();
+        } else {
+            // With a body, actix may wait for more input before it closes the connection.
+            self.is_last_response.set(head.connection_type() == ConnectionType::Close);
         }
     }
 
@@ -190,6 +194,15 @@ impl Connection {
             held: Vec::new(),
             held_error: None,
             refusal: None,
+            is_corked: false,
+        }
+    }
+
+    /// Calls [`ByteStream::cork`] once. The connection must be about to close.
+    fn cork(&mut self) {
+        if !self.is_corked {
+            self.is_corked = true;
+            self.transport.cork();
         }
     }
 
@@ -273,7 +286,7 @@ impl AsyncRead for Connection {
     ) -> Poll<io::Result<()>> {
         let head_len_max =
             if self.progress.is_pooled.get() { PROXY_HEAD_LEN_MAX } else { HEAD_LEN_MAX };
-        if self.head_len > head_len_max {
+        if self.head_len >= head_len_max {
             return self.poll_refuse(context);
         }
         // Most clients send nothing ahead, and then the response need not wake this task again.
@@ -286,7 +299,7 @@ impl AsyncRead for Connection {
             return Poll::Pending;
         }
         self.held_error.take().map_or(Ok(()), Err)?;
-        let len_max = self.held.len().min(buffer.remaining());
+        let len_max = self.held.len().min(buffer.remaining()).min(head_len_max - self.head_len);
         let len = self.next_len(len_max);
         let rest = self.held.split_off(len);
         buffer.put_slice(&std::mem::replace(&mut self.held, rest));
@@ -304,6 +317,9 @@ impl AsyncWrite for Connection {
             // The request has had its response.
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
+        if self.progress.is_last_response.get() {
+            self.cork();
+        }
         let written = Pin::new(&mut self.transport).poll_write(context, bytes);
         self.progress.is_blocked.set(written.is_pending());
         if written.is_ready() {
@@ -317,6 +333,42 @@ impl AsyncWrite for Connection {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // actix has flushed the last response. Send TLS's `close_notify` in one packet with the FIN.
+        if self.tls_version.is_some() {
+            self.cork();
+        }
         Pin::new(&mut self.transport).poll_shutdown(context)
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::sync::Arc;
+
+    use socket2::SockRef;
+    use tokio::io::AsyncWriteExt as _;
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+    use crate::net::connection_limit::ConnectionLimit;
+
+    /// On a connection that stays open, a corked response would arrive 200 ms late.
+    #[actix_web::test]
+    async fn corks_only_the_last_response() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let stream = TcpStream::connect(address).await.unwrap();
+        let socket = SockRef::from(&stream).try_clone().unwrap();
+        let (slot, _) = Arc::new(ConnectionLimit::new(1)).admit(address.ip(), false);
+        let mut connection = Connection::new(stream, None, Rc::new(Progress::new(slot)));
+        for (asked, is_corked) in
+            [(ConnectionType::KeepAlive, false), (ConnectionType::Close, true)]
+        {
+            let mut head = RequestHead::default();
+            head.set_connection_type(asked);
+            connection.progress.request_began(&head);
+            connection.write_all(b"response").await.unwrap();
+            assert_eq!(socket.tcp_cork().unwrap(), is_corked);
+        }
     }
 }

@@ -4,6 +4,7 @@
 //! closed when it loses that slot. actix-web's own server has no place for such a step.
 
 pub(crate) mod body;
+mod byte_stream;
 mod client_address;
 mod connection;
 pub mod fuzzing;
@@ -17,6 +18,7 @@ use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::num::NonZeroUsize;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -96,8 +98,8 @@ pub(crate) struct HttpServer {
     pub(crate) stop_time: Duration,
 }
 
-/// A connection that has a slot but may still have to complete its handshake.
-type Accepted = (TcpStream, Rc<Progress>);
+/// A connection that has a slot but may still have to complete its handshake, and its peer.
+type Accepted = (TcpStream, SocketAddr, Rc<Progress>);
 
 /// Exempts the connection of a request from being closed for others.
 pub(crate) fn exempt_connection(request: &HttpRequest) {
@@ -154,18 +156,19 @@ impl HttpServer {
             let http = Rc::new(OnDemand::new(make));
             fn_service(move |stream: TcpStream| {
                 // A client that has gone has no address.
-                let address = stream.peer_addr().ok().map(|address| address.ip());
-                let admitted = address.and_then(|address| Some((address, this.accepted(address)?)));
-                let admitted =
-                    admitted.map(|(address, is_spared)| (address, limit.admit(address, is_spared)));
+                let admitted = stream.peer_addr().ok().and_then(|peer| {
+                    let is_spared = this.accepted(peer.ip())?;
+                    Some((peer, limit.admit(peer.ip(), is_spared)))
+                });
                 let (this, http) = (Arc::clone(&this), Rc::clone(&http));
                 async move {
                     let Some((peer, (slot, eviction))) = admitted else { return Ok(()) };
                     let Some(http) = http.get::<Accepted, _>().await else { return Ok(()) };
                     let progress = Rc::new(Progress::new(slot));
-                    let served = http.call((stream, Rc::clone(&progress)));
+                    // Pin this future here. It takes kilobytes, and each move would add a copy to the task.
+                    let served = pin!(http.call((stream, peer, Rc::clone(&progress))));
                     tokio::select! {
-                        served = this.watch(served, peer, &progress) => served,
+                        served = this.watch(served, peer.ip(), &progress) => served,
                         () = eviction.wait() => Ok(()),
                     }
                 }
@@ -184,9 +187,9 @@ impl HttpServer {
     async fn passed_on(
         &self,
         stream: &mut TcpStream,
+        peer: SocketAddr,
         progress: &Progress,
     ) -> io::Result<Option<SocketAddr>> {
-        let Ok(peer) = stream.peer_addr() else { return Ok(None) };
         if self.proxies.announces(peer.ip()) {
             let announced = timeout(self.handshake_time, proxy_header::read(stream)).await?;
             if announced.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::InvalidData) {
@@ -225,7 +228,7 @@ impl HttpServer {
     /// Waits until a connection has ended or has to, and reports a request that was not served.
     async fn watch(
         &self,
-        served: impl Future<Output = Result<(), DispatchError>>,
+        served: Pin<&mut impl Future<Output = Result<(), DispatchError>>>,
         peer: IpAddr,
         progress: &Progress,
     ) -> Result<(), DispatchError> {
@@ -305,22 +308,21 @@ impl HttpServer {
     /// Completes the TLS handshake, if there is one.
     async fn open(
         self: Arc<Self>,
-        (mut stream, progress): Accepted,
+        (mut stream, mut address, progress): Accepted,
         stopping: GracefulShutdownSignal,
     ) -> Result<(Connection, Protocol, Option<SocketAddr>), DispatchError> {
-        let mut address = stream.peer_addr().ok();
-        if let Some(client) = self.passed_on(&mut stream, &progress).await? {
+        if let Some(client) = self.passed_on(&mut stream, address, &progress).await? {
             // Such a connection has one client, so that client's limits apply.
             let Some(is_spared) = self.admitted(client.ip()) else {
                 return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
             };
             progress.slot.move_to(client.ip(), is_spared);
-            address = Some(client);
+            address = client;
         }
         if self.tls.is_some() {
             let checked = timeout(self.handshake_time, expect_tls(&mut stream, &progress)).await;
             checked.map_err(io::Error::from)??;
-        } else if address.is_some_and(|peer| self.is_pooling(peer.ip())) {
+        } else if self.is_pooling(address.ip()) {
             // Proxies open connections ahead of need. The time for the head begins with it.
             let mut first = [0];
             tokio::select! {
@@ -346,7 +348,7 @@ impl HttpServer {
             }
             None => Connection::new(stream, None, progress),
         };
-        Ok((connection, Protocol::Http1, address))
+        Ok((connection, Protocol::Http1, Some(address)))
     }
 }
 

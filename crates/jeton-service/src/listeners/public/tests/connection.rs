@@ -10,7 +10,7 @@ use jeton_core::token::url::REST_PATH as R;
 use socket2::{Domain, Socket, Type};
 
 use super::fixture::{Fixture, limits, link, profile_of, request};
-use crate::listeners::public::PublicLimits;
+use crate::listeners::public::{PublicLimits, TrustedProxies};
 
 /// A body of ambiguous length can smuggle a second request. Source: RUSTSEC-2021-0081.
 #[test]
@@ -50,6 +50,25 @@ fn refuses_a_head_that_is_too_long_with_its_status() {
     };
     assert_eq!(answer(40_000), ("HTTP/1.1 431".to_owned(), 0));
     assert_eq!(answer(31_000), ("HTTP/1.1 200".to_owned(), 1));
+}
+
+/// A header name of 64 KiB made actix-http 3.23.0 panic, so no such name may reach actix.
+#[test]
+fn limits_a_head_to_the_byte_even_if_it_is_one_header_name() {
+    let fixture = Fixture::new();
+    let proxy = TrustedProxies::new(vec!["127.0.0.1".parse().unwrap()]);
+    let rest_len = request("GET", "/healthz", &[": b"]).len();
+    for (proxies, limit) in [(TrustedProxies::default(), 32 * 1024), (proxy, 64 * 1024)] {
+        let server = fixture.open_with(limits(), None, proxies);
+        for (len, status) in [(limit, 200), (limit + 1, 431), (limit + 1_000, 431)] {
+            let header = format!("{}: b", "a".repeat(len - rest_len));
+            let mut stream = server.connect();
+            stream.write_all(&request("GET", "/healthz", &[&header])).unwrap();
+            let mut start = [0; 12];
+            stream.read_exact(&mut start).unwrap();
+            assert_eq!(String::from_utf8_lossy(&start), format!("HTTP/1.1 {status}"), "{len}");
+        }
+    }
 }
 
 #[test]
