@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
-use futures_util::stream::FuturesUnordered;
+use futures_util::stream::{self, FuturesUnordered};
 use jeton_ledger::raft::PeerAddress;
 use jeton_ledger::{Membership, NodeId};
 use parking_lot::Mutex;
+use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use super::listener::ISSUING_PATH;
@@ -27,6 +28,9 @@ const CRL_WITHIN: Duration = Duration::from_secs(30);
 /// How long a node is relied on that has said that it can sign. If it crashes within this time, a
 /// use may be spent without a certificate, so this is shorter than an election.
 const READY_FOR: Duration = Duration::from_millis(100);
+
+/// How long the last issuer may take to confirm that it can sign before all other nodes are asked, too.
+const HEAD_START: Duration = Duration::from_millis(100);
 
 /// How often another node is asked to sign, if the first one does not answer.
 const ATTEMPTS: usize = 2;
@@ -75,18 +79,25 @@ impl Issuers {
         postcard::from_bytes(&answer).map_err(|error| failed(&error))
     }
 
-    /// Returns the first node that says that it can sign, and meets these needs.
+    /// Returns the first node that says that it can sign, and meets these needs. The last issuer is
+    /// asked first, so that a download does not cause a message to every node.
     async fn find(&self, needs: IssuerNeeds) -> Result<PeerAddress, IssuingError> {
         let others = self.others();
+        let last = self.last.lock().as_ref().map(|last| last.node.node_id);
+        let (first, rest): (Vec<_>, Vec<_>) =
+            others.iter().partition(|to| Some(to.node_id) == last);
         let ready = &IssuingQuestion::Ready(needs);
-        let asked = others.iter().map(|to| async move { (to, self.ask_one(to, ready).await) });
-        let mut answers: FuturesUnordered<_> = asked.collect();
+        let ask = |to| async move { (to, self.ask_one(to, ready).await) };
+        let mut pending: FuturesUnordered<_> = first.into_iter().map(ask).collect();
+        let early = timeout(HEAD_START, pending.next()).await.ok().flatten();
+        // These questions are sent only if the loop gets past the early answer.
+        pending.extend(rest.into_iter().map(ask));
+        let mut answers = stream::iter(early).chain(pending);
         let mut error = IssuingError::NoIssuer;
         while let Some((from, answer)) = answers.next().await {
             match answer {
                 Ok(IssuingAnswer::Ready) => {
-                    *self.last.lock() =
-                        Some(ReadyIssuer { node: from.clone(), needs, at: Instant::now() });
+                    self.remember(from.clone(), needs);
                     return Ok(from.clone());
                 }
                 Ok(IssuingAnswer::Failed(why)) => error = IssuingError::Peer(why),
@@ -95,6 +106,11 @@ impl Issuers {
         }
         *self.last.lock() = None;
         Err(error)
+    }
+
+    /// Records that `node` can sign for these needs now.
+    fn remember(&self, node: PeerAddress, needs: IssuerNeeds) {
+        *self.last.lock() = Some(ReadyIssuer { node, needs, at: Instant::now() });
     }
 
     /// Returns a node that can answer `question`: the last one if it has said so within this time, or
@@ -117,6 +133,12 @@ impl Issuers {
         for _ in 0..ATTEMPTS {
             let issuer = self.issuer(question, ANSWERED_WITHIN).await?;
             result = self.ask_one(&issuer, question).await;
+            if matches!(question, IssuingQuestion::Sign { .. })
+                && matches!(result, Ok(IssuingAnswer::Signed(_)))
+            {
+                // A certificate proves that its issuer is ready, so the next download need not ask.
+                self.remember(issuer, question.needs());
+            }
             if !matches!(result, Err(_) | Ok(IssuingAnswer::NotAnIssuer)) {
                 break;
             }
