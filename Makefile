@@ -9,7 +9,7 @@ SAME_FEATURES = -p jeton-benches
 # Tests of the ledger, optimized.
 TEST_OPTIMIZED = $(TEST) --profile simulation -p jeton-ledger
 # With an example beside it, the program has the dependencies that `cargo test` builds.
-BUILD_TESTED = $(CARGO) build --locked --bin jeton --example inspect
+BUILD_TESTED = $(CARGO) build --locked --bin jeton --bin jeton-mint --example inspect
 # `release` builds quickly. `dist` gives the fastest program.
 PROFILE = release
 # With ARCH, the binary is for that architecture and needs only glibc 2.28. Without, it is for this machine.
@@ -43,7 +43,7 @@ run: ## build jeton and run its demo: working links on this machine
 	$(BUILD_TESTED)
 	$${CARGO_TARGET_DIR:-target}/debug/jeton demo
 
-build: ## build target/release/jeton. For the fastest binary: PROFILE=dist, also for deb and rpm
+build: ## build jeton and jeton-mint in target/release. For the fastest binary: PROFILE=dist, also for deb and rpm
 	$(if $(CPU),packaging/cross.sh build $(CPU) $(PROFILE),$(CARGO) build --profile $(PROFILE) --locked)
 
 deb: ## build the Debian package: target/dist/jeton_*.deb. For other systems: ARCH=arm64, ARCH=amd64

@@ -53,7 +53,7 @@
 //!
 //! # The binary
 //!
-//! This package is the top of jeton's five crates, which `ARCHITECTURE.md` maps. It contains the
+//! This package is the top of jeton's six crates, which `ARCHITECTURE.md` maps. It contains the
 //! command line: `cli` parses arguments and prints output, `setup` creates and checks a machine's
 //! files, and `client` calls the admin API. Start reading at `cli/command/mod.rs`.
 
@@ -71,7 +71,7 @@ pub mod cli;
 #[cfg(feature = "server")]
 mod client;
 #[cfg(all(test, feature = "server"))]
-#[path = "../crates/jeton-service/tests/support/samples.rs"]
+#[path = "../crates/jeton-mint/tests/support/samples.rs"]
 mod samples;
 #[cfg(feature = "server")]
 mod setup;

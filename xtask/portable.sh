@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that the library's core compiles for Windows and macOS. It links nothing.
+# Checks that the library's core and jeton-mint compile for Windows and macOS. It links nothing.
 #
 #   portable.sh             checks
 #   portable.sh --ready     exits with 0 if a compiler has their standard libraries
@@ -33,6 +33,8 @@ case ${1:-} in
         printf 'error: Rust cannot build for %s\nhint: make test-deps\n' "${targets[*]}" >&2
         exit 1
     }
-    cargo check --locked -p jeton --lib --no-default-features --target-dir target/portable "${targets[@]/#/--target=}"
+    check=(cargo check --locked --target-dir target/portable "${targets[@]/#/--target=}")
+    "${check[@]}" -p jeton --lib --no-default-features
+    "${check[@]}" -p jeton-mint --all-targets
     ;;
 esac

@@ -7,9 +7,8 @@ use jeton_core::failure::Failure;
 use jeton_core::profile::Passwords;
 use jeton_core::text::counted;
 use jeton_core::token::url::PublicUrl;
-use jeton_core::token::{Batch, KeyPurpose, Lifetime, UnixSeconds, UseLimit};
+use jeton_core::token::{Batch, KeyPurpose, UseLimit};
 use jeton_ledger::Note;
-use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::permission::Permissions;
 use jeton_service::mint::signing::passphrase::PassphraseArgs;
 use jeton_service::mint::{Minter, users_file};
@@ -74,13 +73,6 @@ pub(crate) fn open_minter(
     };
     let key = key_choice::choose(key, KeyPurpose::Profile, global, passphrase)?;
     Ok(Minter::new(&key, public_url))
-}
-
-/// Returns the lifetime that `--expires` gives a link that is minted `now`.
-pub(crate) fn lifetime(expires: &Expiry, now: UnixSeconds) -> Result<Lifetime, Failure> {
-    expires.lifetime(now).map_err(|error| {
-        Failure::new(&error, "--expires takes a span such as 1h or 7d, or a time in the future")
-    })
 }
 
 pub(crate) fn batch_remark(count: usize, batch: Batch) -> String {

@@ -16,7 +16,6 @@ mod join_line;
 mod key_choice;
 mod minting;
 mod node_choice;
-mod pasted;
 mod shutout;
 pub(crate) mod terminal;
 
@@ -25,7 +24,8 @@ use std::ffi::OsString;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 use jeton_core::token::{Batch, KeyId};
-use jeton_service::node::core_dump;
+use jeton_mint::keys::core_dump;
+use jeton_mint::terminal::pasted;
 
 use command::{CliCommand, sacli};
 use global::{Global, VERSION};

@@ -11,9 +11,10 @@ use crate::source::{CRATES, Source, planted};
 type Layers = [&'static [(&'static str, &'static [&'static str])]];
 
 /// The directories that have layers, each with its crate.
-const LAYERED: [(&str, &str, &Layers); 7] = [
+const LAYERED: [(&str, &str, &Layers); 8] = [
     ("jeton-core", "", CORE),
     ("jeton-ledger", "raft/", RAFT_LAYERS),
+    ("jeton-mint", "", MINT),
     ("jeton-openvpn", "", OPENVPN),
     ("jeton-service", "", SERVICE),
     ("jeton-service", "listeners/", LISTENERS),
@@ -27,6 +28,15 @@ const CORE: &Layers = &[
     &[("os", &[]), ("x509", &[])],
     &[("keyring", &[]), ("profile", &[])],
     &[("failure", &[]), ("problem", &["failure"]), ("openapi", &[])],
+    &[("lib", &[])],
+];
+
+const MINT: &Layers = &[
+    &[("keys", &[]), ("qr", &[]), ("time", &[])],
+    &[("expiry", &[]), ("minter", &[])],
+    &[("permission", &[]), ("terminal", &[])],
+    &[("inspection", &[]), ("link_args", &[]), ("link_text", &[])],
+    &[("cli", &[])],
     &[("lib", &[])],
 ];
 

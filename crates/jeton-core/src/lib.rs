@@ -18,7 +18,7 @@ pub mod profile;
 pub mod token;
 
 // What these three need, and what all of jeton's other crates share. It may change with every version.
-#[cfg(feature = "system")]
+#[cfg(feature = "random")]
 #[doc(hidden)]
 pub mod failure;
 #[cfg(feature = "openapi")]

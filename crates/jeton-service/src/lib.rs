@@ -35,10 +35,6 @@
 )]
 #![expect(missing_docs, clippy::missing_errors_doc, reason = "only jeton's own crates call it")]
 
-// Code that is shared with the tests of other crates imports this crate by its name.
-#[cfg(test)]
-extern crate self as jeton_service;
-
 pub(crate) mod access;
 pub mod activity;
 pub mod api;

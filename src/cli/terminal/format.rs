@@ -1,6 +1,7 @@
 //! The output formats of commands.
 
 use clap::ValueEnum;
+pub(crate) use jeton_mint::inspection::InspectFormat;
 
 /// The formats of `mint`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
@@ -15,15 +16,6 @@ pub(crate) enum MintFormat {
     Url,
     /// One link to the share page per line, and nothing else
     Share,
-}
-
-/// The formats of `inspect` and `ledger hash`.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
-pub(crate) enum InspectFormat {
-    /// Labeled lines for people
-    Text,
-    /// One JSON object
-    Json,
 }
 
 /// The formats of `admin-link`.

@@ -5,9 +5,9 @@
 //! [`question`] asks.
 
 pub(crate) mod format;
-pub(crate) mod labeled_lines;
 pub(crate) mod output;
 pub(crate) mod progress;
-pub(crate) mod qr;
 pub(crate) mod question;
 pub(crate) mod table;
+
+pub(crate) use jeton_mint::terminal::{labeled_lines, qr};

@@ -5,8 +5,9 @@ use std::{iter, mem};
 
 use anstyle::Style;
 use jeton_core::failure::Failure;
-use jeton_core::text::plain_text::{visible_json, without_steering};
+use jeton_core::text::plain_text::without_steering;
 use jeton_core::token::UseLimit;
+pub(crate) use jeton_mint::terminal::output::to_json;
 use jeton_service::texts::cell::as_text;
 use serde::ser::{Serialize, Serializer};
 use serde_json::Value;
@@ -214,12 +215,6 @@ impl Serialize for Row<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.head.iter().zip(self.cells))
     }
-}
-
-/// Returns `value` as one line of JSON.
-pub(crate) fn to_json(value: &impl Serialize) -> Result<String, Failure> {
-    let json = serde_json::to_string(value).map_err(|error| bug(&error))?;
-    Ok(visible_json(json) + "\n")
 }
 
 fn bug(error: &(dyn std::error::Error + 'static)) -> Failure {

@@ -63,7 +63,7 @@ class Files(Case):
                 self.assertEqual((done.returncode, done.stdout), (0, clean.stdout), done.stderr)
 
     def test_another_encoding_is_named_with_its_remedy(self):
-        for name in "jeton.toml", TEMPLATE, "tls/key.pem", "tls/cert.pem", self.signing:
+        for name in "jeton.toml", TEMPLATE, "tls/key.pem", "tls/cert.pem":
             with self.subTest(name):
                 done = self.check(lambda text: text.decode().encode("utf-16"), name)
                 self.assert_names(done, "UTF-16", "save it as UTF-8")

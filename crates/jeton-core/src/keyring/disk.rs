@@ -33,7 +33,7 @@ const OTHERS_WRITE: u32 = 0o022;
 /// `passphrase` decrypts.
 pub fn read_private(path: &Path, passphrase: Option<&str>) -> Result<SigningKey, KeyringError> {
     let text = read_secret(path)?;
-    decode_private(&utf8(path, &text)?, passphrase).map_err(|source| bad_file(path, source))
+    decode_private(&file_text(path, &text)?, passphrase).map_err(|source| bad_file(path, source))
 }
 
 /// Reads the private key in `path`, of any algorithm, and returns its DER.
@@ -66,7 +66,7 @@ fn read_secret(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyringError> {
 /// Reads the public key in `path`, which only its owner may write to.
 pub(super) fn read_public(path: &Path) -> Result<VerifyingKey, KeyringError> {
     let text = read(path, |file| check_writable(path, file))?;
-    decode_public(&utf8(path, &text)?).map_err(|source| bad_file(path, source))
+    decode_public(&file_text(path, &text)?).map_err(|source| bad_file(path, source))
 }
 
 /// Returns `true` if a file may contain a secret: only its owner can access it, or it is root's and
@@ -159,14 +159,13 @@ fn check_writable(path: &Path, file: &Metadata) -> Result<(), KeyringError> {
     if mode & OTHERS_WRITE == 0 { Ok(()) } else { Err(KeyringError::Writable(path.into())) }
 }
 
-fn utf8(path: &Path, bytes: &[u8]) -> Result<Zeroizing<String>, KeyringError> {
-    encoding::decode(bytes).map_err(|error| {
-        if error == EncodingError::Utf16 {
-            io_error("read", path)(error.into())
-        } else {
-            bad_file(path, KeyFileError::Pem)
-        }
-    })
+/// Returns the content of the key file `path` as text. Accepts a byte order mark, any line ending,
+/// and the UTF-16 that PowerShell's `>` writes.
+#[doc(hidden)]
+pub fn file_text(path: &Path, bytes: &[u8]) -> Result<Zeroizing<String>, KeyringError> {
+    let converted = encoding::from_utf16(bytes);
+    let bytes = converted.as_ref().map_or(bytes, |text| text.as_bytes());
+    encoding::decode(bytes).map_err(|_| bad_file(path, KeyFileError::Pem))
 }
 
 fn bad_file(path: &Path, source: KeyFileError) -> KeyringError {

@@ -38,24 +38,38 @@ pub fn write_new(
     key: &SigningKey,
     encryption: Option<&Encryption<'_>>,
 ) -> Result<KeyPair, KeyringError> {
-    let id = key.verifying_key().id();
-    let public = trusted.join(purpose.as_str()).join(format!("{id}.pem"));
-    let private = signing.join(format!("{purpose}-{id}.pem"));
-    disk::create_directory(&trusted.join(purpose.as_str()), 0o755)?;
+    let public = prepare_public(trusted, TrustedKey { purpose, key: *key.verifying_key() })?;
+    let private = signing.join(format!("{purpose}-{}.pem", key.verifying_key().id()));
     disk::create_directory(signing, 0o700)?;
-    if public.symlink_metadata().is_ok() {
-        return Err(KeyringError::Exists(public));
-    }
-    let trusted_key = TrustedKey { purpose, key: *key.verifying_key() };
-    Keyring::load(trusted)?.add(public.clone(), trusted_key)?;
 
     disk::write_new_file(&private, 0o600, &encode_private(key, encryption))?;
     if let Err(error) = disk::write_new_file(&public, 0o644, &encode_public(key.verifying_key())) {
-        // The newest key signs, and no node would accept its links.
+        // Remove the private key, or it would sign links that no node trusts.
         let _ = fs::remove_file(&private);
         return Err(error);
     }
     Ok(KeyPair { private, public })
+}
+
+/// Writes a public key durably as `<trusted>/<purpose>/<keyid>.pem`, and returns that path. Fails
+/// as [`write_new`] does.
+#[doc(hidden)]
+pub fn trust(trusted: &Path, key: TrustedKey) -> Result<PathBuf, KeyringError> {
+    let public = prepare_public(trusted, key)?;
+    disk::write_new_file(&public, 0o644, &encode_public(&key.key))?;
+    Ok(public)
+}
+
+/// Creates the directory for a new public key, checks that its ID is unused, and returns its path.
+fn prepare_public(trusted: &Path, key: TrustedKey) -> Result<PathBuf, KeyringError> {
+    let directory = trusted.join(key.purpose.as_str());
+    disk::create_directory(&directory, 0o755)?;
+    let public = directory.join(format!("{}.pem", key.key.id()));
+    if public.symlink_metadata().is_ok() {
+        return Err(KeyringError::Exists(public));
+    }
+    Keyring::load(trusted)?.add(public.clone(), key)?;
+    Ok(public)
 }
 
 /// Moves the private key with this `id` to `<signing>/retired/` and returns its new path. It no

@@ -31,6 +31,8 @@ mod signing;
 mod traditional;
 mod trusted;
 
+#[doc(hidden)]
+pub use disk::file_text;
 pub use disk::{is_private, list, read_any_private, read_private};
 pub use encryption::Encryption;
 pub use error::{KeyFileError, KeyringError};
@@ -38,6 +40,8 @@ pub use file::{
     decode_any_private, decode_private, decode_public, encode_any_private, encode_private,
     encode_public,
 };
+#[doc(hidden)]
+pub use life::trust;
 pub use life::{KeyPair, RETIRED, retire, write_new};
 pub use signing::{SigningKeys, StoredKey, purpose_and_id};
 pub use trusted::Keyring;

@@ -1,6 +1,8 @@
 //! What is wrong with a disk that does not take what is written to it, and what to do about it.
 
-use std::fmt;
+use std::error::Error;
+use std::sync::Arc;
+use std::{fmt, io};
 
 /// What is wrong with a disk.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -73,60 +75,49 @@ impl fmt::Display for DiskFault {
     }
 }
 
-#[cfg(feature = "system")]
-mod detection {
-    use std::error::Error;
-    use std::io;
-    use std::path::Path;
-    use std::sync::Arc;
+const KINDS: [(io::ErrorKind, DiskFault); 4] = [
+    (io::ErrorKind::StorageFull, DiskFault::Full),
+    (io::ErrorKind::QuotaExceeded, DiskFault::Quota),
+    (io::ErrorKind::ReadOnlyFilesystem, DiskFault::ReadOnly),
+    (io::ErrorKind::StaleNetworkFileHandle, DiskFault::Failed),
+];
 
-    use rustix::fs::statvfs;
-    use rustix::io::Errno;
+impl DiskFault {
+    /// Returns the fault that caused `error`, or `None` if no disk is to blame. A file system
+    /// without inodes is [`DiskFault::Full`], because the system reports both alike.
+    #[must_use]
+    pub fn behind(error: &(dyn Error + 'static)) -> Option<Self> {
+        let shared = error.downcast_ref::<Arc<io::Error>>().map(|shared| &**shared);
+        let fault = error.downcast_ref::<io::Error>().or(shared).and_then(Self::from_io);
+        fault.or_else(|| error.source().and_then(Self::behind))
+    }
 
-    use super::DiskFault;
-
-    const KINDS: [(io::ErrorKind, DiskFault); 4] = [
-        (io::ErrorKind::StorageFull, DiskFault::Full),
-        (io::ErrorKind::QuotaExceeded, DiskFault::Quota),
-        (io::ErrorKind::ReadOnlyFilesystem, DiskFault::ReadOnly),
-        (io::ErrorKind::StaleNetworkFileHandle, DiskFault::Failed),
-    ];
-
-    /// Errors without a kind of their own. UCLEAN: the file system is damaged.
-    const BROKEN: [Errno; 4] = [Errno::IO, Errno::UCLEAN, Errno::NODEV, Errno::NXIO];
-
-    impl DiskFault {
-        /// Returns the fault that caused `error`, or `None` if no disk is to blame. A file system
-        /// without inodes is [`DiskFault::Full`], because the system reports both alike.
-        #[must_use]
-        pub fn behind(error: &(dyn Error + 'static)) -> Option<Self> {
-            let shared = error.downcast_ref::<Arc<io::Error>>().map(|shared| &**shared);
-            let fault = error.downcast_ref::<io::Error>().or(shared).and_then(Self::from_io);
-            fault.or_else(|| error.source().and_then(Self::behind))
+    fn from_io(error: &io::Error) -> Option<Self> {
+        #[cfg(feature = "system")]
+        {
+            use rustix::io::Errno;
+            // These errors have no `ErrorKind`. UCLEAN means that the file system is damaged.
+            const BROKEN: [Errno; 4] = [Errno::IO, Errno::UCLEAN, Errno::NODEV, Errno::NXIO];
+            if Errno::from_io_error(error).is_some_and(|errno| BROKEN.contains(&errno)) {
+                return Some(Self::Failed);
+            }
         }
+        KINDS.iter().find(|(kind, _)| error.kind() == *kind).map(|(_, fault)| *fault)
+    }
 
-        fn from_io(error: &io::Error) -> Option<Self> {
-            let named = KINDS.iter().find(|(kind, _)| error.kind() == *kind);
-            named.map(|(_, fault)| *fault).or_else(|| {
-                let errno = Errno::from_io_error(error)?;
-                BROKEN.contains(&errno).then_some(Self::Failed)
-            })
-        }
-
-        /// Returns [`DiskFault::NoInodes`] instead of [`DiskFault::Full`] if the file system of the
-        /// directory `dir` counts its inodes and has none left.
-        #[must_use]
-        pub fn at(self, dir: &Path) -> Self {
-            let has_none = || statvfs(dir).is_ok_and(|fs| fs.f_files > 0 && fs.f_favail == 0);
-            if self == Self::Full && has_none() { Self::NoInodes } else { self }
-        }
+    /// Returns [`DiskFault::NoInodes`] instead of [`DiskFault::Full`] if the file system of the
+    /// directory `dir` counts its inodes and has none left.
+    #[cfg(feature = "system")]
+    #[must_use]
+    pub fn at(self, dir: &std::path::Path) -> Self {
+        let has_none =
+            || rustix::fs::statvfs(dir).is_ok_and(|fs| fs.f_files > 0 && fs.f_favail == 0);
+        if self == Self::Full && has_none() { Self::NoInodes } else { self }
     }
 }
 
 #[cfg(all(test, feature = "system"))]
 mod tests {
-    use std::io;
-
     use super::*;
 
     #[test]

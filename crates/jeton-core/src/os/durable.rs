@@ -76,9 +76,10 @@ fn sync_contents(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// Syncs the directory that holds the name of `path`.
+/// Syncs the directory that holds the name of `path`. Does nothing on Windows, where
+/// [`File::open`] cannot open a directory.
 pub fn sync_name(path: &Path) -> io::Result<()> {
-    File::open(parent(path))?.sync_all()
+    if cfg!(windows) { Ok(()) } else { File::open(parent(path))?.sync_all() }
 }
 
 /// Returns the directory that holds the name of `path`.

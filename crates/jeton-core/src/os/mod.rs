@@ -15,9 +15,9 @@ pub mod input;
 #[cfg(feature = "program")]
 pub mod local_socket;
 pub(crate) mod platform;
-#[cfg(feature = "program")]
+#[cfg(feature = "mint")]
 pub mod processors;
-#[cfg(feature = "system")]
+#[cfg(feature = "random")]
 pub mod random;
 #[cfg(feature = "program")]
 mod staged_file;

@@ -1,7 +1,7 @@
 //! The calls of the core that differ between systems.
 //!
-//! Only Unix has modes. Elsewhere, jeton cannot tell or set who can read a file, so it reads and
-//! writes no key file there: a program passes the text of its keys instead.
+//! Only Unix has modes. Elsewhere, jeton cannot tell or set who can read a file, so `keyring`
+//! opens no key file there: a program passes the text of its keys instead.
 
 #[cfg(not(unix))]
 pub(crate) use other::{create_dir, last_change, open_options, owner_and_mode};
@@ -52,8 +52,9 @@ mod other {
         no_modes()
     }
 
+    /// Returns options with which a new file inherits the permissions of its directory.
     pub(crate) fn open_options(_mode: u32) -> io::Result<OpenOptions> {
-        no_modes()
+        Ok(OpenOptions::new())
     }
 
     pub(crate) fn owner_and_mode(_file: &Metadata) -> io::Result<(u32, u32)> {

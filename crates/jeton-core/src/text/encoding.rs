@@ -122,6 +122,23 @@ pub const fn is_utf16(bytes: &[u8]) -> bool {
     )
 }
 
+/// Converts UTF-16 of either byte order to UTF-8, and keeps a byte order mark. Returns `None` if
+/// `bytes` do not [begin like UTF-16](is_utf16), or are not valid UTF-16.
+pub fn from_utf16(bytes: &[u8]) -> Option<Zeroizing<String>> {
+    let (units, rest) = bytes.as_chunks::<2>();
+    if !is_utf16(bytes) || !rest.is_empty() {
+        return None;
+    }
+    let is_big_endian = matches!(bytes, [0xfe | 0, ..]);
+    let unit = if is_big_endian { u16::from_be_bytes } else { u16::from_le_bytes };
+    // A unit takes at most three bytes, so no reallocation leaves a copy of a secret.
+    let mut text = Zeroizing::new(String::with_capacity(units.len() * 3));
+    for character in char::decode_utf16(units.iter().copied().map(unit)) {
+        text.push(character.ok()?);
+    }
+    Some(text)
+}
+
 fn has_binary(bytes: &[u8]) -> bool {
     bytes.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace())
 }

@@ -39,11 +39,11 @@ mod error;
 pub mod fuzzing;
 mod key;
 mod network;
-#[cfg(feature = "program")]
+#[cfg(feature = "mint")]
 mod new_user;
 mod nonce;
 pub mod pasted;
-#[cfg(feature = "program")]
+#[cfg(feature = "mint")]
 mod session;
 mod sign;
 #[doc(hidden)]
@@ -63,10 +63,10 @@ pub use key::{
     KeyError, KeyId, KeyIdError, KeyPurpose, SigningKey, TrustedKey, TrustedKeys, VerifyingKey,
 };
 pub use network::{IpNetwork, NetworkError};
-#[cfg(feature = "program")]
+#[cfg(feature = "mint")]
 pub use new_user::{NewUserName, look_alike};
 pub use nonce::{Batch, Nonce, NonceError, TokenId};
-#[cfg(feature = "program")]
+#[cfg(feature = "mint")]
 #[doc(hidden)]
 pub use session::session_message;
 pub use sign::{Token, sign};

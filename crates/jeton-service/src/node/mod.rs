@@ -7,14 +7,13 @@
 //! [`vpn_watch`] compares the profiles with the VPN servers.
 //! `enforcing` keeps those current. `minter` mints, [`signals`] stop and reload the node,
 //! `open_files` limits the connections, `public_port` says when users can connect, and
-//! [`audit_target`] checks the path of the audit log. [`logging`] and [`core_dump`] set up the
+//! [`audit_target`] checks the path of the audit log. [`logging`] sets up the
 //! process.
 
 pub mod audit_target;
 mod certificate;
 pub(crate) mod cluster_link;
 pub mod config;
-pub mod core_dump;
 mod enforcing;
 pub mod journal;
 pub mod logging;

@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use super::accounts::Accounts;
 use super::refusal::SignInRefusal;
 use super::request::{AccountAnswer, AccountChange, AccountView, OwnDevice};
-use crate::mint::{Minted, Order};
+use crate::mint::{Minted, Order, token_record};
 use crate::people::{Device, ViewOf, ViewScope};
 
 /// How long the link for a new device is valid, in seconds.
@@ -103,7 +103,8 @@ impl Accounts {
 
         let renews = replaced.map(Device::to_ref);
         let limits = Some(self.settings.limits);
-        let change = RegistryChange::RecordLink { record: minted.record(), note, renews, limits };
+        let change =
+            RegistryChange::RecordLink { record: token_record(&minted), note, renews, limits };
         self.sources.ledger.register(vec![change]).await?;
 
         // The ledger passes over a link that has expired by its own time.

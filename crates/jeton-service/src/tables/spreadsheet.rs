@@ -37,7 +37,8 @@ impl Spreadsheet {
             return Err(TableError::Format(format));
         }
         if encoding::is_utf16(&bytes) && bytes.len() <= LEN_MAX {
-            bytes = from_utf16(&bytes).ok_or(TableError::NotUtf16)?.into_bytes();
+            let mut text = encoding::from_utf16(&bytes).ok_or(TableError::NotUtf16)?;
+            bytes = mem::take(&mut *text).into_bytes();
         }
         check_limits(&bytes)?;
 
@@ -72,13 +73,6 @@ fn normalized(bytes: &[u8]) -> Result<String, TableError> {
         Err(EncodingError::NotUtf8 { line }) => Err(TableError::NotUtf8 { line: line as u64 }),
         Err(_) => Err(TableError::NotUtf8 { line: 1 }),
     }
-}
-
-fn from_utf16(bytes: &[u8]) -> Option<String> {
-    let (units, []) = bytes.as_chunks::<2>() else { return None };
-    let is_big = matches!(bytes, [0xfe | 0, ..]);
-    let unit = if is_big { u16::from_be_bytes } else { u16::from_le_bytes };
-    char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<_, _>>().ok()
 }
 
 /// Rejects the table by the first limit that it exceeds.

@@ -2,5 +2,6 @@
 
 pub mod cell;
 pub mod humanize;
-pub mod qr;
 pub mod share;
+
+pub use jeton_mint::qr;

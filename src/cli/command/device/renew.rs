@@ -8,6 +8,7 @@ use jeton_core::os::random;
 use jeton_core::problem::Problem;
 use jeton_core::text::counted;
 use jeton_core::token::{Batch, Lifetime, NewUserName, UseLimit, UserName};
+use jeton_mint::link_args;
 use jeton_service::api::renewals::{
     PlannedRenewal, RenewalObstacle, RenewalPlan, RenewalQuery, RenewalReason,
 };
@@ -114,7 +115,7 @@ pub(super) fn run(
     global: &Global,
 ) -> Result<(), Failure> {
     // A bad --expires is an error even on a day without renewals.
-    minting::lifetime(&args.expires, SystemClock.now())?;
+    link_args::lifetime(&args.expires, SystemClock.now())?;
     let config = global.loaded()?;
     // The lock comes before the plan, which then lacks the reminders that another run has mailed.
     let lock =
@@ -161,7 +162,7 @@ fn mint(
 ) -> Result<RenewalLinks, Failure> {
     let minter = minting::open_minter(args.key.as_ref(), None, passphrase, global)?;
     let now = SystemClock.now();
-    let lifetime = minting::lifetime(&args.expires, now)?;
+    let lifetime = link_args::lifetime(&args.expires, now)?;
     let orders = renewals.iter().map(|renewal| order(renewal, lifetime));
     let orders = orders.collect::<Result<Vec<_>, _>>()?;
     let batch = Batch(random::bytes()?);

@@ -21,12 +21,13 @@ use jeton_core::os::clock::{Clock as _, SystemClock};
 use jeton_core::os::{processors, random};
 use jeton_core::profile::ProfileError;
 use jeton_core::text::plain_text::error_chain;
-use jeton_core::token::{Batch, IpNetwork, NewUserName, ProfileKind, UnixSeconds, UseLimit};
+use jeton_core::token::{Batch, NewUserName, ProfileKind, UnixSeconds};
+use jeton_mint::link_args::{self, LinkArgs};
+use jeton_mint::link_text;
+use jeton_service::mint::Minter;
 use jeton_service::mint::access_end::AccessEnd;
-use jeton_service::mint::expiry::Expiry;
 use jeton_service::mint::order_check::OrderCheck;
 use jeton_service::mint::permission::Permissions;
-use jeton_service::mint::{Minter, Order};
 use jeton_service::node::config::{Config, source};
 use jeton_service::tables::orders_csv::Orders;
 use jeton_service::tables::sheet::SheetDesign;
@@ -105,28 +106,13 @@ pub(crate) struct MintArgs {
     #[arg(long)]
     dry_run: bool,
 
-    /// Kind of profile: user-locked (with a password if the server asks for one), autologin (needs
-    /// no password) or server-locked (for any user, with a password)
-    #[arg(long, value_name = "KIND", default_value_t)]
-    profile_type: ProfileKind,
-
-    /// When the link expires: a span such as 90m, 1h, 7d, `2 weeks`, the end of a day such as
-    /// 2026-12-01, or a time such as 2026-12-01T12:00Z; at most 366 days
-    #[arg(long, value_name = "WHEN", default_value = "1h", allow_hyphen_values = true)]
-    expires: Expiry,
+    #[command(flatten)]
+    link: LinkArgs,
 
     /// Last day on which the users can connect, with any device: a day such as 2027-03-31, a span
     /// such as 90d, or a time. Needs the running service
     #[arg(long, value_name = "WHEN", conflicts_with = "offline")]
     access_until: Option<AccessEnd>,
-
-    /// Number of uses, or `unlimited`
-    #[arg(long, value_name = "N", default_value_t = UseLimit::ONCE)]
-    uses: UseLimit,
-
-    /// Network from which the link can be used, such as 192.0.2.0/24 [default: any]
-    #[arg(long, value_name = "CIDR")]
-    network: Option<IpNetwork>,
 
     /// Output format [default: text; csv with --csv; none with --sheet or --mail]
     #[arg(long, value_enum)]
@@ -202,7 +188,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
     let mut orders = args.orders(&check, service, now)?;
     let mut last_days = last_days::collect(&orders, args.access_until.as_ref(), now)?;
     if !args.unchecked {
-        refused::warn(&args.users, args.profile_type, global, now);
+        refused::warn(&args.users, args.link.profile_type, global, now);
     }
     let blocked = match service {
         Some(it) => blocked::sort_out(
@@ -299,11 +285,7 @@ impl MintArgs {
         let shown = shown.map_err(|failure| with_batch(&failure, batch))?;
 
         if !self.is_brief() && self.format().is_some_and(|format| format != MintFormat::Share) {
-            output::remark(
-                "Anyone who has a link can use it. Send the share link, which `--format share` \
-                 prints. If you send the import or download link, an email scanner or a chat preview \
-                 can use it up and get the private key.",
-            );
+            output::remark(link_text::SEND_THE_SHARE_LINK);
         }
         if self.csv.is_some() || self.sheet.is_some() {
             output::remark(&minting::batch_remark(orders.count, batch));
@@ -323,7 +305,7 @@ impl MintArgs {
         now: UnixSeconds,
     ) -> OrderCheck {
         let Ok(config) = global.loaded() else { return OrderCheck::offline(permissions) };
-        if self.profile_type == ProfileKind::Autologin
+        if self.link.profile_type == ProfileKind::Autologin
             && !self.recording.offline
             && matches!(permissions, Permissions::Unknown)
             && let Ok(node) = AdminClient::open(config, None, &self.minter.passphrase)
@@ -361,14 +343,8 @@ impl MintArgs {
         service: Option<&MintService>,
         now: UnixSeconds,
     ) -> Result<Orders<'_>, Failure> {
-        let lifetime = minting::lifetime(&self.expires, now)?;
-        let order = move |user: &NewUserName| Order {
-            user: user.clone(),
-            kind: self.profile_type,
-            lifetime,
-            uses: self.uses,
-            network: self.network,
-        };
+        let lifetime = link_args::lifetime(&self.link.expires, now)?;
+        let order = move |user: &NewUserName| self.link.order(user, lifetime);
 
         let is_user = |name: &str| service::is_user(name, service, check);
         let options = TableOptions {
@@ -389,7 +365,7 @@ impl MintArgs {
             let error = format!("{} cards are more than the limit of {CARDS_MAX}", orders.count);
             return Err(Failure::say(error, "split the table; nothing was minted"));
         }
-        orders.remarks.extend(self.expires.reading());
+        orders.remarks.extend(self.link.expires.reading());
         Ok(orders)
     }
 
@@ -418,7 +394,9 @@ impl MintArgs {
                 output::show(&show::formatted(&part, format, other_columns, is_first)?)?;
             }
             if self.qr {
-                show::draw(&part.links)?;
+                for link in &part.links {
+                    output::remark(&link_text::qr_code(link)?);
+                }
             }
             is_first = false;
             bar.inc(part.links.len() as u64);

@@ -1,125 +1,37 @@
 //! The formats in which `jeton mint` shows links.
 
-use std::io::{self, IsTerminal as _};
-
 use jeton_core::failure::Failure;
-use jeton_core::text::counted;
-use jeton_core::token::ProfileKind;
-use jeton_service::mint::Minted;
+use jeton_mint::Minted;
+use jeton_mint::link_text::{self, LinksFormat};
 use jeton_service::tables::MintedPart;
-use jeton_service::texts::humanize::local_time;
 
 use super::blocked::BlockedOrders;
 use crate::cli::terminal::format::MintFormat;
-use crate::cli::terminal::labeled_lines::Facts;
 use crate::cli::terminal::table::Table;
-use crate::cli::terminal::{output, qr};
-
-/// Draws the QR code of each link on stderr.
-pub(super) fn draw(minted: &[Minted]) -> Result<(), Failure> {
-    for minted in minted {
-        output::remark(&format!(
-            "{}: scan this code with a phone on which OpenVPN Connect is installed.",
-            minted.claims.user
-        ));
-        output::remark(&qr::draw(&minted.links.scan, &io::stderr())?);
-    }
-    Ok(())
-}
 
 /// Formats a part of the links.
 pub(in crate::cli) fn formatted(
-    MintedPart { links: minted, other_cells, .. }: &MintedPart,
+    MintedPart { links, other_cells, .. }: &MintedPart,
     format: MintFormat,
     other_columns: &[String],
     is_first: bool,
 ) -> Result<String, Failure> {
-    let table = || table(minted).with_others(other_columns, other_cells);
+    let table =
+        || Table::from_items(links, link_text::FIELDS).with_others(other_columns, other_cells);
     match format {
         MintFormat::Text => {
-            let is_terminal = io::stdout().is_terminal();
-            let blocks: Vec<_> = minted.iter().map(|minted| block(minted, is_terminal)).collect();
-            Ok(if is_first { "" } else { "\n" }.to_owned() + &blocks.join("\n"))
+            Ok(if is_first { "" } else { "\n" }.to_owned() + &LinksFormat::Text.render(links)?)
         }
         MintFormat::Json => table().to_json_lines(),
         MintFormat::Csv => table().csv(is_first),
-        MintFormat::Url => {
-            Ok(minted.iter().map(|minted| format!("{}\n", minted.links.import)).collect())
-        }
-        MintFormat::Share => {
-            Ok(minted.iter().map(|minted| format!("{}\n", minted.links.share)).collect())
-        }
+        MintFormat::Url => LinksFormat::Url.render(links),
+        MintFormat::Share => LinksFormat::Share.render(links),
     }
 }
 
 /// Returns two lines for each link: for whom it is and when it expires, and its share link.
 pub(super) fn brief(links: &[Minted], blocked: &BlockedOrders) -> String {
-    let lines = |Minted { kind, claims, links, .. }: &Minted| {
-        let kind = if *kind == ProfileKind::default() { String::new() } else { format!("{kind} ") };
-        let uses = match claims.uses.count() {
-            Some(1) => "once".to_owned(),
-            Some(count) => counted(count, "time"),
-            None => "any number of times".to_owned(),
-        };
-        let network = claims.network.map(|network| format!(" from {network}")).unwrap_or_default();
-        let expiry = local_time::on_paper(claims.expires_at());
-        let state = if blocked.is_refused(&claims.user) {
-            "is refused until the user has access again".to_owned()
-        } else {
-            format!("works {uses}{network}")
-        };
-        format!(
-            "The {kind}link for {} {state}, and expires on {expiry}:\n{}\n",
-            claims.user, links.share
-        )
-    };
-    links.iter().map(lines).collect()
-}
-
-/// Returns the lines of one link. On a terminal the share link leads, because it is the one to
-/// send. Scripts rely on the other order.
-fn block(minted: &Minted, is_terminal: bool) -> String {
-    let Minted { kind, claims, token, links } = minted;
-    let mut facts = Facts::default();
-    if is_terminal {
-        facts.add("share", &links.share);
-    }
-    facts.add("user", claims.user.as_str());
-    facts.add("import", &links.import);
-    facts.add("download", &links.download);
-    if !is_terminal {
-        facts.add("share", &links.share);
-    }
-    facts.add("id", token.id().nonce.to_string());
-    facts.add("batch", claims.nonce.batch().to_string());
-    facts.add("kind", kind.as_str());
-    facts.add("uses", claims.uses.to_string());
-    if let Some(network) = claims.network {
-        facts.add("network", network.to_string());
-    }
-    facts.add("expires", local_time::both(claims.expires_at()));
-    facts.to_text()
-}
-
-fn table(minted: &[Minted]) -> Table {
-    Table::from_items(
-        minted,
-        &[
-            ("id", |minted| minted.token.id().nonce.to_string().into()),
-            ("key_id", |minted| minted.token.id().key_id.to_string().into()),
-            ("batch", |minted| minted.claims.nonce.batch().to_string().into()),
-            ("user", |minted| minted.claims.user.as_str().into()),
-            ("profile_type", |minted| minted.kind.as_str().into()),
-            ("uses", |minted| minted.claims.uses.count().into()),
-            ("network", |minted| minted.claims.network.map(|network| network.to_string()).into()),
-            ("issued_at", |minted| minted.claims.issued_at.to_string().into()),
-            ("expires_at", |minted| minted.claims.expires_at().to_string().into()),
-            ("import_url", |minted| minted.links.import.as_str().into()),
-            ("download_url", |minted| minted.links.download.as_str().into()),
-            ("share_url", |minted| minted.links.share.as_str().into()),
-            ("token", |minted| minted.token.as_str().into()),
-        ],
-    )
+    links.iter().map(|link| link_text::brief(link, blocked.is_refused(&link.claims.user))).collect()
 }
 
 #[cfg(test)]
@@ -128,7 +40,8 @@ mod tests {
     use std::num::NonZeroU32;
 
     use clap::ValueEnum as _;
-    use jeton_core::token::{NewUserName, UnixSeconds, UseLimit};
+    use jeton_core::token::{NewUserName, ProfileKind, UnixSeconds, UseLimit};
+    use jeton_mint::time::local_time;
     use jeton_service::api::access_limits::AccessLimits;
     use jeton_service::mint::Order;
     use jeton_service::mint::order_check::OrderCheck;
@@ -163,16 +76,6 @@ mod tests {
             };
             assert_eq!(part(0, 1) + &part(1, 2), part(0, 2));
         }
-    }
-
-    #[test]
-    fn the_share_link_leads_only_on_a_terminal() {
-        let labels = |is_terminal| {
-            let text = anstream::adapter::strip_str(&block(&minted()[0], is_terminal)).to_string();
-            text.lines().filter_map(|line| line.split(' ').next()).collect::<Vec<_>>().join(" ")
-        };
-        assert_eq!(labels(true), "share user import download id batch kind uses expires");
-        assert_eq!(labels(false), "user import download share id batch kind uses expires");
     }
 
     #[test]
@@ -237,6 +140,11 @@ mod tests {
         )
         .unwrap();
         assert_eq!(again.rows().map(|row| row.unwrap().order).collect::<Vec<_>>(), orders);
+    }
+
+    #[test]
+    fn both_binaries_print_the_same_json() {
+        assert_eq!(whole(minted(), MintFormat::Json), LinksFormat::Json.render(&minted()).unwrap());
     }
 
     #[test]

@@ -4,5 +4,6 @@
 //! and [`passphrase`] reads its passphrase.
 
 pub mod key_files;
-pub mod passphrase;
 pub mod signing_key;
+
+pub use jeton_mint::keys::passphrase;

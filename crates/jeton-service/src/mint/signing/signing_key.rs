@@ -5,6 +5,7 @@ use std::path::Path;
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, KeyringError, SigningKeys};
 use jeton_core::token::{KeyId, KeyPurpose, SigningKey};
+pub use jeton_mint::keys::file::load as load_file;
 
 use super::key_files::{self, KeyFile};
 use super::passphrase::Passphrase;
@@ -45,21 +46,6 @@ pub fn newest(
     let keys = SigningKeys::load_for(directory, &[purpose], passphrase.as_str())?;
     let chosen = keys.choose(purpose, None)?;
     Ok(SigningKey::from_seed(&chosen.key.dangerous_seed()))
-}
-
-/// Reads the signing key for `purpose` from one file.
-pub fn load_file(
-    path: &Path,
-    purpose: KeyPurpose,
-    passphrase: &Passphrase,
-) -> Result<SigningKey, Failure> {
-    if let Some((other, _)) = keyring::purpose_and_id(path).filter(|(other, _)| *other != purpose) {
-        return Err(Failure::say(
-            format!("{} is a key for {other} links", path.display()),
-            format!("name a key for {purpose} links: `jeton key list` lists all keys"),
-        ));
-    }
-    Ok(passphrase.or_typed(|passphrase| keyring::read_private(path, passphrase.as_str()))?)
 }
 
 #[cfg(test)]

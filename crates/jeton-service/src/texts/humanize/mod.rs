@@ -1,12 +1,10 @@
 //! Times and profile kinds in words, for pages and command output.
 
 mod kinds;
-pub mod local_time;
-mod moment;
 
+pub use jeton_mint::time::{Moment, local_time};
 pub(crate) use kinds::KindWords;
 pub(crate) use kinds::Titled;
-pub use moment::Moment;
 
 /// A clock offset below this many seconds is not shown.
 const CLOCK_OFFSET_MIN_S: u64 = 2;

@@ -22,7 +22,7 @@ use crate::api::tokens::{MintedToken, NewToken, RecordedToken};
 use crate::listeners::admin::error::AdminError;
 use crate::listeners::admin::listener::{AdminListener, Changeable, MAILED_TO, Operator};
 use crate::listeners::admin::request_fault::RequestFault;
-use crate::mint::{Minted, Minter, Order};
+use crate::mint::{Minted, Minter, Order, token_record};
 use crate::people::Device;
 use crate::redeem::{Attempt, Delivery, Intent, Refusal};
 use crate::service::link_records::{RenewedDevice, store_mailing};
@@ -99,7 +99,7 @@ pub(super) async fn mint_and_record(
     let to =
         mail.as_ref().map(|mail| format!(", to be {MAILED_TO}{}", mail.to)).unwrap_or_default();
     let what = format!("minted {token} {} for {user}{to}", minted.claims.nonce);
-    let record = minted.record();
+    let record = token_record(&minted);
     let kept_note = note.clone();
     let renews = renewed.map(|device| RenewedDevice { device: device.to_ref(), is_exclusive });
     let records = Arc::clone(&listener.service.link_records);
@@ -114,7 +114,9 @@ pub(super) async fn mint_and_record(
     };
     let mut stored_email = None;
     if let Some(mail) = mail.as_ref().filter(|mail| mail.sent) {
-        match store_mailing(&*listener.service.ledger, &minted.record(), mail.to.clone()).await {
+        match store_mailing(&*listener.service.ledger, &token_record(&minted), mail.to.clone())
+            .await
+        {
             Ok(stored) => stored_email = stored,
             Err(error) => {
                 tracing::warn!(

@@ -7,16 +7,16 @@ use jeton_core::text::plain_text::without_steering;
 
 /// Labels and values; the values are aligned.
 #[derive(Default)]
-pub(crate) struct Facts(Vec<(&'static str, String)>);
+pub struct Facts(Vec<(&'static str, String)>);
 
 impl Facts {
-    pub(crate) fn add(&mut self, label: &'static str, value: impl Into<String>) {
+    pub fn add(&mut self, label: &'static str, value: impl Into<String>) {
         self.0.push((label, value.into()));
     }
 
     /// Returns the block with dimmed labels. Characters that steer a terminal are replaced: an
     /// inspected token may have such a user name.
-    pub(crate) fn to_text(&self) -> String {
+    pub fn to_text(&self) -> String {
         let width = self.0.iter().map(|(label, _value)| label.len()).max().unwrap_or_default();
         let dim = Style::new().dimmed();
         let mut text = String::new();

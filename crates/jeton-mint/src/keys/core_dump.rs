@@ -12,6 +12,6 @@ pub fn forbid() {
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
 }
 
-/// Does nothing: jeton serves on Linux.
+/// Does nothing, because only Linux has this setting.
 #[cfg(not(target_os = "linux"))]
 pub const fn forbid() {}

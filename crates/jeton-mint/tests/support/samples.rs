@@ -1,11 +1,11 @@
-//! Orders and tokens for the tests of this crate and of the package `jeton`.
+//! Orders and tokens for the tests of this crate, `jeton-service` and `jeton`.
 #![allow(clippy::unwrap_used, reason = "clippy allows it in tests, but not in their helpers")]
 
 use jeton_core::os::random::NoRandomness;
 use jeton_core::token::{
     Batch, Lifetime, NewUserName, ProfileKind, SigningKey, UnixSeconds, UseLimit,
 };
-use jeton_service::mint::{Minted, Minter, Order};
+use jeton_mint::{Minted, Minter, Order};
 
 /// Returns a minter for links to `https://vpn.example.com`.
 pub(crate) fn minter() -> Minter {

@@ -23,7 +23,7 @@ const ID_MARK: &str = "id:";
 
 /// Adds a prefix to ids that begin with a hyphen, as one in 64 does, so that clap does not mistake
 /// them for options. Each argument that takes an id must remove it, with [`read`] or [`unmarked`].
-pub(crate) fn mark_ids(mut args: Vec<OsString>) -> Vec<OsString> {
+pub fn mark_ids(mut args: Vec<OsString>) -> Vec<OsString> {
     for arg in args.iter_mut().skip(1) {
         if arg.to_str().is_some_and(looks_like_option) {
             *arg = [OsStr::new(ID_MARK), arg].into_iter().collect();
@@ -33,7 +33,7 @@ pub(crate) fn mark_ids(mut args: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// Returns `argument` as it was typed, before [`mark_ids`].
-pub(crate) fn unmarked(argument: &str) -> &str {
+pub fn unmarked(argument: &str) -> &str {
     argument.strip_prefix(ID_MARK).filter(|id| looks_like_option(id)).unwrap_or(argument)
 }
 
@@ -48,7 +48,7 @@ fn is_bare_id(text: &str) -> bool {
 
 /// Returns the text that `argument` stands for. An id loses the quotes and punctuation around it.
 /// Stdin is read beyond its first line only if that has no whole link.
-pub(crate) fn read(argument: &str) -> Result<String, Failure> {
+pub fn read(argument: &str) -> Result<String, Failure> {
     let argument = argument.strip_prefix(ID_MARK).unwrap_or(argument);
     if argument != "-" {
         return Ok(bare(argument));
@@ -62,7 +62,7 @@ pub(crate) fn read(argument: &str) -> Result<String, Failure> {
 }
 
 /// Returns `argument`, or for `-` each line of stdin that is not blank. Reads one line from a terminal.
-pub(crate) fn read_all(argument: &str) -> Result<Vec<String>, Failure> {
+pub fn read_all(argument: &str) -> Result<Vec<String>, Failure> {
     if argument != "-" || io::stdin().is_terminal() {
         return Ok(vec![read(argument)?]);
     }
@@ -127,7 +127,7 @@ fn unreadable_stdin(error: &io::Error) -> Failure {
 }
 
 /// Returns `argument`, or for `-` the first line of stdin, or the failure `empty` if that is blank.
-pub(crate) fn read_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result<String, Failure> {
+pub fn read_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result<String, Failure> {
     if argument != "-" {
         return Ok(argument.to_owned());
     }
@@ -135,7 +135,7 @@ pub(crate) fn read_or(argument: &str, empty: impl FnOnce() -> Failure) -> Result
 }
 
 /// Returns the link in `text`.
-pub(crate) fn link(text: &str) -> Result<PastedLink, Failure> {
+pub fn link(text: &str) -> Result<PastedLink, Failure> {
     pasted::find(text).map_err(|error| {
         let hint = if error == UrlError::Missing {
             "give a link or its token"

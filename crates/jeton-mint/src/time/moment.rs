@@ -12,7 +12,7 @@ const MINUTE_S: u64 = 60;
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Moment {
     /// To the second, such as `2026-12-01T12:00:42Z`.
-    pub(crate) exact: String,
+    pub exact: String,
     /// To the minute, such as `1 December 2026, 12:00 UTC`; for an event, to the second.
     pub date: String,
     /// Relative to now, such as `in 57 minutes` or `3 hours ago`.

@@ -25,7 +25,7 @@ pub fn on_paper(at: UnixSeconds) -> String {
 }
 
 /// Returns the day of a time in the local time zone.
-pub(crate) fn day(at: UnixSeconds) -> Date {
+pub fn day(at: UnixSeconds) -> Date {
     timestamp(at).map_or(Date::MAX, |at| at.to_zoned_datetime(TimeZone::system()).date())
 }
 

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime, civil};
 use thiserror::Error;
 
-use crate::texts::humanize::local_time;
+use crate::time::local_time;
 
 /// The forms of a day that have one reading. Only the order day, month, year is written with periods.
 const DAYS: [&str; 11] = [
@@ -46,7 +46,7 @@ pub enum Expiry {
 
 impl Expiry {
     /// Parses a date of a workbook, which may have a time but cannot have a time zone.
-    pub(crate) fn from_date_cell(text: &str) -> Result<Self, ExpiryError> {
+    pub fn from_date_cell(text: &str) -> Result<Self, ExpiryError> {
         let zone = TimeZone::system();
         let parsed = parse(text, &zone);
         let Err(ExpiryError::NoZone(time)) = parsed else { return parsed };
@@ -162,7 +162,7 @@ fn day(text: &str) -> Result<Option<civil::Date>, ExpiryError> {
 }
 
 /// Returns the day for which a spreadsheet stores the number `text`. A fraction is a time of day.
-pub(crate) fn serial_day(text: &str) -> Option<civil::Date> {
+pub fn serial_day(text: &str) -> Option<civil::Date> {
     let (days, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let days: i32 = days.parse().ok()?;
     if !SERIALS.contains(&days) || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {

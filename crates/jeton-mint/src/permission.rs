@@ -1,5 +1,5 @@
-//! Permissions for `autologin` profiles, when a token is minted. Like [`super::order_check`], they
-//! only prevent useless links.
+//! Permissions for `autologin` profiles, when a token is minted. They only prevent useless links,
+//! because the service checks again when a link is used.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use jeton_core::text::shell;
 use jeton_core::token::{ProfileKind, UserName};
 use thiserror::Error;
 
-use crate::mint::Order;
+use crate::minter::Order;
 
 /// What is known about permissions.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl Permissions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mint::samples::order;
+    use crate::samples::order;
 
     fn autologin(user: &str) -> Order {
         Order { kind: ProfileKind::Autologin, ..order(user) }

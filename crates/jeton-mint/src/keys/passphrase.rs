@@ -23,6 +23,10 @@ const LEN_MAX: usize = 4_096;
 /// How often the passphrase of a CA's key can be typed, as with sudo.
 const ATTEMPTS_MAX: u8 = 3;
 
+/// The hint for a missing passphrase.
+pub(super) const HOW_TO_GIVE: &str =
+    "give it with --passphrase-file FILE or in the variable JETON_PASSPHRASE";
+
 const BOM: &str = "\u{feff}";
 
 /// The passphrase, if there is one. It is wiped when dropped.
@@ -66,18 +70,15 @@ impl Passphrase {
 
     /// Returns how to encrypt a new key with this passphrase.
     pub fn encryption(&self) -> Result<Encryption<'_>, Failure> {
-        let passphrase = self.as_str().ok_or_else(|| {
-            Failure::say(
-                "the passphrase to encrypt the key with is missing",
-                "give it with --passphrase-file FILE or in the variable JETON_PASSPHRASE",
-            )
+        let passphrase = self.as_str().filter(|text| !text.is_empty()).ok_or_else(|| {
+            Failure::say("the passphrase to encrypt the key with is missing", HOW_TO_GIVE)
         })?;
         Ok(Encryption { passphrase, salt: random::bytes()?, iv: random::bytes()? })
     }
 
     /// Reads a key. If it needs a passphrase and there is none, asks for it on the terminal, if
     /// there is one.
-    pub(super) fn or_typed<T>(
+    pub fn or_typed<T>(
         &self,
         read: impl Fn(&Self) -> Result<T, KeyringError>,
     ) -> Result<T, KeyringError> {
@@ -140,15 +141,35 @@ impl PassphraseArgs {
         };
         Ok(Passphrase(passphrase))
     }
+
+    /// Reads the passphrase for a new key. If there is none, asks for it twice on a terminal.
+    pub fn read_new(&self) -> Result<Passphrase, Failure> {
+        let given = self.read()?;
+        if given.0.is_some() || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+            return Ok(given);
+        }
+        let typed = ask("Passphrase for the new key: ")?;
+        if typed != ask("Repeat the passphrase: ")? {
+            return Err(Failure::say("the passphrases differ", "no key was created; try again"));
+        }
+        Ok(Passphrase(Some(typed)))
+    }
 }
 
-/// Reads the first line of a file that only its owner can access.
+fn ask(question: &str) -> Result<Zeroizing<String>, Failure> {
+    let typed = rpassword::prompt_password(question);
+    typed.map(Zeroizing::new).map_err(|error| {
+        Failure::say(format!("cannot ask for the passphrase: {error}"), HOW_TO_GIVE)
+    })
+}
+
+/// Reads the first line of a file in UTF-8 or UTF-16. On Unix, only its owner may have access.
 fn from_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
     let hint = "--passphrase-file must name a file whose first line is the passphrase";
     let failed = &Failure::cannot("read the passphrase file", path, hint);
     let file = File::open(path).map_err(failed)?;
     let metadata = file.metadata().map_err(failed)?;
-    if metadata.is_file() && !keyring::is_private(&metadata) {
+    if cfg!(unix) && metadata.is_file() && !keyring::is_private(&metadata) {
         return Err(Failure::say(
             format!("group or others can access the passphrase file {}", path.display()),
             format!("chmod 600 {}", shell::path(path)),
@@ -164,8 +185,11 @@ fn from_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
             "write the passphrase, and nothing else, into a file of its own",
         )
     })?;
-    let text = std::str::from_utf8(&bytes).map_err(|_| {
-        failed(encoding::decode(&bytes).err().unwrap_or(EncodingError::NotUtf8 { line: 1 }).into())
+    // Without a byte order mark, UTF-16 may be valid UTF-8, and so the passphrase of an older key.
+    let converted = encoding::from_utf16(&bytes).filter(|text| text.starts_with(BOM));
+    let bytes = converted.as_ref().map_or(bytes.as_slice(), |text| text.as_bytes());
+    let text = std::str::from_utf8(bytes).map_err(|_| {
+        failed(encoding::decode(bytes).err().unwrap_or(EncodingError::NotUtf8 { line: 1 }).into())
     })?;
 
     let line = text.lines().next().unwrap_or_default();
@@ -193,6 +217,7 @@ fn from_variable(value: Option<OsString>) -> Result<Option<Zeroizing<String>>, F
 }
 
 #[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use std::fs;
     use std::os::unix::ffi::OsStringExt as _;

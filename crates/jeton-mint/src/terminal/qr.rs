@@ -3,14 +3,15 @@
 use anstream::stream::RawStream;
 use anstream::{AutoStream, ColorChoice};
 use jeton_core::failure::Failure;
-use jeton_service::texts::qr::QrDrawing;
+
+use crate::qr::QrDrawing;
 
 /// Draws `link` as a QR code to write to `stream`.
 ///
 /// The light modules are painted, in white on black, so scanners can read the code on any terminal.
 /// Without colors, it is drawn twice: once for a light and once for a dark background. Many scanners
 /// do not read a code whose colors are swapped.
-pub(crate) fn draw(link: &str, stream: &impl RawStream) -> Result<String, Failure> {
+pub fn draw(link: &str, stream: &impl RawStream) -> Result<String, Failure> {
     let code = QrDrawing::of(link)
         .map_err(|error| Failure::new(&error, "omit --qr, or use a shorter user name"))?;
     let has_colors = AutoStream::choice(stream) != ColorChoice::Never;
