@@ -77,6 +77,18 @@ class MintingBesideTheService(unittest.TestCase):
             events = str(Operator(self.world, role).events())
             self.assertEqual("b@example.com" in events, sees_address, events)
 
+    def test_blocking_a_stray_spelling_does_not_stop_the_real_user(self) -> None:
+        self.world.with_signing_key().serve()
+        api = Operator(self.world)
+        api.must("PUT", "users/Alice/blocked", {"blocked": True})
+        for words in ["--user", "alice"], ["--user", "alice", "--record"], ["--csv", "-"]:
+            self.assertIn("/t/", said(self.mint(*words, table="user\nalice\n"), 0))
+        said(self.mint("--user", "alice", "--mail", "a@example.com"), 0)
+        self.assertEqual(list(self.mailbox.take()), ["a"])
+        self.assertEqual(self.world.download(api.mint().token).status, 200)
+        for name in "Alice", "ALICE":
+            self.assertEqual(api.api("POST", "tokens", {"user": name}).error, "blocked")
+
     def test_the_api_renews_only_a_device_of_the_same_user(self) -> None:
         self.world.with_signing_key().serve()
         api = Operator(self.world, "operator")

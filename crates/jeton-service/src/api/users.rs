@@ -61,6 +61,14 @@ pub struct UserInfo {
     pub devices: usize,
 }
 
+impl UserInfo {
+    /// Returns `true` for a current user who is not blocked. Such a user keeps getting links while
+    /// the same name is blocked in another letter case, whereas a new name would bypass that block.
+    pub const fn is_active(&self) -> bool {
+        !self.blocked && (self.profile || self.links > 0 || self.devices > 0)
+    }
+}
+
 /// A link that its user has not opened. It stays visible for 30 days after it has expired.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize, ToSchema)]
 pub struct Invitation {

@@ -29,6 +29,16 @@ impl Service {
         self.people_of(ViewScope::Everything, ViewOf::users(users)).await
     }
 
+    /// Returns `true` if `user` is blocked, or is a new name that would bypass a block, such as
+    /// `Lars` while `lars` is blocked.
+    pub(crate) async fn withholds_links(&self, user: &UserName) -> Result<bool, ServiceError> {
+        if !self.ledger.copy().state.is_name_blocked(user) {
+            return Ok(false);
+        }
+        let people = self.people_around(std::slice::from_ref(user)).await?;
+        Ok(!people.user(user).is_some_and(|person| person.to_api(&people, false).is_active()))
+    }
+
     /// Does what [`Self::people_around`] does, but returns all users if one of `users` is unknown.
     /// Only a look at all names finds the name that a typo stands for.
     pub(crate) async fn people_or_all(&self, users: &[UserName]) -> Result<People, ServiceError> {

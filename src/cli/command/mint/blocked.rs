@@ -1,7 +1,8 @@
 //! The orders of `jeton mint` for users who have no access.
 //!
 //! The service refuses the links of a blocked user, so these are minted with a warning. But it would
-//! accept a link for `Lars` while `lars` is blocked, so no such link leaves this command.
+//! accept a link for `Lars` while `lars` is blocked, so this command withholds such a link, unless
+//! `Lars` is already a user.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -10,6 +11,7 @@ use jeton_core::problem::Problem;
 use jeton_core::text::shell;
 use jeton_core::token::{UnixSeconds, UserName};
 use jeton_service::api::access_limits::AccessLimits;
+use jeton_service::api::users::UserInfo;
 use jeton_service::names::in_any_case;
 use jeton_service::tables::orders_csv::Orders;
 
@@ -30,11 +32,12 @@ pub(super) fn sort_out(
     orders: &mut Orders<'_>,
     last_days: &mut BTreeMap<UserName, UnixSeconds>,
     limits: &AccessLimits,
+    look_up: impl FnOnce(&[&UserName]) -> Vec<UserInfo>,
     are_mailed: bool,
     now: UnixSeconds,
 ) -> Result<BlockedOrders, Failure> {
     let users = || orders.rows().flatten().map(|row| UserName::from(row.order.user));
-    let found = BlockedOrders::find(users(), limits, last_days, now);
+    let found = BlockedOrders::find(users(), limits, look_up, last_days, now);
     found.warn();
     if found.respelled.is_empty() {
         return Ok(found);
@@ -50,10 +53,12 @@ pub(super) fn sort_out(
 }
 
 impl BlockedOrders {
-    /// Sorts `users`. The `new_last_days` replace the stored dates.
+    /// Sorts `users`. The `new_last_days` replace the stored dates. `look_up` returns what the
+    /// service knows about some names, and is called only if one resembles a blocked name.
     pub(super) fn find(
         users: impl Iterator<Item = UserName>,
         limits: &AccessLimits,
+        look_up: impl FnOnce(&[&UserName]) -> Vec<UserInfo>,
         new_last_days: &BTreeMap<UserName, UnixSeconds>,
         now: UnixSeconds,
     ) -> Self {
@@ -70,10 +75,20 @@ impl BlockedOrders {
         for user in users {
             if blocked.contains(&user) {
                 found.blocked.insert(user);
-            } else if let Some(other) = by_any_case.get(&in_any_case(&user)) {
-                found.respelled.insert(user, (*other).clone());
-            } else if last_days.get(&user).is_some_and(|until| **until <= now) {
+                continue;
+            }
+            if let Some(other) = by_any_case.get(&in_any_case(&user)) {
+                found.respelled.insert(user.clone(), (*other).clone());
+            }
+            if last_days.get(&user).is_some_and(|until| **until <= now) {
                 found.past_last_day.insert(user);
+            }
+        }
+
+        if !found.respelled.is_empty() {
+            let known = look_up(&Vec::from_iter(found.respelled.keys()));
+            for active in known.iter().filter(|info| info.is_active()) {
+                found.respelled.remove(&active.user);
             }
         }
         found
@@ -132,12 +147,21 @@ mod tests {
         name.parse().unwrap()
     }
 
+    fn known_users(_names: &[&UserName]) -> Vec<UserInfo> {
+        let users = serde_json::json!([
+            { "user": "tim", "autologin": false, "profile": true, "devices": 1 },
+            { "user": "old", "autologin": false, "profile": true },
+            { "user": "ex", "autologin": false, "profile": false },
+        ]);
+        serde_json::from_value(users).unwrap()
+    }
+
     #[test]
     fn withholds_only_a_link_that_would_bypass_a_block() {
         let now = UnixSeconds::new(100);
         let last_day = |name, until| AccessEnd { user: user(name), until: UnixSeconds::new(until) };
         let limits = AccessLimits {
-            blocked: vec![user("lars"), user("zoe\u{308}")],
+            blocked: vec![user("lars"), user("Tim"), user("OLD"), user("Ex"), user("zoe\u{308}")],
             last_days: vec![last_day("old", 100), last_day("soon", 101), last_day("extended", 1)],
         };
         let new_last_days = BTreeMap::from([(user("extended"), UnixSeconds::new(200))]);
@@ -147,14 +171,22 @@ mod tests {
             ("lars", Some("lars"), true, false),
             ("Lars", Some("lars"), false, true),
             ("ZO\u{cb}", Some("zoe\u{308}"), false, true),
+            ("tim", None, false, false),
+            ("TIM", Some("Tim"), false, true),
+            ("ex", Some("Ex"), false, true),
             ("lars-phone", None, false, false),
             ("old", None, true, false),
             ("soon", None, false, false),
             ("extended", None, false, false),
         ] {
             let name = user(name);
-            let found =
-                BlockedOrders::find([name.clone()].into_iter(), &limits, &new_last_days, now);
+            let found = BlockedOrders::find(
+                [name.clone()].into_iter(),
+                &limits,
+                known_users,
+                &new_last_days,
+                now,
+            );
             assert_eq!(found.blocked_user(&name).map(UserName::as_str), blocked, "{name}");
             assert_eq!(found.is_refused(&name), is_refused, "{name}");
             assert_eq!(found.conclude().is_err(), is_withheld, "{name}");

@@ -72,7 +72,10 @@ If jeton.toml on this machine has [profiles], a user without a profile is refuse
 the service runs here, the links are recorded, and no link is sent to a blocked user.
 
 Minting needs a signing key and the public URL, but no network. Send users the share link:
-previews and scanners that open it do not use it up.";
+previews and scanners that open it do not use it up.
+
+The separate binary jeton-mint mints on Linux, macOS and Windows without a configuration;
+see `jeton-mint --help`.";
 
 /// Create links from which users download their profiles
 ///
@@ -179,7 +182,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
         Some(service) if service.is_required => service.recorder.ask(permissions)?,
         Some(service) => args
             .offline_check(permissions, global, now)
-            .with_related_users(|| service.users_around(&args.users)),
+            .with_related_users(|| service.users_around(args.users.iter().map(NewUserName::name))),
         None => args.offline_check(permissions, global, now),
     };
     let check = if args.unchecked { check.without_profiles() } else { check };
@@ -195,6 +198,7 @@ fn mint(args: &MintArgs, service: Option<&MintService>, global: &Global) -> Resu
             &mut orders,
             &mut last_days,
             &it.limits,
+            |names| it.users_around(names.iter().copied()),
             args.mailing.is_wanted(),
             now,
         )?,

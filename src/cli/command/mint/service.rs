@@ -10,7 +10,7 @@ use jeton_core::failure::Failure;
 use jeton_core::problem::Problem;
 use jeton_core::text::mail_address::MailAddress;
 use jeton_core::text::{counted, shell};
-use jeton_core::token::{NewUserName, Token, UnixSeconds};
+use jeton_core::token::{Token, UnixSeconds, UserName};
 use jeton_ledger::Note;
 use jeton_service::api::access_limits::AccessLimits;
 use jeton_service::api::tokens::{LinkRecord, RecordedToken};
@@ -100,10 +100,13 @@ impl MintService {
     }
 
     /// Returns the users who may be related to `names`, or all users if there are no names.
-    pub(super) fn users_around(&self, names: &[NewUserName]) -> Vec<UserInfo> {
+    pub(super) fn users_around<'a>(
+        &self,
+        names: impl ExactSizeIterator<Item = &'a UserName>,
+    ) -> Vec<UserInfo> {
         let node = self.recorder.node();
         if (1..=SINGLE_QUESTIONS_MAX).contains(&names.len()) {
-            let lists = names.iter().map(|name| node.related_users(name.name()));
+            let lists = names.map(|name| node.related_users(name));
             if let Ok(lists) = lists.collect::<Result<Vec<_>, _>>() {
                 return lists.into_iter().flat_map(|list| list.users).collect();
             }

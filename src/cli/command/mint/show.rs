@@ -100,8 +100,13 @@ mod tests {
 
         let alice = minted[0].claims.user.clone();
         let limits = AccessLimits { blocked: vec![alice.clone()], last_days: Vec::new() };
-        let blocked =
-            BlockedOrders::find([alice].into_iter(), &limits, &[].into(), UnixSeconds::new(NOW));
+        let blocked = BlockedOrders::find(
+            [alice].into_iter(),
+            &limits,
+            |_| Vec::new(),
+            &[].into(),
+            UnixSeconds::new(NOW),
+        );
         let text = brief(&minted, &blocked);
         assert!(
             text.starts_with("The link for alice is refused until") && text.contains("bob works")

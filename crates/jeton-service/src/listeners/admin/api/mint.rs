@@ -56,9 +56,7 @@ pub(super) async fn mint(
     let mail =
         new.email.clone().map(|to| MailRequest::new(&listener, to, new.language)).transpose()?;
 
-    // A link for `Lars` would work while `lars` is blocked.
-    if new.renews.is_none() && listener.service.ledger.copy().state.is_name_blocked(new.user.name())
-    {
+    if new.renews.is_none() && listener.service.withholds_links(new.user.name()).await? {
         return Err(AdminError::Blocked);
     }
 
