@@ -8,6 +8,7 @@ use jeton_core::failure::Failure;
 use jeton_service::node::config::{Config, LogFormat, LogLevel};
 
 use crate::cli::terminal::output;
+use crate::client::endpoint::NodeUrl;
 
 /// What `--version` prints: the release, and the commit that `build.rs` found.
 pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILT_FROM"), ")");
@@ -38,10 +39,17 @@ pub(crate) struct Global {
 impl Global {
     /// Loads the configuration. The first call shows its warnings.
     pub(crate) fn load(&self) -> Result<Config, Failure> {
-        static WARNED: Once = Once::new();
-        let config = Config::load(self.config.as_deref())?;
-        WARNED.call_once(|| config.warnings.iter().for_each(output::warn));
-        Ok(config)
+        Ok(Config::load(self.config.as_deref()).inspect(warn_once)?)
+    }
+
+    /// Returns the configuration for a command that asks the service at `url`, or else the one on
+    /// this machine. With a URL, no file has to exist.
+    pub(crate) fn loaded_for(&self, url: Option<&NodeUrl>) -> Result<&Config, Failure> {
+        if url.is_none() || self.loaded.get().is_some() {
+            return self.loaded();
+        }
+        let config = Config::load_or_default(self.config.as_deref()).inspect(warn_once)?;
+        Ok(self.loaded.get_or_init(|| config))
     }
 
     /// Returns the configuration, which the first call loads.
@@ -52,4 +60,9 @@ impl Global {
         let config = self.load()?;
         Ok(self.loaded.get_or_init(|| config))
     }
+}
+
+fn warn_once(config: &Config) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| config.warnings.iter().for_each(output::warn));
 }

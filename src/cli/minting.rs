@@ -17,8 +17,8 @@ use jeton_service::tables::orders_csv::Orders;
 
 use crate::cli::global::Global;
 use crate::cli::key_choice::{self, KeyChoice};
+use crate::cli::node_choice::AdminKeyArgs;
 use crate::cli::terminal::output;
-use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
 use crate::client::recording::Recorder;
 use crate::setup::check::{SELF_SIGNED, is_self_signed};
@@ -143,6 +143,9 @@ pub(crate) struct RecordArgs {
     #[arg(long, value_name = "URL", requires = "record", value_hint = ValueHint::Url)]
     node: Option<NodeUrl>,
 
+    #[command(flatten)]
+    admin_key: AdminKeyArgs,
+
     /// Note that `jeton list` shows with each link, and the label of its devices; implies --record
     #[arg(long, value_name = "TEXT")]
     note: Option<Note>,
@@ -162,7 +165,7 @@ impl RecordArgs {
         if !self.record && self.note.is_none() {
             return Ok(None);
         }
-        let node = AdminClient::open(global.loaded()?, self.node.as_ref(), passphrase)?;
+        let node = self.admin_key.open(self.node.as_ref(), passphrase, global)?;
         Ok(Some(Recorder::new(node, self.note.clone())))
     }
 }

@@ -32,7 +32,7 @@ use global::{Global, VERSION};
 
 pub use error::CliError;
 
-/// Deliver OpenVPN profiles through expiring links, and revoke access
+/// Deliver and revoke OpenVPN profiles with signed links that you can mint offline
 #[derive(Parser)]
 #[command(name = "jeton", version = VERSION, max_term_width = 100)]
 // For the manual page. The help has these lines at its top.

@@ -19,6 +19,7 @@ mod error;
 pub(crate) mod fake_node;
 pub(crate) mod fetch;
 pub(crate) mod health;
+pub(crate) mod link_verifier;
 pub(crate) mod login_name;
 pub(crate) mod members;
 mod minting;
@@ -107,13 +108,24 @@ impl AdminClient {
         url: Option<&NodeUrl>,
         passphrase: &PassphraseArgs,
     ) -> Result<Self, Failure> {
-        let endpoint = match url {
-            Some(url) => Endpoint::Url(url.clone()),
-            None => own_node(config)?,
-        };
+        let endpoint = choose_endpoint(config, url)?;
         let dir = config.keys.dir_to_sign_with(KeyPurpose::Admin)?;
         let key = signing_key::load(dir, KeyPurpose::Admin, None, &passphrase.read()?)?;
         Ok(Self::new(endpoint, key))
+    }
+
+    /// Creates a client as [`Self::open`] does, with the admin key in `file`.
+    pub(crate) fn with_key_file(
+        config: &Config,
+        url: Option<&NodeUrl>,
+        file: &Path,
+        passphrase: &PassphraseArgs,
+    ) -> Result<Self, Failure> {
+        let endpoint = choose_endpoint(config, url)?;
+        Ok(Self::new(
+            endpoint,
+            signing_key::load_file(file, KeyPurpose::Admin, &passphrase.read()?)?,
+        ))
     }
 
     /// Creates a client of the node at `url`, with the admin token in `file`.
@@ -364,6 +376,10 @@ fn own_node(config: &Config) -> Result<Endpoint, Failure> {
             Err(Failure::new(&error, hint))
         }
     }
+}
+
+fn choose_endpoint(config: &Config, url: Option<&NodeUrl>) -> Result<Endpoint, Failure> {
+    url.map_or_else(|| own_node(config), |url| Ok(Endpoint::Url(url.clone())))
 }
 
 #[cfg(test)]

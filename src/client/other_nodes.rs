@@ -1,9 +1,12 @@
-//! The requests by which `jeton cluster invite` and `jeton setup` add and update nodes.
+//! The requests by which `jeton cluster invite`, `jeton setup` and `jeton key` add and update nodes.
+
+use std::time::Duration;
 
 use jeton_core::failure::Failure;
 use jeton_core::token::AdminRole;
 use jeton_service::api::cluster::{Invite, NewInvite};
 use jeton_service::api::enforcement::LOCAL_CREDENTIAL;
+use jeton_service::api::node::{KEYS_PATH, LoadedKeys};
 use jeton_service::node::config::Config;
 use jeton_service::peers::node_files::{
     COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
@@ -13,6 +16,11 @@ use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use super::{AdminClient, ClientError, Credential, own_node};
+
+/// How long to wait for the list of keys, so that `key list` also works while the service hangs.
+const KEYS_TIMEOUT: Duration = Duration::from_secs(5);
+
+const RESTART_HINT: &str = "restart it, so that it runs the installed version, and run this again";
 
 impl AdminClient {
     /// Invites a node that gets no secret of this machine.
@@ -60,22 +68,36 @@ pub(crate) fn reload(config: &Config) -> Result<(), Failure> {
     Err(Failure::say("the service cannot reload itself", "send it the signal HUP"))
 }
 
-/// Needs no admin key, which a node may lack.
+/// Returns the keys of the service of `config`, or `None` if it is not running.
+pub(crate) fn loaded_keys(config: &Config) -> Result<Option<LoadedKeys>, Failure> {
+    match local_client(config)?.with_timeout(KEYS_TIMEOUT).post_beside_api(KEYS_PATH, &()) {
+        Err(ClientError::Unreachable { .. }) => Ok(None),
+        Err(error) if error.is_unknown_route() => {
+            Err(Failure::say("the running service is an older jeton", RESTART_HINT))
+        }
+        answer => Ok(Some(answer?)),
+    }
+}
+
+/// Returns a client for the routes that need no admin key, which a node may lack.
+fn local_client(config: &Config) -> Result<AdminClient, Failure> {
+    let endpoint = own_node(config)?;
+    let credential = Credential::Token(Zeroizing::new(LOCAL_CREDENTIAL.to_owned()));
+    Ok(AdminClient { agent: endpoint.agent(), endpoint, credential })
+}
+
 fn ask_own_service<T: DeserializeOwned>(
     config: &Config,
     path: &str,
     body: &impl Serialize,
 ) -> Result<T, Failure> {
-    let endpoint = own_node(config)?;
-    let credential = Credential::Token(Zeroizing::new(LOCAL_CREDENTIAL.to_owned()));
-    let client = AdminClient { agent: endpoint.agent(), endpoint, credential };
-    client.post_beside_api(path, body).map_err(|error| {
+    local_client(config)?.post_beside_api(path, body).map_err(|error| {
         if !error.is_unknown_route() {
             return error.into();
         }
         Failure::say(
             "the running service is an older jeton, which cannot compare nodes",
-            "restart it, so that it runs the installed version, and run this again",
+            RESTART_HINT,
         )
     })
 }

@@ -15,6 +15,7 @@ pub(crate) mod doctor;
 pub(crate) mod grant;
 pub(crate) mod guided;
 pub(crate) mod join;
+pub(crate) mod key_trust;
 pub(crate) mod layout;
 pub(crate) mod ledger;
 pub(crate) mod local_pki;

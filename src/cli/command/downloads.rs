@@ -17,6 +17,7 @@ use crate::cli::node_choice::NodeChoice;
 use crate::cli::pasted;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::table::Table;
+use crate::client::link_verifier::LinkVerifier;
 use crate::client::query::DownloadFilter;
 use crate::client::{AdminClient, ClientError};
 
@@ -84,12 +85,14 @@ pub(crate) struct DownloadsArgs {
 
 pub(crate) fn run(args: DownloadsArgs, global: &Global) -> Result<(), Failure> {
     let DownloadsArgs { token, user, batch, all: ended, expiring, by_user, format, node } = args;
-    let config = global.load()?;
+    let config = node.config(global)?;
+    let node = node.open(global)?;
+    let verifier = LinkVerifier::new(&config.keys.trusted, &node);
     let token = token.map(|argument| {
         let text = pasted::read(&argument)?;
         match text.trim().parse::<DownloadName>() {
             Ok(name) => Ok(name.token),
-            Err(_) => revoke::token(&text, &config.keys.trusted).map(|(nonce, _)| nonce),
+            Err(_) => revoke::token(&text, verifier).map(|(nonce, _)| nonce),
         }
     });
     let expires_within = expiring.map(|expiry| expiry.seconds_from(SystemClock.now()));
@@ -97,7 +100,6 @@ pub(crate) fn run(args: DownloadsArgs, global: &Global) -> Result<(), Failure> {
         Failure::new(&error, "--expiring takes a span such as 21d, or a time in the future")
     })?;
     let filter = DownloadFilter { user, token: token.transpose()?, batch, ended, expires_within };
-    let node = node.open(&config)?;
     if by_user && let Some(span) = expires_within {
         let all = DownloadFilter { user: filter.user.clone(), ..DownloadFilter::default() };
         let due = without_renewed(fetch(&node, &filter)?, &fetch(&node, &all)?, span);

@@ -14,11 +14,11 @@ use jeton_service::node::config::Config;
 use serde_json::{Value, json};
 
 use crate::cli::global::Global;
+use crate::cli::node_choice::AdminKeyArgs;
 use crate::cli::pasted;
 use crate::cli::terminal::format::InspectFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::to_json;
-use crate::client::AdminClient;
 use crate::client::endpoint::NodeUrl;
 
 const EXAMPLES: &str = "\
@@ -55,6 +55,9 @@ pub(crate) struct InspectArgs {
     node: Option<Option<NodeUrl>>,
 
     #[command(flatten)]
+    key: AdminKeyArgs,
+
+    #[command(flatten)]
     passphrase: PassphraseArgs,
 }
 
@@ -72,7 +75,8 @@ pub(crate) fn run(args: InspectArgs, global: &Global) -> Result<(), Failure> {
     let mut facts = inspection.facts();
     let mut node = Value::Null;
     if let Some(url) = &args.node {
-        let forecast = ask_node(&token, url.as_ref(), &args.passphrase, global)?;
+        let forecast =
+            args.key.open(url.as_ref(), &args.passphrase, global)?.inspect(&token, None)?;
         facts.add("a click", describe(&forecast));
         let Forecast { would, reason, needs, uses_left, .. } = forecast;
         if let Some(needs) = &needs {
@@ -97,15 +101,6 @@ fn trusted_keys(named: Option<PathBuf>, global: &Global) -> Result<Keyring, Fail
             Ok(Err(_)) | Err(_) => Keyring::default(),
         },
     })
-}
-
-fn ask_node(
-    token: &str,
-    url: Option<&NodeUrl>,
-    passphrase: &PassphraseArgs,
-    global: &Global,
-) -> Result<Forecast, Failure> {
-    Ok(AdminClient::open(&global.load()?, url, passphrase)?.inspect(token, None)?)
 }
 
 fn describe(forecast: &Forecast) -> String {

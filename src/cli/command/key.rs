@@ -1,13 +1,14 @@
-//! `jeton key`: lists, creates and retires keys, on the machine that mints.
+//! `jeton key`: lists, creates, trusts and retires keys.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use clap::Subcommand;
 use clap::builder::PossibleValue;
+use clap::{Subcommand, ValueHint};
 use jeton_core::failure::Failure;
 use jeton_core::keyring::{self, KeyringError};
 use jeton_core::os::random;
-use jeton_core::token::{KeyId, KeyPurpose, SigningKey, VerifyingKey};
+use jeton_core::token::{KeyId, KeyPurpose, SigningKey, TrustedKey, VerifyingKey};
+use jeton_mint::keys::file::read_public;
 use jeton_service::mint::signing::key_files::{self, KeyFile, Place};
 use jeton_service::mint::signing::passphrase::{Passphrase, PassphraseArgs};
 use jeton_service::node::config::{Config, Keys};
@@ -18,12 +19,15 @@ use crate::cli::global::Global;
 use crate::cli::terminal::format::ListFormat;
 use crate::cli::terminal::output;
 use crate::cli::terminal::table::Table;
+use crate::client::other_nodes;
+use crate::setup::key_trust::{self, KeyAcceptance};
 
 const EXAMPLES: &str = "\
 Examples:
   jeton key list
   jeton key new                              # create a key; the newest key signs
   jeton key new --encrypt --passphrase-file passphrase.txt
+  jeton key trust laptop.pub.pem             # accept the links of `jeton-mint`
   jeton key retire 3f2a9c01
 
 To rotate keys, create a new key and reload the service. With several nodes, run
@@ -36,7 +40,8 @@ Examples:
   jeton key list --format json | jq -r '.[] | select(.place == \"signing\") | .id'
 
 A key that is trusted but does not sign here belongs to another machine, or is retired and
-its links still work.
+its links still work. While the service runs on this machine, a revoked key is shown as
+`revoked`; JSON and CSV have a separate field for that.
 
 To check a key over the phone, compare all of its SHA-256. The id is only the start of it,
 and another key with the same id can be made within a day.";
@@ -50,12 +55,22 @@ Examples:
 Reload the service before you send the first link. With several nodes, then run
 `jeton setup --trust-key ID` on each other node.";
 
+const TRUST_EXAMPLES: &str = "\
+Examples:
+  jeton key trust laptop.pub.pem                  # from `jeton-mint keygen laptop.pem`
+  ssh root@vpn jeton key trust - < laptop.pub.pem
+  jeton key trust --purpose admin admin-laptop.pub.pem
+
+This copies the key into `keys.trusted`, reloads the service, and checks that it has loaded
+the key. Whoever has the private key can get any user's profile, so compare the SHA-256
+with the one that `jeton-mint keygen` printed.";
+
 const RETIRE_EXAMPLES: &str = "\
 Examples:
   jeton key retire 3f2a9c01                  # stop signing with it; its links keep working
   jeton revoke --key 3f2a9c01                # refuse its links as well, as after a theft";
 
-/// List, create and retire the keys that sign links
+/// List, create, trust and retire the keys that sign links
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct KeyArgs {
@@ -86,6 +101,17 @@ enum KeyCommand {
         #[arg(long)]
         encrypt: bool,
     },
+    /// Accept the links of a key that is kept on another machine
+    #[command(after_help = TRUST_EXAMPLES)]
+    Trust {
+        /// File with the public key, or `-` for stdin
+        #[arg(value_hint = ValueHint::FilePath)]
+        file: PathBuf,
+
+        /// What the key may sign: links to profiles, or sign-in links and commands of operators
+        #[arg(long, default_value = "profile", value_parser = one_of(&KeyPurpose::ALL, describe_purpose))]
+        purpose: KeyPurpose,
+    },
     /// Stop signing with a key; its links keep working until they expire
     #[command(after_help = RETIRE_EXAMPLES)]
     Retire {
@@ -109,7 +135,10 @@ pub(crate) fn run(args: KeyArgs, global: &Global) -> Result<(), Failure> {
     let keys = &config.keys;
     let reach = KeyReach::of(&config);
     match command {
-        KeyCommand::List { format } => list(keys, format),
+        KeyCommand::List { format } => list(&config, format),
+        KeyCommand::Trust { file, purpose } => {
+            trust(&config, reach, TrustedKey { purpose, key: read_public(&file)? })
+        }
         KeyCommand::New { purpose, encrypt } => {
             let encrypt = encrypt || passphrase.names_a_file();
             new(keys, reach, purpose, encrypt.then_some(&passphrase))
@@ -153,22 +182,60 @@ impl KeyReach {
                  Another node trusts this key only if you copy that file there, and reload it."
             ),
             (Self::OtherMachine, _) => format!(
-                "Copy {public} into keys/trusted/{purpose} of each machine that serves links. \
-                 {RELOAD}\n\
-                 There, `jeton key list` must show the SHA-256 {sha256}."
+                "Copy {public} to each machine that serves links, and run `jeton key trust \
+                 --purpose {purpose} FILE` there. It must show the SHA-256 {sha256}."
             ),
         }
     }
 }
 
+const EPHEMERAL_NODES: &str = "Ephemeral nodes follow by themselves once most voters trust the key. \
+    Restart those that have mounted profiles or the CA's key.";
+
 const RELOAD: &str = "Now reload the service: systemctl reload jeton, or kill -HUP.";
 
-fn list(keys: &Keys, format: ListFormat) -> Result<(), Failure> {
-    let files = key_files::list(&keys.trusted, keys.signing.as_deref())?;
+fn trust(config: &Config, reach: KeyReach, key: TrustedKey) -> Result<(), Failure> {
+    let (id, purpose, sha256) = (key.key.id(), key.purpose, key.key.sha256());
+    output::show(&match key_trust::trust(config, key)? {
+        KeyAcceptance::Now => format!("The service now trusts the {purpose} key {id}.\n"),
+        KeyAcceptance::AtNextStart => format!(
+            "The service is not running. It will trust the {purpose} key {id} when it starts.\n"
+        ),
+    })?;
+    output::remark(&format!("SHA-256: {sha256}"));
+    if reach == KeyReach::Cluster {
+        output::remark(&match purpose {
+            KeyPurpose::Profile => format!(
+                "Every other persistent node refuses its links until you repeat this command there, \
+                 or run:\n  jeton setup --trust-key {sha256}\n{EPHEMERAL_NODES}"
+            ),
+            KeyPurpose::Admin => {
+                "Repeat this command on each other node that you want to administer.".to_owned()
+            }
+        });
+    }
+    Ok(())
+}
+
+/// Returns the revoked keys, or `None` if no service on this machine can be asked for them.
+fn revoked_keys(config: &Config) -> Option<Vec<KeyId>> {
+    let cause = match other_nodes::loaded_keys(config) {
+        Ok(Some(keys)) => return Some(keys.revoked),
+        Ok(None) => "no service is running on this machine".to_owned(),
+        Err(failure) => failure.reason().to_owned(),
+    };
+    output::remark(&format!("Cannot tell which keys are revoked: {cause}."));
+    None
+}
+
+fn list(config: &Config, format: ListFormat) -> Result<(), Failure> {
+    let files = key_files::list(&config.keys.trusted, config.keys.signing.as_deref())?;
+    let revoked = revoked_keys(config);
+    let rows: Vec<_> = files.iter().map(|file| ListedKey::new(file, revoked.as_deref())).collect();
     output::show(&match format {
-        ListFormat::Text => for_people(&files).to_text(),
-        ListFormat::Json => for_programs(&files).to_json()?,
-        ListFormat::Csv => for_programs(&files).to_csv()?,
+        ListFormat::Text => for_people(&rows).to_text(),
+        ListFormat::Json => for_programs(&rows).to_json()?,
+        ListFormat::Csv => for_programs(&rows).to_csv()?,
     })?;
     for id in untrusted(&files) {
         output::remark(&format!(
@@ -186,7 +253,7 @@ fn new(
     lock: Option<&PassphraseArgs>,
 ) -> Result<(), Failure> {
     let signing = keys.signing_dir()?;
-    let passphrase = lock.map(PassphraseArgs::read).transpose()?;
+    let passphrase = lock.map(PassphraseArgs::read_new).transpose()?;
     let encryption = passphrase.as_ref().map(Passphrase::encryption).transpose()?;
     let key = SigningKey::from_seed(&zeroize::Zeroizing::new(random::bytes()?));
     let pair = keyring::write_new(&keys.trusted, signing, purpose, &key, encryption.as_ref())?;
@@ -253,24 +320,48 @@ fn untrusted(files: &[KeyFile]) -> impl Iterator<Item = KeyId> {
     at(Place::Signing).filter_map(|file| file.id).filter(move |id| !trusted(id))
 }
 
-fn for_people(files: &[KeyFile]) -> Table {
-    table(files, |file| file.id.map_or_else(|| "?".into(), |id| id.to_string().into()))
+/// A row of `key list`.
+struct ListedKey {
+    file: KeyFile,
+    /// `None` if the revoked keys or the ID of this key are unknown.
+    is_revoked: Option<bool>,
 }
 
-fn for_programs(files: &[KeyFile]) -> Table {
-    table(files, |file| file.id.map(|id| id.to_string()).into())
+impl ListedKey {
+    fn new(file: &KeyFile, revoked: Option<&[KeyId]>) -> Self {
+        let is_revoked = revoked.zip(file.id).map(|(revoked, id)| revoked.contains(&id));
+        Self { file: file.clone(), is_revoked }
+    }
 }
 
-fn table(files: &[KeyFile], id: fn(&KeyFile) -> Value) -> Table {
+fn for_people(rows: &[ListedKey]) -> Table {
+    table(
+        rows,
+        |row| row.file.id.map_or_else(|| "?".into(), |id| id.to_string().into()),
+        |row| if row.is_revoked == Some(true) { "revoked" } else { row.file.place.as_str() }.into(),
+    )
+    .without("revoked")
+}
+
+fn for_programs(rows: &[ListedKey]) -> Table {
+    table(
+        rows,
+        |row| row.file.id.map(|id| id.to_string()).into(),
+        |row| row.file.place.as_str().into(),
+    )
+}
+
+fn table(rows: &[ListedKey], id: fn(&ListedKey) -> Value, place: fn(&ListedKey) -> Value) -> Table {
     Table::from_items(
-        files,
+        rows,
         &[
             ("id", id),
-            ("purpose", |file| file.purpose.as_str().into()),
-            ("place", |file| file.place.as_str().into()),
-            ("encrypted", |file| file.encrypted.into()),
-            ("file", |file| file.path.display().to_string().into()),
-            ("sha256", |file| file.sha256.clone().into()),
+            ("purpose", |row| row.file.purpose.as_str().into()),
+            ("place", place),
+            ("encrypted", |row| row.file.encrypted.into()),
+            ("file", |row| row.file.path.display().to_string().into()),
+            ("sha256", |row| row.file.sha256.clone().into()),
+            ("revoked", |row| row.is_revoked.into()),
         ],
     )
 }

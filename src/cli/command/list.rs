@@ -29,9 +29,12 @@ Examples:
   jeton list --format csv > links.csv
 
 A link is listed at once if `jeton mint` could reach the service. A link that was minted
-offline is listed only from its first use on. Expired links are not listed. The default
-output is a table for people, even in a pipe; in scripts, use --format json or csv. The
-expiry is in UTC and in local time.";
+offline is listed only from its first counted use on. The uses of an unlimited link are
+counted only if jeton issues a certificate for each device, so other unlimited offline links
+are never listed. You can still revoke them. Expired links are not listed.
+
+The default output is a table for people, even in a pipe; in scripts, use --format json or
+csv. The expiry is in UTC and in local time.";
 
 /// List the links that jeton has recorded
 ///
@@ -66,7 +69,7 @@ pub(crate) struct ListArgs {
 
 pub(crate) fn run(args: ListArgs, global: &Global) -> Result<(), Failure> {
     let ListArgs { user, profile_type, state, batch, format, node } = args;
-    let node = node.open(&global.load()?)?;
+    let node = node.open(global)?;
     let query = TokenFilter { user, profile_type, state, batch };
     print(&node, &query, format, none(&query), |tokens, is_whole| match format {
         ListFormat::Text => for_people(tokens, state, is_whole),
@@ -131,7 +134,7 @@ fn none(query: &TokenFilter) -> &'static str {
     match query {
         TokenFilter { user: None, profile_type: None, state: StateFilter::Live, batch: None } => {
             "jeton knows no links that can still be used. A link that was minted offline is \
-             listed only from its first use on."
+             listed only from its first use on, and an unlimited one may never be."
         }
         TokenFilter { state: StateFilter::Live, .. } => {
             "jeton knows no such links that can still be used; --state all lists the others."

@@ -11,7 +11,7 @@ use jeton_core::problem::Problem;
 use jeton_core::profile::DownloadName;
 use jeton_core::text::shell;
 use jeton_core::token::{
-    Batch, KeyId, KeyPurpose, Nonce, ProfileKind, TrustedKeys as _, UnixSeconds, UserName, verify,
+    Batch, KeyId, KeyPurpose, Nonce, ProfileKind, TrustedKeys as _, UnixSeconds, UserName,
 };
 use jeton_service::api::revocations::{
     NewRevocation, RevocationInfo, RevokeKey, RevokeToken, RevokeUser,
@@ -29,6 +29,7 @@ use crate::cli::terminal::format::ChangeFormat;
 use crate::cli::terminal::{output, table};
 use crate::client::AdminClient;
 use crate::client::blocks::ways_in;
+use crate::client::link_verifier::LinkVerifier;
 use crate::client::typos::{alike_warning, kind_and_id, unmatched_warning};
 
 const EXAMPLES: &str = "\
@@ -112,10 +113,11 @@ struct RevokedLinks {
 
 pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
     let RevokeArgs { which, downloads, wait, format, node } = args;
-    let config = global.load()?;
+    let config = node.config(global)?;
+    let node = node.open(global)?;
+    let verifier = LinkVerifier::new(&config.keys.trusted, &node);
     // All arguments are parsed before the first link is revoked.
-    let targets = targets(&which, downloads, &config.keys.trusted)?;
-    let node = node.open(&config)?;
+    let targets = targets(&which, downloads, verifier)?;
     if let Some(key) = which.key.filter(|key| node.key_id() == Some(*key)) {
         return Err(own_key(key));
     }
@@ -151,7 +153,7 @@ pub(crate) fn run(args: RevokeArgs, global: &Global) -> Result<(), Failure> {
         );
     }
     if let Some(key) = which.key {
-        output::remark(&format!("To stop signing with it: jeton key retire {key}"));
+        output::remark(&format!("If this machine signs with it, also run: jeton key retire {key}"));
     }
     let Some(judged) = judged else {
         if may_have_devices(&done, &node, &config.keys.trusted) {
@@ -255,7 +257,7 @@ fn typo_warning(
 fn targets(
     which: &RevokedLinks,
     downloads: bool,
-    trusted: &Path,
+    verifier: LinkVerifier<'_>,
 ) -> Result<Vec<NewRevocation>, Failure> {
     let named = which.user.clone().map(NewRevocation::user);
     let named = named.or_else(|| which.batch.map(NewRevocation::batch));
@@ -268,7 +270,7 @@ fn targets(
             format!("{download} is a device, not a link"),
             format!("to revoke it: `jeton revoke --downloads {download}`"),
         )),
-        Err(_) => token(text, trusted).map(|(nonce, expiry)| NewRevocation::token(nonce, expiry)),
+        Err(_) => token(text, verifier).map(|(nonce, expiry)| NewRevocation::token(nonce, expiry)),
     };
     let tokens = texts.iter().zip(1..).map(|(text, number)| match (target(text), texts.len()) {
         (Err(failure), count @ 2..) => Err(Failure::say(
@@ -284,7 +286,7 @@ fn targets(
 /// Parses an id, or a token or link. Returns the expiry only of a token that a trusted key signed.
 pub(crate) fn token(
     argument: &str,
-    trusted: &Path,
+    verifier: LinkVerifier<'_>,
 ) -> Result<(Nonce, Option<UnixSeconds>), Failure> {
     let text = pasted::read(argument)?;
     if let Ok(nonce) = text.trim().parse::<Nonce>() {
@@ -296,11 +298,10 @@ pub(crate) fn token(
             other_targets(text.trim()),
         ));
     }
-    let keys = Keyring::load(trusted)?;
     // The ledger drops a revocation some time after the expiry of the token. So an early, forged
     // expiry would revive the token.
-    let token = verify(&pasted::link(&text)?.token, &keys)?;
-    Ok((token.id().nonce, Some(token.claims().expires_at())))
+    let claims = verifier.claims(&pasted::link(&text)?.token)?;
+    Ok((claims.nonce, Some(claims.expires_at())))
 }
 
 /// Returns the hint for a short `word` that is not an id: what revokes the thing that it may name.
@@ -407,15 +408,25 @@ mod tests {
         let minted = mint(&[order("alice")], 1_000).remove(0);
         let nonce = minted.claims.nonce;
         let known = (nonce, Some(UnixSeconds::new(4_600)));
-        assert_eq!(token(&minted.links.share, &trusted).unwrap(), known);
-        assert_eq!(token(minted.token.as_str(), &trusted).unwrap(), known);
+        assert_eq!(token(&minted.links.share, LinkVerifier::Keys(&trusted)).unwrap(), known);
+        assert_eq!(token(minted.token.as_str(), LinkVerifier::Keys(&trusted)).unwrap(), known);
         let by_id = (nonce, None);
-        assert_eq!(token(&nonce.to_string(), &trusted).unwrap(), by_id);
+        assert_eq!(token(&nonce.to_string(), LinkVerifier::Keys(&trusted)).unwrap(), by_id);
         let mut forged = minted.token.as_str().to_owned();
         let other = if forged.as_bytes()[12] == b'B' { "C" } else { "B" };
         forged.replace_range(12..13, other);
-        assert!(token(&forged, &trusted).unwrap_err().to_string().contains("not valid"));
-        assert!(token("AQEBAQ", &trusted).unwrap_err().to_string().contains("not the id of a"));
+        assert!(
+            token(&forged, LinkVerifier::Keys(&trusted))
+                .unwrap_err()
+                .to_string()
+                .contains("not valid")
+        );
+        assert!(
+            token("AQEBAQ", LinkVerifier::Keys(&trusted))
+                .unwrap_err()
+                .to_string()
+                .contains("not the id of a")
+        );
     }
 
     #[test]
@@ -470,7 +481,7 @@ mod tests {
             ("0A1B2C3D", "`jeton revoke --batch 0A1B2C3D`"),
             ("a/b", "`jeton list`"),
         ] {
-            let failure = token(word, Path::new("")).unwrap_err();
+            let failure = token(word, LinkVerifier::Keys(Path::new(""))).unwrap_err();
             assert!(failure.hint().contains(command), "{failure}");
         }
     }

@@ -38,10 +38,10 @@ pub(crate) struct OverviewArgs {
 }
 
 pub(crate) fn run(args: &OverviewArgs, global: &Global) -> Result<(), Failure> {
-    let config = global.load()?;
-    let mut overview: Overview = args.node.open(&config)?.get("overview")?;
+    let config = args.node.config(global)?;
+    let mut overview: Overview = args.node.open(global)?.get("overview")?;
     if args.node.is_local() {
-        service::add_file_problems(&config, &mut overview.problems, &SystemClock);
+        service::add_file_problems(config, &mut overview.problems, &SystemClock);
     }
     output::show(&match args.format {
         CheckFormat::Text => for_people(&overview),

@@ -20,6 +20,7 @@ HARNESS = Path(__file__).resolve().parent
 E2E = HARNESS.parent
 ROOT = E2E.parents[1]
 JETON = os.environ.get("JETON", str(ROOT / "target" / "debug" / "jeton"))
+JETON_MINT = str(Path(JETON).with_name("jeton-mint"))
 # The limit of every wait. It allows for a slow, busy machine that stalls for seconds;
 # only failures take this long.
 TIMEOUT_S = 60
@@ -53,6 +54,12 @@ def require(is_available, reason):
     if os.environ.get("CI"):
         raise AssertionError(f"tests must not be skipped on CI: {reason}")
     raise unittest.SkipTest(reason)
+
+
+def keygen(private):
+    """Creates a key pair with jeton-mint, and returns the path of the public key."""
+    must([JETON_MINT, "keygen", private])
+    return private.with_suffix(".pub.pem")
 
 
 def old_program():

@@ -8,7 +8,7 @@ import installers
 from cluster import enable_cluster_listener, own_id
 from faults import require_strace
 from fixtures import Case, World
-from processes import ENVIRONMENT, JETON, copy_directory, free_port, must, run
+from processes import ENVIRONMENT, JETON, copy_directory, free_port, keygen, must, run
 from syncs import strace, unsynced
 
 # A node that does not exist.
@@ -27,6 +27,7 @@ WRITERS = {
     "init",
     "key new",
     "key retire",
+    "key trust",
     "ledger backup",
     "ledger moved",
     "ledger new",
@@ -98,6 +99,7 @@ class Durability(Case):
             "key list": [],
             "key new": [],
             "key retire": [world.must("key", "new").strip()],
+            "key trust": [keygen(at / "laptop.pem")],
             "ledger acknowledge-loss": [],
             "ledger backup": [at / "backup"],
             "ledger hash": [],

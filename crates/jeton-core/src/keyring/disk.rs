@@ -173,7 +173,7 @@ fn bad_file(path: &Path, source: KeyFileError) -> KeyringError {
 }
 
 /// Returns a function that adds the action and the path to a system error.
-fn io_error(action: &'static str, path: &Path) -> impl Fn(io::Error) -> KeyringError {
+pub(super) fn io_error(action: &'static str, path: &Path) -> impl Fn(io::Error) -> KeyringError {
     move |source| KeyringError::Io { action, path: path.into(), source }
 }
 

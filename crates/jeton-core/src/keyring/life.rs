@@ -51,12 +51,14 @@ pub fn write_new(
     Ok(KeyPair { private, public })
 }
 
-/// Writes a public key durably as `<trusted>/<purpose>/<keyid>.pem`, and returns that path. Fails
-/// as [`write_new`] does.
+/// Writes a public key durably as `<trusted>/<purpose>/<keyid>.pem`, and returns that path. The
+/// service can read it whatever the umask is. Fails as [`write_new`] does.
+#[cfg(feature = "program")]
 #[doc(hidden)]
 pub fn trust(trusted: &Path, key: TrustedKey) -> Result<PathBuf, KeyringError> {
     let public = prepare_public(trusted, key)?;
-    disk::write_new_file(&public, 0o644, &encode_public(&key.key))?;
+    crate::os::durable::replace(&public, 0o644, encode_public(&key.key).as_bytes())
+        .map_err(disk::io_error("write", &public))?;
     Ok(public)
 }
 

@@ -40,6 +40,7 @@ pub use file::{
     decode_any_private, decode_private, decode_public, encode_any_private, encode_private,
     encode_public,
 };
+#[cfg(feature = "program")]
 #[doc(hidden)]
 pub use life::trust;
 pub use life::{KeyPair, RETIRED, retire, write_new};

@@ -183,6 +183,11 @@ impl State {
         self.parts.access.blocked().contains(user)
     }
 
+    /// Returns the IDs of the revoked keys.
+    pub fn revoked_keys(&self) -> impl Iterator<Item = KeyId> {
+        self.parts.revoked.keys.iter().copied()
+    }
+
     /// Returns the number of revocations: of tokens, batches, users and keys.
     #[must_use]
     pub fn revocations(&self) -> usize {

@@ -116,6 +116,17 @@ pub struct KeyInfo {
     pub purpose: KeyPurpose,
 }
 
+/// The route that returns [`LoadedKeys`]. Only the local socket has it, and it needs no admin key.
+pub const KEYS_PATH: &str = "/nodes/v1/keys";
+
+/// What the running service knows about signing keys.
+#[derive(Debug, Deserialize, Serialize)]
+pub struct LoadedKeys {
+    /// The SHA-256 of each public key that it has loaded, in hex.
+    pub trusted: Vec<String>,
+    pub revoked: Vec<KeyId>,
+}
+
 /// The request to trust the clock of a node. It has no fields.
 #[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]

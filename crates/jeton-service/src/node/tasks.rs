@@ -6,6 +6,7 @@
 //! | task | does | waits for | or else |
 //! |---|---|---|---|
 //! | `reloading` | reloads the configuration | SIGHUP | |
+//! | `answering_reloads` | does the same | a request on the local socket | |
 //! | `announcing` | wakes the enforcement loops, and answers long polls | a change of access, a probe's deadline, a request for tunnels | |
 //! | `enforcing` | writes the files in `[gate]`; stands in for `jeton enforce` | `announcing`, its files | 5 s |
 //! | `ending_access` | revokes devices after a last day | the next last day, a change of access | 1 min |
@@ -68,6 +69,7 @@ impl Runner {
                 self.reload();
             }
         };
+        let answering_reloads = service.reloads.answer(|| self.reload());
         let tunnel_requests = service.people_sources.connections.watch_requests();
         let announcing = Box::pin(service.coordinator.announce_work(tunnel_requests));
         let enforcing = Box::pin(self.enforce());
@@ -104,6 +106,7 @@ impl Runner {
             with(link.as_ref(), async |_| Box::pin(service.keep_comparing_nodes()).await);
         tokio::join!(
             reloading,
+            answering_reloads,
             announcing,
             enforcing,
             ending_access,

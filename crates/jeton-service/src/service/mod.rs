@@ -15,6 +15,7 @@
 //!   readings              the values of the metrics
 //! changes
 //!   link_records          records links, and lets only one run renew a device
+//!   reloads               passes on the reload requests of local commands
 //! background work
 //!   invitations           notes expired invitations before their links are forgotten
 //!   node_comparison       compares keys and files with those of the other nodes
@@ -33,6 +34,7 @@ mod other_nodes;
 mod overview;
 mod people;
 mod readings;
+mod reloads;
 mod revocation_matches;
 mod roster;
 mod state;

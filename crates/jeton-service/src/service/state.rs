@@ -10,6 +10,7 @@ use jeton_openvpn::findings::VpnFinding;
 
 use super::health::survey::Surveys;
 use super::link_records::LinkRecords;
+use super::reloads::ReloadRequests;
 use crate::access::{Access, AccessParts};
 use crate::activity::Activity;
 use crate::activity::metrics::Metrics;
@@ -46,6 +47,7 @@ pub struct Service {
     pub(crate) coordinator: Arc<Coordinator>,
     pub(crate) people_sources: Arc<PeopleSources>,
     pub sign_in: Arc<SignIn>,
+    pub(crate) reloads: ReloadRequests,
     pub(crate) surveys: Surveys,
     pub(crate) comparisons: Comparisons,
     pub(crate) link_records: Arc<LinkRecords>,
@@ -127,6 +129,7 @@ impl Service {
             minter: ArcSwapOption::empty(),
             mailer: ArcSwapOption::empty(),
             findings: ArcSwap::default(),
+            reloads: ReloadRequests::default(),
             coordinator,
             people_sources,
             sign_in,

@@ -115,7 +115,7 @@ pub(super) struct ChangeOptions {
 /// Sends the change to the node. During an election the node itself tries again.
 pub(super) fn run(command: &ChangeCommand, global: &Global) -> Result<(), Failure> {
     let ChangeOptions { format, node } = command.options();
-    let node = node.open(&global.load()?)?;
+    let node = node.open(global)?;
     let request = if let ChangeCommand::Promote { all: true, .. } = command {
         let promote = members::wait_for_learners(&node, output::remark)?;
         if promote.is_empty() {

@@ -50,11 +50,11 @@ pub(crate) struct InviteArgs {
 }
 
 pub(super) fn run(args: &InviteArgs, global: &Global) -> Result<(), Failure> {
-    let config = global.load()?;
-    let node = args.node.open(&config)?;
+    let config = args.node.config(global)?;
+    let node = args.node.open(global)?;
     let Invite { line, expires_at } = if args.node.is_local() {
         let options = (args.address.as_deref(), args.signer);
-        cluster::invite(&config, &node, options, args.node.passphrase(), output::remark)?
+        cluster::invite(config, &node, options, args.node.passphrase(), output::remark)?
     } else {
         node.invite()?
     };

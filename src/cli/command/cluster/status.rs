@@ -51,7 +51,7 @@ pub(crate) struct StatusArgs {
 }
 
 pub(super) fn run(args: &StatusArgs, global: &Global) -> Result<(), Failure> {
-    let node = args.node.open(&global.load()?)?;
+    let node = args.node.open(global)?;
     let members = members::request(&node)?;
     output::show(&match args.format {
         MembersFormat::Text => {

@@ -41,11 +41,11 @@ enum DeviceCommand {
 }
 
 pub(crate) fn run(args: DeviceArgs, global: &Global) -> Result<(), Failure> {
-    let config = global.load()?;
-    let node = args.node.open(&config)?;
+    let config = args.node.config(global)?;
+    let node = args.node.open(global)?;
     match args.command {
         DeviceCommand::List(args) => list::run(args, &node),
-        DeviceCommand::Revoke(args) => revoke::run(&args, &node, &config),
+        DeviceCommand::Revoke(args) => revoke::run(&args, &node, config),
         DeviceCommand::Label(args) => label::run(args, &node),
         DeviceCommand::Renew(renew) => renew::run(&renew, node, args.node.passphrase(), global),
     }

@@ -143,7 +143,7 @@ pub(crate) fn run(args: EnforceArgs, global: &Global) -> Result<(), Failure> {
             daemon::elsewhere(&openvpn, ca_cert.as_deref(), &nodes, &file, management)
         }
         (Some(EnforceCommand::Add { name, format, node }), _) => {
-            let node = node.open(&global.load()?)?;
+            let node = node.open(global)?;
             let new = NewServer { name: name.to_string() };
             let added: ServerCredential = node.post(AdminRole::Admin, "servers", &new)?;
             output::show_change(format, &*added.credential, &added)?;
@@ -155,7 +155,7 @@ pub(crate) fn run(args: EnforceArgs, global: &Global) -> Result<(), Failure> {
         }
         (Some(EnforceCommand::Approve(args)), _) => pki::approve(&args, &global.load()?),
         (Some(EnforceCommand::Remove { name, format, node }), _) => {
-            let node = node.open(&global.load()?)?;
+            let node = node.open(global)?;
             let removal = ServerRemoval { name };
             let done: ServersRemoved = node.post(AdminRole::Admin, "servers/removals", &removal)?;
             output::show_change(format, format!("removed {}", done.removed.join(", ")), &done)

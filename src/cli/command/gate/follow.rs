@@ -53,7 +53,7 @@ pub(crate) struct FollowArgs {
 pub(super) fn run(args: &FollowArgs, global: &Global) -> Result<(), Failure> {
     let node = match &args.token_file {
         Some(file) => args.node.open_with_token(file)?,
-        None => args.node.open(&global.load()?)?,
+        None => args.node.open(global)?,
     };
     let work = WorkFeed::for_gate(&node)?;
     let waiter = work.waiter(&CancellationToken::new());

@@ -38,7 +38,7 @@ pub(super) struct AcknowledgeLossArgs {
 }
 
 pub(super) fn run(args: &AcknowledgeLossArgs, global: &Global) -> Result<(), Failure> {
-    let node = args.node.open(&global.load()?)?;
+    let node = args.node.open(global)?;
     let loss: AcknowledgedLoss = node.post(AdminRole::Admin, "loss", &NewLossAcknowledgment {})?;
     let text = if loss.restored || loss.set_back {
         "The ledger counts as complete again."

@@ -49,7 +49,7 @@ pub(super) fn run(args: &BackupArgs, global: &Global) -> Result<(), Failure> {
     if !is_stdout && path.exists() {
         return Err(Failure::say(format!("{} exists", path.display()), "name a new file"));
     }
-    let backup = args.node.open(&global.load()?)?.backup()?;
+    let backup = args.node.open(global)?.backup()?;
     let (name, copy) = if is_stdout {
         ("The backup".into(), write_to_stdout(&backup)?)
     } else {

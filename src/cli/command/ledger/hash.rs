@@ -35,7 +35,7 @@ pub(super) struct HashArgs {
 }
 
 pub(super) fn run(args: &HashArgs, global: &Global) -> Result<(), Failure> {
-    let node = args.node.open(&global.load()?)?;
+    let node = args.node.open(global)?;
     let StateHash { applied, hash } = node.get("state")?;
     output::show(&match args.format {
         InspectFormat::Text => {

@@ -43,7 +43,7 @@ pub(super) struct TrustClockArgs {
 }
 
 pub(super) fn run(args: &TrustClockArgs, global: &Global) -> Result<(), Failure> {
-    let node = args.node.open(&global.load()?)?;
+    let node = args.node.open(global)?;
     let trusted: TrustedClock = node.post(AdminRole::Admin, "clock", &NewClockTrust {})?;
     let TrustedClock { now, log_time_before } = trusted;
     output::show_change(args.format, format!("The clock of the service shows {now}."), &trusted)?;

@@ -15,10 +15,11 @@ use jeton_service::api::tokens::TokenInfo;
 use crate::cli::command::revoke;
 use crate::cli::terminal::output;
 use crate::client::AdminClient;
+use crate::client::link_verifier::LinkVerifier;
 
 /// Revokes the token of `argument`, which is an id, a token or a link.
 pub(super) fn run(node: &AdminClient, argument: &str, trusted: &Path) -> Result<(), Failure> {
-    let target = revoke::token(argument, trusted)?;
+    let target = revoke::token(argument, LinkVerifier::Keys(trusted))?;
     let nonce = delete(node, target, SystemClock.now())?;
     output::show(&format!("Deleted token {nonce}\n"))
 }

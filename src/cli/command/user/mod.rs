@@ -90,16 +90,16 @@ enum UserCommand {
 }
 
 pub(crate) fn run(args: UserArgs, global: &Global) -> Result<(), Failure> {
-    let config = global.load()?;
-    let node = args.node.open(&config)?;
+    let config = args.node.config(global)?;
+    let node = args.node.open(global)?;
     match args.command {
         UserCommand::List(args) => list::run(&args, &node),
         UserCommand::Show(args) => show::run(&args, &node),
         UserCommand::Set(args) => set::run(args, &node),
-        UserCommand::Block(args) => block::block(&args, &node, &config),
-        UserCommand::Sync(args) => sync::run(&args, &node, &config),
+        UserCommand::Block(args) => block::block(&args, &node, config),
+        UserCommand::Sync(args) => sync::run(&args, &node, config),
         UserCommand::Unblock(args) => block::unblock(&args, &node),
-        UserCommand::ConfirmLastDay(args) => last_day::run(&args, &node, &config),
+        UserCommand::ConfirmLastDay(args) => last_day::run(&args, &node, config),
         UserCommand::AllowAutologin { user, format } => {
             let user = user.name();
             node.permit(user, true)?;

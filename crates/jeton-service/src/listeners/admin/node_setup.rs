@@ -1,15 +1,15 @@
-//! The routes by which `jeton cluster invite` and `jeton setup` add and update nodes. Only the local
-//! socket has them, and they are not part of the API.
+//! The routes by which `jeton cluster invite`, `jeton setup` and `jeton key` add and update nodes.
+//! Only the local socket has them, and they are not part of the API.
 
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Payload, ServiceConfig};
 use jeton_core::token::AdminRole;
-use rustix::process::{Signal, getpid, kill_process};
 
 use super::enforcement::{AtSocket, admit_this_machine, read};
 use super::error::AdminError;
 use super::listener::{AdminListener, Changeable};
 use crate::api::cluster::Invite;
+use crate::api::node::{KEYS_PATH, LoadedKeys};
 use crate::peers::node_files::{
     COMPARISON_PATH, Enclosures, INVITATION_PATH, NodeComparison, RELOAD_PATH,
 };
@@ -21,6 +21,7 @@ pub(super) fn configure(app: &mut ServiceConfig) {
     app.route(INVITATION_PATH, web::post().to(invite));
     app.route(COMPARISON_PATH, web::post().to(compare));
     app.route(RELOAD_PATH, web::post().to(reload));
+    app.route(KEYS_PATH, web::post().to(keys));
 }
 
 /// Invites a node, which gets the secrets in the request. The service adds none of its own keys.
@@ -54,7 +55,7 @@ async fn compare(
     Ok(Json(listener.service.fetch_node_files(is_new.unwrap_or_default()).await))
 }
 
-/// Reloads a node that no service manager runs. Returns `false` if that is not possible.
+/// Reloads the service as SIGHUP does, and answers `true` when that is done.
 async fn reload(
     request: HttpRequest,
     listener: Data<AdminListener>,
@@ -62,7 +63,21 @@ async fn reload(
 ) -> Result<Json<bool>, AdminError> {
     admit_this_machine(&request, &listener)?;
     read::<()>(payload, REQUEST_LEN_MAX).await?;
-    // The signal would stop the demo, which has no other nodes.
-    let is_member = !listener.service.other_nodes().is_empty();
-    Ok(Json(is_member && kill_process(getpid(), Signal::HUP).is_ok()))
+    Ok(Json(listener.service.reloads.request().await))
+}
+
+/// Returns the keys that the service has loaded, and the revoked keys.
+async fn keys(
+    request: HttpRequest,
+    listener: Data<AdminListener>,
+    payload: Payload,
+) -> Result<Json<LoadedKeys>, AdminError> {
+    admit_this_machine(&request, &listener)?;
+    read::<()>(payload, REQUEST_LEN_MAX).await?;
+    let keyring = listener.service.redeemer.keys.keyring();
+    let state = listener.service.ledger.copy().state;
+    Ok(Json(LoadedKeys {
+        trusted: keyring.iter().map(|(_path, trusted)| trusted.key.sha256()).collect(),
+        revoked: state.revoked_keys().collect(),
+    }))
 }

@@ -20,6 +20,7 @@ mod limits;
 mod log;
 mod mail;
 mod openvpn;
+mod optional;
 mod profiles;
 mod setting;
 mod share;

@@ -20,6 +20,7 @@ use zeroize::Zeroizing;
 use super::{World, admin, world};
 use crate::activity::EventKind;
 use crate::api::enforcement::LOCAL_CREDENTIAL;
+use crate::api::node::KEYS_PATH;
 use crate::listeners::admin::{Inviter, NoInvitation, Operator};
 use crate::peers::node_files::{COMPARISON_PATH, Enclosures, INVITATION_PATH, RELOAD_PATH};
 
@@ -265,7 +266,7 @@ async fn rejects_changes_that_name_no_node() {
 #[actix_web::test]
 async fn no_admin_token_opens_the_routes_of_the_local_socket() {
     let bearer = admin(AdminRole::Admin);
-    for path in [INVITATION_PATH, COMPARISON_PATH, RELOAD_PATH] {
+    for path in [INVITATION_PATH, COMPARISON_PATH, RELOAD_PATH, KEYS_PATH] {
         for bearer in [bearer.as_str(), LOCAL_CREDENTIAL] {
             let (status, answer) = world().post(path, bearer, json!({})).await;
             assert!([401, 403, 404].contains(&status.as_u16()), "{path}: {status} {answer}");
