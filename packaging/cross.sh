@@ -68,7 +68,8 @@ check)
 build)
     check_compiler "$2"
     [ "$status" = 0 ] || exit "$status"
-    exec "${CARGO:-cargo}" zigbuild --locked --profile "$3" --bin jeton --target "$2-unknown-linux-gnu.$glibc"
+    exec "${CARGO:-cargo}" zigbuild --locked --profile "$3" --bin jeton --bin jeton-mint \
+        --target "$2-unknown-linux-gnu.$glibc"
     ;;
 cpu) cpu_of "$2" ;;
 run)

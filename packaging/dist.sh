@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds what a release consists of, in target/dist: the static program jeton, the list of the
-# packages in it (CycloneDX), and their checksums.
+# Builds what a release consists of, in target/dist: the static binaries, the list of the
+# packages in them (CycloneDX), and their checksums.
 #
 #   dist.sh [TARGET]        by default, musl for this processor
 #
@@ -21,7 +21,8 @@ export SOURCE_DATE_EPOCH
 "$cargo" cyclonedx --quiet --format json --spec-version 1.5 --describe binaries --no-build-deps \
     --target "$target"
 sed "s|path+file://$PWD|path+file:///jeton|" jeton_bin.cdx.json > target/dist/jeton.cdx.json
-rm jeton_bin.cdx.json
+# jeton contains all packages of jeton-mint.
+rm -f jeton_bin.cdx.json crates/jeton-mint/*.cdx.json
 
 cd target/dist
-sha256sum jeton jeton.cdx.json | tee SHA256SUMS
+sha256sum jeton jeton-mint jeton.cdx.json | tee SHA256SUMS

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the static program target/dist/jeton, with musl.
+# Builds the static binaries jeton and jeton-mint in target/dist, with musl.
 #
 #   static.sh [TARGET]        by default, the one for this processor
 set -euo pipefail
@@ -18,5 +18,5 @@ export RUSTFLAGS="--remap-path-prefix=$PWD=/jeton --remap-path-prefix=$cargo_hom
 export CFLAGS="-ffile-prefix-map=$PWD=/jeton -ffile-prefix-map=$cargo_home=/cargo"
 RUSTFLAGS+=" -C target-feature=+crt-static"
 "${CARGO:-cargo}" build --profile dist --locked --target "$target" --target-dir target
-install -D -m 755 "target/$target/dist/jeton" target/dist/jeton
+install -D -m 755 -t target/dist "target/$target/dist"/{jeton,jeton-mint}
 [[ $target != "$(uname -m)"-* ]] || target/dist/jeton --version

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Creates the directory tree that the packages install: packaging/tree.sh PROGRAM ROOT
+# PROGRAM is the binary jeton, and jeton-mint is taken from the same directory.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 program=$(realpath "$1") root=$2
@@ -9,6 +10,12 @@ jeton() { "$here/cross.sh" run "$program" "$@"; }
 
 install -D -m 755 "$program" "$root/usr/bin/jeton"
 ln -s jeton "$root/usr/bin/sacli"
+minter=$(dirname "$program")/jeton-mint
+if [ -e "$minter" ]; then
+    install -m 755 "$minter" "$root/usr/bin/"
+else
+    echo "warning: $minter does not exist, so the package will not contain it" >&2
+fi
 
 install -d "$share/man/man1" "$share/man/man5" "$root/etc/jeton"
 jeton man --dir "$share/man/man1"

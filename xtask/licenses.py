@@ -19,11 +19,12 @@ ROOT = Path(__file__).resolve().parent.parent
 FILE = ROOT / "packaging/THIRD-PARTY-LICENSES.txt"
 BOTS = ROOT / "crates/jeton-service/src/listeners/public/bots.txt"
 TARGETS = [f"--target={cpu}-unknown-linux-{libc}" for cpu in ("x86_64", "aarch64") for libc in ("gnu", "musl")]
+MINTER_TARGETS = [f"--target={one}" for one in ("x86_64-pc-windows-msvc", "x86_64-apple-darwin", "aarch64-apple-darwin")]
 LICENSE_FILE = re.compile(r"(LICEN[CS]E|COPYING|COPYRIGHT|NOTICE)(?!.*\.rs$).*")
 PLACEHOLDER = "<year> <copyright holders>"
 RULE = "=" * 79
 HEAD = """\
-Licenses of third-party code in jeton
+Licenses of third-party code in jeton and jeton-mint
 
 `make licenses` generates this file with cargo-about. Where a crate offers a choice of licenses, the
 file has one of them. The source of each crate is at https://crates.io/crates/NAME.
@@ -38,8 +39,9 @@ def cargo(*arguments: str) -> str:
 
 
 def linked_crates() -> set[str]:
-    """Returns `NAME VERSION` of each crate in the binary, except jeton's own."""
-    tree = cargo("tree", "--locked", "-p", "jeton", "-e", "normal,no-proc-macro", "--prefix", "none", *TARGETS)
+    """Returns `NAME VERSION` of each crate in the binaries, except jeton's own."""
+    command = ["tree", "--locked", "-e", "normal,no-proc-macro", "--prefix", "none"]
+    tree = cargo(*command, "-p", "jeton", *TARGETS) + cargo(*command, "-p", "jeton-mint", *MINTER_TARGETS)
     crates = re.findall(r"(?m)^(\S+) v(\S+)", tree)
     return {f"{name} {version}" for name, version in crates if not re.fullmatch("jeton(-.*)?", name)}
 
@@ -49,7 +51,7 @@ def notices(linked: set[str]) -> dict[tuple[str, str], set[str]]:
     options = ["--locked", "--offline", "--fail", "--format", "json", "--config", "packaging/about.toml"]
     cargo("fetch", "--locked")
     found = defaultdict(set)
-    for license in json.loads(cargo("about", "generate", *options, *TARGETS))["licenses"]:
+    for license in json.loads(cargo("about", "generate", *options, *TARGETS, *MINTER_TARGETS))["licenses"]:
         for user in license["used_by"]:
             crate = user["crate"]
             name = f"{crate['name']} {crate['version']}"

@@ -149,16 +149,22 @@ deny: ## check licenses, bans and sources of the dependencies
 	    command -v cargo-deny >/dev/null || tests/e2e/install.sh --check lint && \
 	    $(CARGO) deny --locked check bans licenses sources
 
+advisories: ## check the dependencies for known vulnerabilities (needs cargo-deny and the network)
+	PATH=$$PATH:$$PWD/tests/e2e/.tools/deny/bin $(CARGO) deny --locked check advisories
+
 check-licenses: ## check that packaging/THIRD-PARTY-LICENSES.txt lists exactly the linked crates
 	python3 -B xtask/licenses.py --check
 
 check-generated-licenses: licenses ## check that this file is what cargo-about generates
 	git diff --exit-code packaging/THIRD-PARTY-LICENSES.txt
 
-check-core: ## check that the library without features needs no tokio, actix, rustls, moka or clap, and that no build has test support
+check-core: ## check that the library without features and jeton-mint stay small, and that no build has test support
 	@! $(CARGO) tree --locked -p jeton --no-default-features -e normal --prefix none | \
 	    grep -E '^(tokio|actix-[a-z]+|rustls|moka|clap) ' || \
 	    { echo 'the library depends on the above'; exit 1; }
+	@! $(CARGO) tree --locked -p jeton-mint --target all -e normal,build --prefix none | \
+	    grep -E '^(tokio|rustls|socket2|cc) ' || \
+	    { echo 'jeton-mint must need no async runtime, network or C compiler, but depends on the above'; exit 1; }
 	@! $(CARGO) tree --locked -p jeton -e normal --prefix none --format '{p} {f}' | grep test-support || \
 	    { echo 'the program has the above, which only tests may have'; exit 1; }
 
@@ -171,7 +177,7 @@ check-features: ## check that `make test P=CRATE` reuses the dependencies of `ma
 	    { echo "P=$$crate would rebuild the above: enable their other features in benches/Cargo.toml"; exit 1; }; \
 	done
 
-check-portable: ## check that the library without features compiles for Windows and macOS
+check-portable: ## check that the library without features and jeton-mint compile for Windows and macOS
 	xtask/portable.sh
 
 doc: ## build the documentation; warnings are errors
@@ -224,6 +230,10 @@ bench-failover: fastest ## the time without counted links after the leader fails
 
 bench-users: fastest ## compare jobs for 2,000 and 20,000 users; fails above twice the time for one user, or twelve times for all
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/users.py
+
+bench-minter: ## the size of jeton-mint, and its time for a link compared with minisign and openssl (needs both, and hyperfine)
+	$(CARGO) build --release --locked -p jeton-mint
+	benches/minter.sh target/release/jeton-mint
 
 bench-idle: fastest ## CPU, wake-ups and disk writes of the three idle processes; takes half an hour (root)
 	JETON=$$PWD/target/dist/jeton $(PYTHON) benches/idle.py

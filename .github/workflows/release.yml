@@ -1,12 +1,53 @@
-# Builds the packages for x86-64 and ARM, the static binary and their checksums from a tag, into a draft release.
+# Builds the packages for x86-64 and ARM, the static binary, jeton-mint for Linux, macOS and Windows, and their
+# checksums from a tag, into a draft release.
 name: release
 on:
   push:
     tags: ["v[0-9]*"]
 permissions:
-  contents: write
+  contents: read
 jobs:
+  advisories:
+    uses: ./.github/workflows/advisories.yml
+
+  minter:
+    strategy:
+      matrix:
+        include:
+          - { os: ubuntu-24.04, target: x86_64-unknown-linux-musl, file: jeton-mint-linux-x86_64 }
+          - { os: ubuntu-24.04-arm, target: aarch64-unknown-linux-musl, file: jeton-mint-linux-arm64 }
+          - { os: macos-15, target: aarch64-apple-darwin, file: jeton-mint-macos-arm64 }
+          - { os: macos-15, target: x86_64-apple-darwin, file: jeton-mint-macos-x86_64 }
+          - os: windows-2025
+            target: x86_64-pc-windows-msvc
+            file: jeton-mint-windows-x86_64
+            suffix: .exe
+    runs-on: ${{ matrix.os }}
+    defaults:
+      run:
+        shell: bash
+    env:
+      TARGET: ${{ matrix.target }}
+      # Otherwise the binary needs the Visual C++ runtime.
+      CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -C target-feature=+crt-static
+    steps:
+      - uses: actions/checkout@v6
+      - run: cargo test --locked -p jeton-mint
+      - name: Build
+        run: |
+          rustup target add "$TARGET"
+          cargo build --locked --profile dist -p jeton-mint --target "$TARGET"
+          cp "target/$TARGET/dist/jeton-mint${{ matrix.suffix }}" "${{ matrix.file }}${{ matrix.suffix }}"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.file }}
+          path: ${{ matrix.file }}${{ matrix.suffix }}
+          if-no-files-found: error
+
   release:
+    needs: [advisories, minter]
+    permissions:
+      contents: write
     # The packages do not depend on the runner's glibc, because Zig links them.
     runs-on: ubuntu-24.04
     env:
@@ -41,10 +82,16 @@ jobs:
           make deb rpm PROFILE=dist ARCH=amd64
           make deb rpm PROFILE=dist ARCH=arm64
           make dist
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: jeton-mint-*
+          merge-multiple: true
+          path: target/dist
       - name: Draft the release
         working-directory: target/dist
         run: |
           cp ../../packaging/THIRD-PARTY-LICENSES.txt .
           files=(jeton jeton.cdx.json THIRD-PARTY-LICENSES.txt jeton_*_{amd64,arm64}.deb jeton-*.{x86_64,aarch64}.rpm)
+          files+=(jeton-mint-{linux,macos,windows}-*)
           sha256sum "${files[@]}" > SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." "${files[@]}" SHA256SUMS

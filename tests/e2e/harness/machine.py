@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from processes import HARNESS, JETON, ROOT, TIMEOUT_S, must, old_program, require, run, wait_until
+from processes import HARNESS, JETON, JETON_MINT, ROOT, TIMEOUT_S, must, old_program, require, run, wait_until
 
 PACKAGING = ROOT / "packaging"
 NAME = "vpn.example.com"
@@ -24,11 +24,13 @@ def package(kind, compression="zstd"):
     zstd is much faster than the default, which `compression=""` selects for a deb."""
     directory = Path(tempfile.mkdtemp(prefix="jeton-e2e-packages-"))
     atexit.register(shutil.rmtree, directory)
-    program = directory / "jeton"
+    program, minter = directory / "jeton", directory / "jeton-mint"
     must(["strip", "-o", program, JETON])
+    must(["strip", "-o", minter, JETON_MINT])
     setting = [f"DPKG_DEB_COMPRESSOR_TYPE={compression}"] if compression else ["DPKG_DEB_COMPRESSOR_LEVEL=0"]
     must(["env", *setting, PACKAGING / f"{kind}.sh", program, directory])
     program.unlink()
+    minter.unlink()
     return next(directory.iterdir())
 
 

@@ -116,7 +116,7 @@ class Package(Case):
         self.machine.copy_package("rpm")
         of_deb = self.must("dpkg --listfiles jeton").split()
         self.must("dpkg --purge jeton; rpm --install --nodeps jeton-*.rpm")
-        self.must("runuser -u jeton -- jeton --version; systemctl cat jeton")
+        self.must("runuser -u jeton -- jeton --version; jeton-mint --version; systemctl cat jeton")
         of_rpm = self.must("rpm --query --list jeton").replace("site-functions", "vendor-completions")
         # rpm refuses a package that has a directory of another one, with another mode.
         own = {path for path in of_deb if "jeton" in path or "sacli" in path}

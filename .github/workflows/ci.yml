@@ -1,0 +1,48 @@
+# Runs the Rust tests and the linters, and tests jeton-mint on each of its systems. The end-to-end
+# tests need a dedicated Debian machine; .ci/run runs them.
+name: ci
+on:
+  pull_request:
+  # These runs fill the cache that pull requests start from.
+  push:
+    branches: [main]
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: Swatinem/rust-cache@v2
+      - run: make test simulate-short
+
+  lint:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    env:
+      # Pinned, because each new clippy finds new warnings in unchanged code.
+      RUSTUP_TOOLCHAIN: 1.95.0
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - run: rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin
+      - uses: Swatinem/rust-cache@v2
+      - uses: mamba-org/setup-micromamba@v2
+      - run: tests/e2e/install.sh lint
+      - run: make --keep-going fmt-check lint lint-scripts deny check-licenses check-core check-features doc
+
+  minter:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-15, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo test --locked -p jeton-mint
