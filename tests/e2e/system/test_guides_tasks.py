@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
+import console
 import installers
 import test_guides
 import vpn
@@ -159,10 +160,37 @@ class Mail(Tasks):
 
 
 class KeysAndCa(Tasks):
+    def follow_laptop_page(self, heading: str, **words: str) -> str:
+        """Runs a section's commands for both machines here, and compares the output that it shows."""
+        text, screen = section("laptop.md", heading), ""
+        for word, value in words.items():
+            text = text.replace(word, value)
+        for step in console.steps_of_page(text):
+            if not step.command.startswith(("ssh ", "scp ")):
+                printed = self.must(f"export JETON_PASSPHRASE=secret; umask 077; {step.command} 2>&1")
+                self.assertTrue(not step.output or step.shows(printed), (step, printed))
+                screen += printed
+        return screen
+
+    def mint_on_a_laptop(self) -> None:
+        key = self.follow_laptop_page("Create a key").split()[0]
+        self.follow_laptop_page("Trust it on the server")
+        used, revoked, lost = (self.follow_laptop_page("Mint a link").split("/t/")[1].strip() for _ in range(3))
+        status, profile, _ = self.get(f"/rest/GetProfileViaToken?token={used}", "127.0.0.1")
+        self.assertEqual(status, 200, profile)
+        self.assert_connects(profile)
+
+        self.file("/root/link.txt").write_text(revoked)
+        self.follow_laptop_page("Revoke a link")
+        self.assertEqual(self.download(revoked), 410)
+        self.assertIn("alice", self.follow_laptop_page("Administer from a Linux laptop"))
+        self.follow_laptop_page("If you lose the laptop", KEY_ID=key)
+        wait_until("the reload", lambda: self.download(lost) == 404)
+        self.assertEqual(self.states("alice"), ["revoked"])
+
     def test_a_key_is_rotated_and_the_ca_is_replaced(self) -> None:
         [key] = self.file("/etc/jeton/keys/signing").glob("profile-*.pem")
-        elsewhere = {"profile-69920ecd.pem": f"/etc/jeton/keys/signing/{key.name}"}
-        self.follow("ca.md", "Mint on another machine", **elsewhere)
+        self.mint_on_a_laptop()
         link = self.mint("--user", "alice")
         self.run_quoted("ca.md", "Rotate a key", OLD=key.stem.removeprefix("profile-"))
         self.assertFalse(key.exists())
