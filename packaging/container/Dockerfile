@@ -16,7 +16,7 @@ COPY . .
 ARG SOURCE_COMMIT
 RUN packaging/static.sh && packaging/container/root.sh target/dist/jeton /image
 
-# The OpenVPN server of compose.yaml.
+# The services `openvpn` and `enforce` of compose.yaml.
 FROM debian:trixie-slim AS openvpn
 # hadolint ignore=DL3008
 RUN apt-get update && \

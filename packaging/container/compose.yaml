@@ -27,7 +27,13 @@ services:
     restart: unless-stopped
     # The first time, that container sets jeton up.
     depends_on: {openvpn: {condition: service_healthy}}
-    ports: ["443:8443"]
+    environment:
+      # A published port cannot lead to the container's loopback address.
+      JETON_ADMIN_LISTEN: 0.0.0.0:8444
+      JETON_ADMIN_LINK_URL: https://localhost:8444
+      # The admin pages mint links only if you export this variable.
+      JETON_ADMIN_SIGNING_KEY:
+    ports: ["443:8443", "127.0.0.1:8444:8444"]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -38,16 +44,22 @@ services:
   # Disconnects revoked devices, and confirms that the server refuses them. The service `jeton`
   # gets no management socket.
   enforce:
-    build: {context: ../.., dockerfile: packaging/container/Dockerfile}
+    build: {context: ../.., dockerfile: packaging/container/Dockerfile, target: openvpn}
+    entrypoint: [jeton]
+    working_dir: /var/lib/jeton
     command: [enforce, --openvpn, /etc/openvpn/server/server.conf]
     restart: unless-stopped
-    depends_on: {openvpn: {condition: service_healthy}}
+    depends_on: {openvpn: {condition: service_healthy, restart: true}}
     healthcheck: {disable: true}
     user: "0:0"
-    network_mode: none
+    # It tests the server with an OpenVPN client, and checks which files the server has loaded.
+    network_mode: service:openvpn
+    pid: service:openvpn
     read_only: true
+    tmpfs: [/tmp]
     cap_drop: [ALL]
-    cap_add: [DAC_OVERRIDE]
+    # The capabilities of packaging/system/jeton-enforce.service.
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID, SYS_PTRACE]
     security_opt: ["no-new-privileges:true"]
     volumes:
       - openvpn:/etc/openvpn/server:ro

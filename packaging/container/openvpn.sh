@@ -5,6 +5,13 @@ set -eu
 cd /etc/openvpn/server
 jeton_user=65532:65532
 
+# Lets jeton read the PKI's certificates and index. The keys in pki/private stay unreadable.
+share_certificates() {
+    chgrp "${jeton_user#*:}" pki
+    chmod 750 pki
+    chmod -R a+rX pki/ca.crt pki/index.txt pki/issued
+}
+
 create() {
     [ -z "$(ls -A)" ] || {
         echo "error: $PWD is neither empty nor from this script" >&2
@@ -51,11 +58,12 @@ persist-tun
 CONF
     jeton init --openvpn "$PWD" --issue --dir /var/lib/jeton
     chown -R "$jeton_user" /var/lib/jeton
+    share_certificates
     touch created
     trap - EXIT
 }
 
-[ -e created ] || create
+if [ -e created ]; then share_certificates; else create; fi
 # OpenVPN lets every user open its socket.
 install -d -m 700 /run/openvpn-server
 iptables -t nat -C POSTROUTING -s 10.8.0.0/24 -j MASQUERADE 2>/dev/null ||
