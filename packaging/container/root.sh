@@ -6,6 +6,8 @@ set -eu
 jeton=$1 root=$2
 umask 022
 mkdir -p "$root/usr/bin" "$root/etc" "$root/var/lib/jeton" "$root/var/cache/jeton"
+# A download node keeps its files here.
+mkdir -m 1777 "$root/tmp"
 install -m 755 "$jeton" "$root/usr/bin/jeton"
 ln -s jeton "$root/usr/bin/sacli"
 install -D -m 644 -t "$root/usr/share/doc/jeton" "$(dirname "$0")/../THIRD-PARTY-LICENSES.txt"

@@ -10,10 +10,41 @@ publicUrl: https://vpn.example.com
 # Secret of the type kubernetes.io/tls with a certificate for that host.
 tlsSecret: jeton-tls
 
-# Nodes that decide (3 survive the loss of one), and nodes that only serve links. A new node
-# is a learner until you promote it: see the notes after the installation.
+# Secret whose key `secret` contains the cluster's shared secret (`openssl rand -hex 32`). With it,
+# pods join and become voters by themselves. Without it, you invite and promote each pod.
+clusterSecret: ""
+
+# The pods with a volume: voters (3 survive the loss of one), and further pods that do not vote.
 voters: 3
 learners: 0
+
+# Download nodes, which have no volume and no signing key. They run only with clusterSecret.
+downloads:
+  replicas: 2
+  # With maxReplicas, an autoscaler runs between `replicas` and that many pods.
+  autoscaling:
+    maxReplicas: 0
+    targetCPUUtilizationPercentage: 70
+  # Variables for these pods only. They take all shared settings from the voters.
+  settings: {}
+  # The default is `resources` below.
+  resources: {}
+
+# Secret with the signing keys. Without it, `jeton init` creates them on the first pod's volume.
+keysSecret: ""
+
+# The files in that Secret: the private key that signs, and all trusted public keys.
+# If you mint only on other machines, set profile.signing to "".
+keys:
+  profile:
+    signing: profile.pem
+    trusted: [profile.pub.pem]
+  admin:
+    signing: admin.pem
+    trusted: [admin.pub.pem]
+
+# Whether the admin pages, the API and single sign-on mint links, with keys.profile.signing.
+adminMinting: false
 
 # Where profiles come from, and all other settings, as variables: `jeton config example`
 # lists them, and JETON_PROFILES_ROOT is `root` in [profiles].
@@ -21,9 +52,15 @@ settings:
   JETON_PROFILES_SOURCE: directory
   JETON_PROFILES_ROOT: /profiles
 
-# Secret with the files that those settings name, in /profiles: a profile USER.ovpn for each
-# user, or the CA, template and TLS key of source "issue".
+# Secret that is mounted at /profiles. Unless the settings specify other paths, it contains:
+#   for the source "directory"   USER.ovpn for each user
+#   for "issue"                  ca.crt, ca.key and client-template.txt
+#   for "easy-rsa"               pki/ and client-template.txt
 profilesSecret: jeton-profiles
+
+# Any other volume to mount there instead, for example for the subdirectories of a PKI:
+# {persistentVolumeClaim: {claimName: pki, readOnly: true}}
+profilesVolume: {}
 
 # The ledger, the trusted keys and the audit log of each node.
 storage:

@@ -1,5 +1,5 @@
 {{- $name := .Release.Name }}
-{{- $labels := dict "app.kubernetes.io/name" "jeton" "app.kubernetes.io/instance" $name }}
+{{- $labels := include "jeton.labels" . | fromYaml }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,12 @@ spec:
   # Keeps the addresses of clients, by which jeton limits how often each may ask.
   externalTrafficPolicy: Local
   {{- end }}
+  {{- if .Values.clusterSecret }}
+  # Voters and download nodes. Older pods have this label too, so they serve during an upgrade.
+  selector: {{- pick $labels "app.kubernetes.io/instance" | toYaml | nindent 4 }}
+  {{- else }}
   selector: {{- toYaml $labels | nindent 4 }}
+  {{- end }}
   ports:
     - {name: public, port: {{ .Values.service.port }}, targetPort: public}
 ---
@@ -27,6 +32,11 @@ spec:
   selector: {{- toYaml $labels | nindent 4 }}
   ports:
     - {name: cluster, port: 7443}
+{{- $workloads := dict $name $labels }}
+{{- if .Values.clusterSecret }}
+{{- $_ := set $workloads (print $name "-download") (include "jeton.downloadLabels" . | fromYaml) }}
+{{- end }}
+{{- range $name, $labels := $workloads }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -41,9 +51,12 @@ spec:
     - ports: [{port: public}]
     - ports: [{port: cluster}]
       from:
+        {{- range $workloads }}
         - podSelector:
-            matchLabels: {{- toYaml $labels | nindent 14 }}
-    {{- with .Values.metricsFrom }}
+            matchLabels: {{- toYaml . | nindent 14 }}
+        {{- end }}
+    {{- with $.Values.metricsFrom }}
     - ports: [{port: metrics}]
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
+{{- end }}

@@ -1,5 +1,5 @@
 {{- $name := .Release.Name }}
-{{- $labels := dict "app.kubernetes.io/name" "jeton" "app.kubernetes.io/instance" $name }}
+{{- $labels := include "jeton.labels" . | fromYaml }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,24 +16,7 @@ spec:
     metadata:
       labels: {{- toYaml $labels | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      # The variables of services would begin with JETON_, too.
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        # The group that can access the volumes. No other user may be in it.
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- toYaml $labels | nindent 14 }}
-      terminationGracePeriodSeconds: 60
+      {{- include "jeton.pod" $labels | nindent 6 }}
       {{- with .Values.storage.permissionsImage }}
       initContainers:
         - name: permissions
@@ -48,49 +31,22 @@ spec:
       {{- end }}
       containers:
         - name: jeton
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          args: [serve, --wait]
+          {{- include "jeton.container" . | nindent 10 }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: JETON_PUBLIC_URL, value: {{ .Values.publicUrl | quote }}}
-            - {name: JETON_PUBLIC_LISTEN, value: "0.0.0.0:8443"}
-            - {name: JETON_PUBLIC_TLS_CERT, value: /tls/tls.crt}
-            - {name: JETON_PUBLIC_TLS_KEY, value: /tls/tls.key}
-            - {name: JETON_CLUSTER_LISTEN, value: "0.0.0.0:7443"}
-            - name: JETON_CLUSTER_ADDRESS
-              value: "$(POD_NAME).{{ $name }}-nodes.{{ .Release.Namespace }}.svc:7443"
-            {{- if .Values.metricsFrom }}
-            - {name: JETON_METRICS_LISTEN, value: "0.0.0.0:9464"}
-            {{- end }}
-            {{- range $variable, $value := .Values.settings }}
-            - {name: {{ $variable }}, value: {{ $value | quote }}}
-            {{- end }}
-          ports:
-            - {name: public, containerPort: 8443}
-            - {name: cluster, containerPort: 7443}
-            - {name: metrics, containerPort: 9464}
-          readinessProbe:
-            httpGet: {path: /readyz, port: public, scheme: HTTPS}
-            periodSeconds: 2
-          {{- if semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version }}
-          # The Service sends clients to a pod for a moment after it has begun to stop.
-          lifecycle: {preStop: {sleep: {seconds: 5}}}
-          {{- end }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            {{- include "jeton.voterVariables" . | trim | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: state, mountPath: /var/lib/jeton}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: profiles, mountPath: /profiles, readOnly: true}
+            {{- include "jeton.secretMounts" . | trim | nindent 12 }}
       volumes:
         - name: tls
-          secret: {secretName: {{ .Values.tlsSecret }}, defaultMode: 0440}
-        - name: profiles
-          secret: {secretName: {{ .Values.profilesSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ .Values.tlsSecret | quote }}, defaultMode: 0440}
+        {{- include "jeton.profilesVolume" . | nindent 8 }}
+        {{- include "jeton.secretVolumes" (dict "root" . "signs" true) | trim | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: state
