@@ -9,7 +9,7 @@
 #   system   for make test-system, with two Debian systems that only root can make
 #   long     for make test-long
 #   bench    the servers that the benchmarks compare jeton with
-#   release  the oldest Rust, a cross linker and an emulator for ARM, and cargo-about
+#   release  the oldest Rust, a cross linker and an emulator for ARM, cargo-about and Kubernetes
 #
 # Debian's packages are installed with apt-get, and all else into directories beside this file.
 set -euo pipefail
@@ -194,6 +194,13 @@ install_zig() {
 has_about() { [ -x .tools/about/bin/cargo-about ]; }
 install_about() { cargo install --locked --features cli --root .tools/about cargo-about@0.9.3; }
 
+has_kubernetes() { [ -x .tools/kubernetes/bin/kube-apiserver ]; }
+install_kubernetes() {
+    command -v micromamba >/dev/null || give_up micromamba 'install it, for Kubernetes from conda-forge'
+    micromamba create -q -y -p "$PWD/.tools/kubernetes" -c conda-forge \
+        kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16
+}
+
 has_systems() { [ -e .clients/made ] && [ -e .machine/made ]; }
 install_systems() {
     harness/clients.sh make
@@ -236,6 +243,7 @@ if wants release; then
     provide oldest_rust "Rust $oldest_rust"
     provide zig 'the packages of packaging/requirements.txt'
     provide about cargo-about
+    provide kubernetes "Kubernetes' API server, etcd, kubectl and helm"
 fi
 if wants system && [ "$(id -u)" = 0 ]; then
     provide systems 'two Debian systems for the tests of clients and packages'

@@ -4,25 +4,33 @@ Dockerfile's own words, in namespaces and with a file system that cannot be writ
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import tempfile
 from pathlib import Path
 
-from processes import JETON, ROOT, TIMEOUT_S, must, require, run
+import console
+from processes import JETON, ROOT, TIMEOUT_S, must, require, run, wait_until
 
 PACKAGING = ROOT / "packaging" / "container"
+GUIDE = ROOT / "docs" / "guide" / "containers.md"
+USER = 65_532
 
-# $1 the image, $2 the working directory, $3 user:group, then SOURCE TARGET for each volume, `--`,
-# and the command.
+# $1 the image, $2 the working directory, $3 user:group, then SOURCE TARGET[:ro] for each volume,
+# `--`, and the command.
 START = """
 set -e
 root=$1 dir=$2 user=$3; shift 3
 mount --bind "$root" "$root"
 mount --rbind /dev "$root/dev"
 mount -t proc proc "$root/proc"
-while [ "$1" != -- ]; do mkdir -p "$root$2"; mount --bind "$1" "$root$2"; shift 2; done
+while [ "$1" != -- ]; do
+    target=$root${2%:ro}; mkdir -p "$target"; mount --bind "$1" "$target"
+    [ "$target" = "$root$2" ] || mount -o remount,ro,bind "$target"
+    shift 2
+done
 shift
 mount -o remount,ro,bind "$root"
 # The shell stays, because what changes its user would survive --kill-child.
@@ -30,19 +38,6 @@ unshare --root="$root" --wd="$dir" --setgid="${user#*:}" --setuid="${user%:*}" "
 exit 0
 """
 
-# The same for the image of the OpenVPN server, which is this machine's file system with what the
-# Dockerfile copies. $1 is an empty directory; all changes go to memory.
-START_SERVER = """
-set -e
-root=$1/root; mount -t tmpfs tmpfs "$1"; mkdir "$root" "$1/new" "$1/work"
-mount -t overlay overlay -o "lowerdir=/,upperdir=$1/new,workdir=$1/work" "$root"
-cp "$2" "$root/usr/bin/jeton"; cp "$3" "$root/usr/bin/openvpn.sh"; shift 3
-mount --rbind /dev "$root/dev"
-mount -t proc proc "$root/proc"
-while [ "$1" != -- ]; do mkdir -p "$root$2"; mount --bind "$1" "$root$2"; shift 2; done
-chroot "$root" openvpn.sh
-exit 0
-"""
 UNSHARED = ("unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c")
 
 
@@ -51,17 +46,25 @@ def require_containers():
     require(run(["unshare", "--mount", "--pid", "--fork", "true"]).returncode == 0, "no namespaces")
 
 
+def documented(start):
+    """Returns the words after `start` of each command in the guide that begins with it."""
+    commands = [step.command for step in console.steps_of_page(GUIDE.read_text())]
+    found = [one.removeprefix(start) for one in commands if one.startswith(f"{start} ")]
+    assert found, f"no command begins with {start}"
+    return [shlex.split(command) for command in found]
+
+
 class Image:
     """The last stage of the Dockerfile. If the program is not static, its libraries are added."""
 
-    def __init__(self, case):
+    def __init__(self, case, binary=JETON):
         self.root = Path(tempfile.mkdtemp(prefix="jeton-e2e-image-"))
         case.addCleanup(shutil.rmtree, self.root)
         self.root.chmod(0o755)
-        must([PACKAGING / "root.sh", JETON, self.root])
+        must([PACKAGING / "root.sh", binary, self.root])
         for name in ("dev", "proc"):
             (self.root / name).mkdir()
-        for library in re.findall(r"(/\S+) \(0x", run(["ldd", JETON]).stdout):
+        for library in re.findall(r"(/\S+) \(0x", run(["ldd", binary]).stdout):
             target = self.root / library[1:]
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(library, target)
@@ -81,6 +84,18 @@ def new_volume(case, user=0, group=0):
     return volume
 
 
+def children(pid):
+    return [int(one) for one in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
+def kill(process):
+    """Kills the container that `process` has started, and waits until all its processes are gone."""
+    if process.poll() is None:
+        for one in children(process.pid) or [process.pid]:
+            os.kill(one, signal.SIGKILL)
+    process.wait(TIMEOUT_S)
+
+
 class Container:
     """A container with a volume for its working directory, which is new unless it is named."""
 
@@ -89,8 +104,7 @@ class Container:
         self.environment = image.environment | environment
         self.volume = volume or new_volume(case, *map(int, image.user.split(":")))
         self.volumes = [(self.volume, image.workdir), *volumes]
-        self.log = self.volume.with_suffix(".log")
-        case.addCleanup(self.log.unlink)
+        self.log = new_volume(case) / "log"
         self.start()
         case.addCleanup(self.stop)
 
@@ -113,12 +127,31 @@ class Container:
         """Runs a command beside the container's, as `docker exec` does."""
         return run(self.words(command), **{**self.options(), **options})
 
+    def must(self, *command, **options):
+        return must(self.words(command), **{**self.options(), **options})
+
+    def wait_for(self, what, *command):
+        """Waits until a command succeeds, and returns its output."""
+
+        def succeeded():
+            assert self.process.poll() is None, "the container has exited"
+            nonlocal done
+            done = self.execute(*command)
+            return done.returncode == 0
+
+        done = None
+        try:
+            wait_until(what, succeeded)
+        except AssertionError as error:
+            error.add_note(f"{done}\n{self.log.read_text()}")
+            raise
+        return done.stdout
+
+    def terminate(self):
+        """Sends SIGTERM to jeton, as an engine does, and returns its exit code."""
+        (shell,) = children(self.process.pid)
+        os.kill(*children(shell), signal.SIGTERM)
+        return self.process.wait(TIMEOUT_S)
+
     def stop(self):
-        """Returns when nothing of it runs any more: its first process ends after all others, and
-        `unshare` after that."""
-        if self.process.poll() is None:
-            pid = self.process.pid
-            first = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-            for one in map(int, first or [pid]):
-                os.kill(one, signal.SIGKILL)
-        self.process.wait(TIMEOUT_S)
+        kill(self.process)
