@@ -111,5 +111,6 @@ class Machine:
             must([*git, "archive", "--output", work / "old.tar", commit])
             must(["tar", "-xf", "old.tar"], cwd=work)
             must(["strip", "-o", work / "jeton", old_program()])
-            must([work / "packaging/deb.sh", work / "jeton", self.file("/root/old")])
+            script = ["env", "DPKG_DEB_COMPRESSOR_TYPE=zstd", work / "packaging/deb.sh"]
+            must([*script, work / "jeton", self.file("/root/old")])
         self.must("dpkg --purge jeton; dpkg --install old/*.deb")

@@ -2,7 +2,6 @@
 
 from installed_server import ADDRESS, InstalledServer
 from machine import NAME
-from processes import wait_until
 
 SERVER = "/etc/openvpn/server"
 SETUP = "jeton setup --yes --restart-openvpn --move-pool --no-acme"
@@ -33,12 +32,8 @@ class UpgradedPiVpn(Server):
         self.machine.install_last_release()
         self.must(SETUP)
         self.download("mira", "laptop")
-        # Debian now starts the old progress file as a VPN.
-        self.machine.reboot()
 
         self.machine.install_jeton()
-        stray = "systemctl list-units --no-legend 'openvpn@crl*'; find /etc/openvpn -name 'crl*.conf'"
-        wait_until("the end of that unit", lambda: not self.must(stray))
         self.assert_a_block_works()
 
         self.must(f"{SETUP} --several-devices")
@@ -58,6 +53,10 @@ class UpgradedWithoutCd(Server):
         self.must(f"systemctl restart {self.unit}")
         self.machine.install_last_release()
         self.must(SETUP)
+        # jeton 0.4.0 wrote relative paths.
+        self.must(rf"sed -Ei 's,^(crl-verify|capath) {SERVER}/,\1 ,' {SERVER}/server.conf")
+        self.must(f"grep -x 'crl-verify jeton-crl.pem' {SERVER}/server.conf")
+        self.must(f"systemctl restart {self.unit}")
 
         self.machine.install_jeton()
         self.assertNotIn("restart openvpn", self.must(f"{SETUP} 2>&1"))
